@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -21,8 +22,8 @@ const (
 	// maxPath and maxQuery are far more than any request for this group needs. The server parses a URL before it knows the caller, and a selector can
 	// take a hundred times as much memory as its text.
 	maxPath, maxQuery = 1 << 10, 4 << 10
-	// maxClaimBody is far more than a claim or its actions need. Decoding a body can take a hundred times as much memory as well.
-	maxClaimBody = 64 << 10
+	// maxTenantBody is far more than a claim, its actions or a pool need. Decoding a body can take a hundred times as much memory as well.
+	maxTenantBody = 64 << 10
 	// maxWatches is how many watches may be open.
 	maxWatches = 2000
 )
@@ -46,14 +47,14 @@ var watches = genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch"
 // isLongRunning says which requests have no timeout, and do not count against the limit of requests in flight. An acquire waits for long, and is
 // bounded by --max-waiters.
 func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
-	return watches(r, info) || isOfClaims(info) && info.Verb == "create" && info.Subresource == "acquire"
+	return watches(r, info) || isOf(info, "sandboxclaims") && info.Verb == "create" && info.Subresource == "acquire"
 }
 
-func isOfClaims(info *request.RequestInfo) bool {
-	return info.IsResourceRequest && info.APIGroup == sandbox.GroupName && info.Resource == "sandboxclaims"
+func isOf(info *request.RequestInfo, resources ...string) bool {
+	return info.IsResourceRequest && info.APIGroup == sandbox.GroupName && slices.Contains(resources, info.Resource)
 }
 
-// limitCallers refuses larger bodies of requests for claims before they are decoded, and a user's watches beyond the user's share of maxWatches. It does
+// limitCallers refuses larger bodies of requests for claims and pools before they are decoded, and a user's watches beyond the user's share of maxWatches. It does
 // not limit the server itself.
 func limitCallers(next http.Handler) http.Handler {
 	open := fairshare.New[string](maxWatches)
@@ -68,7 +69,7 @@ func limitCallers(next http.Handler) http.Handler {
 				return
 			}
 			defer open.Return(user.GetName())
-		case isOfClaims(info) && r.Body != nil:
+		case isOf(info, "sandboxclaims", "sandboxpools") && r.Body != nil:
 			if err := limitBody(r); err != nil {
 				refuse(w, r, err)
 				return
@@ -80,11 +81,11 @@ func limitCallers(next http.Handler) http.Handler {
 
 // limitBody reads the body of a request, and gives it to whoever reads it next.
 func limitBody(r *http.Request) error {
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxClaimBody+1))
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxTenantBody+1))
 	switch {
 	case err != nil:
 		return apierrors.NewBadRequest(fmt.Sprintf("reading the body: %v", err))
-	case len(body) > maxClaimBody:
+	case len(body) > maxTenantBody:
 		return apierrors.NewRequestEntityTooLargeError("the body may have 64 KiB: drop metadata that nobody needs")
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))

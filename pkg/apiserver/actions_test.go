@@ -61,7 +61,7 @@ func asked(t *testing.T, handler func(http.Handler) http.Handler, r *http.Reques
 }
 
 func TestLimitCallers_Bodies(t *testing.T) {
-	small, large := strings.Repeat("a", maxClaimBody), strings.Repeat("a", maxClaimBody+1)
+	small, large := strings.Repeat("a", maxTenantBody), strings.Repeat("a", maxTenantBody+1)
 	for name, tt := range map[string]struct {
 		path, body string
 		code       int
@@ -70,6 +70,7 @@ func TestLimitCallers_Bodies(t *testing.T) {
 		"an acquire's larger body: refused":  {"/-/acquire", large, http.StatusRequestEntityTooLarge},
 		"a touch's larger body: refused":     {"/a/touch", large, http.StatusRequestEntityTooLarge},
 		"a larger claim: refused":            {"", large, http.StatusRequestEntityTooLarge},
+		"a larger pool: refused":             {"/../sandboxpools", large, http.StatusRequestEntityTooLarge},
 		"a class may be larger: served":      {"/../sandboxclasses", large, http.StatusOK},
 	} {
 		t.Run(name, func(t *testing.T) {

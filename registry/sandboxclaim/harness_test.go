@@ -61,8 +61,8 @@ type world struct {
 	boxes *sandboxes.Storage
 	// storeSince is when the store was accepted in place of another.
 	storeSince time.Time
-	clock *clocktesting.FakeClock
-	etcd  *registrytest.Store
+	clock      *clocktesting.FakeClock
+	etcd       *registrytest.Store
 
 	mu       sync.Mutex
 	runtimes map[string]*omniav1alpha1.AgentRuntime

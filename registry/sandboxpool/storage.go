@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/registry/generic"
@@ -39,6 +41,22 @@ func (r *REST) ExistsFor(ctx context.Context, runtimeName, sandboxName string) b
 	return err == nil && len(pools.(*sandbox.SandboxPoolList).Items) > 0
 }
 
+// maxPools is how many pools a namespace may have. Whoever may edit a namespace may create them, and Kubernetes enforces no quota on an aggregated group.
+const maxPools = 200
+
+// beginCreate refuses a pool in a namespace that has too many. Creates that race may exceed the limit.
+func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
+	pools, err := r.List(ctx, &internalversion.ListOptions{ResourceVersion: "0"})
+	if err != nil {
+		return nil, err
+	}
+	if len(pools.(*sandbox.SandboxPoolList).Items) >= maxPools {
+		return nil, apierrors.NewForbidden(r.DefaultQualifiedResource, obj.(*sandbox.SandboxPool).Name,
+			fmt.Errorf("a namespace may have %d SandboxPools: delete those that are not needed", maxPools))
+	}
+	return func(context.Context, bool) {}, nil
+}
+
 func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*Storage, error) {
 	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, NameGenerator: names.SimpleNameGenerator}
 	store := &genericregistry.Store{
@@ -55,7 +73,9 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*Stor
 	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter, AttrFunc: getAttrs}); err != nil {
 		return nil, fmt.Errorf("building the storage of sandboxpools: %w", err)
 	}
+	pools := &REST{store}
+	store.BeginCreate = pools.beginCreate
 	statusStore := *store
 	statusStore.UpdateStrategy, statusStore.ResetFieldsStrategy = statusStrategy{rules}, statusStrategy{rules}
-	return &Storage{Pools: &REST{store}, Status: &status.REST{Store: &statusStore}, Scale: &ScaleREST{store}}, nil
+	return &Storage{Pools: pools, Status: &status.REST{Store: &statusStore}, Scale: &ScaleREST{store}}, nil
 }

@@ -10,9 +10,20 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 )
 
+// maxPoolMeta is how many bytes the metadata of a pool may have. Whoever may edit a namespace may write pools, and every replica holds them in memory.
+const maxPoolMeta = 16 << 10
+
+// validatePoolMeta refuses metadata that grow too large. They may always shrink, so that a finalizer can be removed.
+func validatePoolMeta(pool *sandbox.SandboxPool, sizeBefore int) field.ErrorList {
+	if pool.ObjectMeta.Size() <= max(maxPoolMeta, sizeBefore) {
+		return nil
+	}
+	return field.ErrorList{field.Forbidden(field.NewPath("metadata"), "may have 16 KiB in all: drop annotations and labels that nobody needs")}
+}
+
 func ValidateSandboxPool(pool *sandbox.SandboxPool) field.ErrorList {
 	spec, at := &pool.Spec, field.NewPath("spec")
-	errs := validateMeta(&pool.ObjectMeta, true, apivalidation.NameIsDNSLabel)
+	errs := append(validateMeta(&pool.ObjectMeta, true, apivalidation.NameIsDNSLabel), validatePoolMeta(pool, 0)...)
 	errs = append(errs, validateRuntimeName(spec.AgentRuntimeRef.Name, at.Child("agentRuntimeRef", "name"))...)
 	if spec.Sandbox == "" {
 		errs = append(errs, field.Required(at.Child("sandbox"), "name a sandbox of the runtime's ToolRegistry"))
@@ -32,7 +43,7 @@ func validatePoolSize(spec *sandbox.SandboxPoolSpec, at *field.Path) field.Error
 // ValidateSandboxPoolUpdate checks a changed pool, whose size alone may change.
 func ValidateSandboxPoolUpdate(pool, old *sandbox.SandboxPool) field.ErrorList {
 	spec, before, at := &pool.Spec, &old.Spec, field.NewPath("spec")
-	errs := validateMetaUpdate(&pool.ObjectMeta, &old.ObjectMeta)
+	errs := append(validateMetaUpdate(&pool.ObjectMeta, &old.ObjectMeta), validatePoolMeta(pool, old.ObjectMeta.Size())...)
 	const immutable = "is immutable: create another pool"
 	if spec.AgentRuntimeRef != before.AgentRuntimeRef {
 		errs = append(errs, field.Forbidden(at.Child("agentRuntimeRef"), immutable))

@@ -1,6 +1,7 @@
 package validation
 
 import (
+	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,6 +17,10 @@ func goodPool() *sandbox.SandboxPool {
 	}
 }
 
+func annotateMuch(p *sandbox.SandboxPool) {
+	p.Annotations = map[string]string{"a": strings.Repeat("a", maxPoolMeta)}
+}
+
 func TestValidateSandboxPool(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*sandbox.SandboxPool)
@@ -26,6 +31,7 @@ func TestValidateSandboxPool(t *testing.T) {
 		"as many as there may be: good":       {func(p *sandbox.SandboxPool) { p.Spec.Replicas = ptr.To[int32](1000) }, nil},
 		"maxReplicas as many: good":           {func(p *sandbox.SandboxPool) { p.Spec.MaxReplicas = ptr.To[int32](2) }, nil},
 		"a name that no label can have":       {func(p *sandbox.SandboxPool) { p.Name = "a.b" }, []string{"metadata.name"}},
+		"large annotations":                   {annotateMuch, []string{"metadata"}},
 		"no runtime":                          {func(p *sandbox.SandboxPool) { p.Spec.AgentRuntimeRef.Name = "" }, []string{"spec.agentRuntimeRef.name"}},
 		"no sandbox":                          {func(p *sandbox.SandboxPool) { p.Spec.Sandbox = "" }, []string{"spec.sandbox"}},
 		"a whole handle in place of its name": {func(p *sandbox.SandboxPool) { p.Spec.Sandbox = "shell/default" }, []string{"spec.sandbox"}},
@@ -47,6 +53,7 @@ func TestValidateSandboxPoolUpdate(t *testing.T) {
 		change func(*sandbox.SandboxPool)
 		want   []string
 	}{
+		"large annotations":          {annotateMuch, []string{"metadata"}},
 		"its size: good":             {func(p *sandbox.SandboxPool) { p.Spec.Replicas, p.Spec.MaxReplicas = ptr.To[int32](5), ptr.To[int32](9) }, nil},
 		"more than maxReplicas":      {func(p *sandbox.SandboxPool) { p.Spec.Replicas, p.Spec.MaxReplicas = ptr.To[int32](5), ptr.To[int32](4) }, []string{"spec.maxReplicas"}},
 		"another runtime":            {func(p *sandbox.SandboxPool) { p.Spec.AgentRuntimeRef.Name = "other" }, []string{"spec.agentRuntimeRef"}},
