@@ -32,6 +32,11 @@ func Refused(message string) Obstacle { return Obstacle{v1alpha1.ReasonPodRefuse
 // Rejected means that the API server will never accept an object. The message is the API server's.
 func Rejected(message string) Obstacle { return Obstacle{v1alpha1.ReasonSandboxRejected, message} }
 
+// PodLost means that a free Sandbox has lost its pod, and gets no other.
+func PodLost(pod PodObserved) Obstacle {
+	return Obstacle{v1alpha1.ReasonPodNotReady, fmt.Sprintf("pod %s is lost: %s", pod.Name, cmp.Or(pod.LastExit, "it was deleted, or its labels were changed"))}
+}
+
 // Observed is what was seen of a Sandbox's objects. The zero value means that none exists yet.
 type Observed struct {
 	Obstacle Obstacle // the first that was found
@@ -92,6 +97,8 @@ func Assess(seen Observed) Assessment {
 	switch {
 	case seen.Obstacle.reason == v1alpha1.ReasonSandboxRejected:
 		return sandboxFailed(seen.Obstacle.reason, "the API server rejected the sandbox: "+seen.Obstacle.message)
+	case seen.Obstacle.reason == v1alpha1.ReasonPodNotReady:
+		return sandboxFailed(seen.Obstacle.reason, seen.Obstacle.message)
 	case seen.Obstacle.Exists():
 		return sandboxPending(seen.Obstacle.reason, seen.Obstacle.message)
 	case seen.Routed:

@@ -34,7 +34,7 @@ func MaxWaiting(runtime *omniav1alpha1.AgentRuntime) int { return int(runtime.Ma
 type Decision struct {
 	Placements []Placement
 	Pools      []PoolPlan
-	// Delete are free Sandboxes that give way to claims, or whose pool no longer exists.
+	// Delete are Sandboxes that no claim uses: those that give way to claims, whose pool no longer exists, or that no claim may get.
 	Delete []*v1alpha1.Sandbox
 }
 
@@ -54,8 +54,10 @@ func Admitted(claim *v1alpha1.SandboxClaim) bool { return claim.Status.SandboxNa
 // session's limits holds up no other. The pools get the places that no claim needs.
 func (p Places) Decide() Decision {
 	room := int(p.Runtime.MaxConcurrent()) - len(p.Sandboxes)
-	bound, free := p.bound(), newStock(p.Sandboxes, p.Now)
-	out := Decision{Delete: free.remove(func(s *v1alpha1.Sandbox) bool { return s.CreationTimestamp.Time.Before(p.StoreSince) })}
+	bound, extra := p.bound()
+	free := newStock(p.Sandboxes, p.Now)
+	maybeUsed := free.remove(func(s *v1alpha1.Sandbox) bool { return s.CreationTimestamp.Time.Before(p.StoreSince) })
+	out := Decision{Delete: append(extra, maybeUsed...)}
 	session := newSessions(p.Runtime.MaxPerSession(), len(p.Claims))
 	var waiting []*v1alpha1.SandboxClaim
 	for _, claim := range p.Claims {
@@ -94,11 +96,14 @@ func (p Places) Decide() Decision {
 	return out
 }
 
+// endingTime is how long a Sandbox that is being deleted is expected to take. On a node that no longer answers, it may take for ever.
+const endingTime = time.Minute
+
 // ending is how many Sandboxes are being deleted, whose places will be free soon.
 func (p Places) ending() int {
 	count := 0
 	for _, s := range p.Sandboxes {
-		if s.DeletionTimestamp != nil {
+		if s.DeletionTimestamp != nil && p.Now.Sub(s.DeletionTimestamp.Time) < endingTime {
 			count++
 		}
 	}
@@ -143,15 +148,28 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	return Placement{Claim: claim, Verdict: creating(), Create: want}
 }
 
-// bound has the Sandboxes by the UID of their claim.
-func (p Places) bound() map[types.UID]*v1alpha1.Sandbox {
-	out := make(map[types.UID]*v1alpha1.Sandbox, len(p.Sandboxes))
-	for _, s := range p.Sandboxes {
-		if s.Spec.ClaimRef != nil {
-			out[s.Spec.ClaimRef.UID] = s
-		}
+// bound has the Sandboxes by the UID of their claim. A write that binds a free Sandbox may get no answer, and reach etcd after the claim has got
+// another. Then the one that the claim names is its own, and the other is extra.
+func (p Places) bound() (byClaim map[types.UID]*v1alpha1.Sandbox, extra []*v1alpha1.Sandbox) {
+	isNamed := func(s *v1alpha1.Sandbox) bool {
+		return slices.ContainsFunc(p.Claims, func(claim *v1alpha1.SandboxClaim) bool { return claim.Status.SandboxName == s.Name })
 	}
-	return out
+	byClaim = make(map[types.UID]*v1alpha1.Sandbox, len(p.Sandboxes))
+	for _, s := range p.Sandboxes {
+		if s.Spec.ClaimRef == nil {
+			continue
+		}
+		if other := byClaim[s.Spec.ClaimRef.UID]; other != nil {
+			if isNamed(other) || s.DeletionTimestamp != nil {
+				s, other = other, s
+			}
+			if other.DeletionTimestamp == nil {
+				extra = append(extra, other)
+			}
+		}
+		byClaim[s.Spec.ClaimRef.UID] = s
+	}
+	return byClaim, extra
 }
 
 // comesBefore orders claims for admission: first those that were admitted before, then the oldest.

@@ -138,9 +138,9 @@ func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room int) PoolPlan
 	}
 	create := missing
 	switch {
-	case missing <= 0, len(has.failed) > 0, slices.ContainsFunc(has.starting, p.isStuck):
+	case missing <= 0, len(has.failed) > 0, slices.ContainsFunc(has.starting, p.holdsUpPool):
 		create = 0
-	case *failures > 0, !p.hasWorked(pool.Wanted): // so a class that cannot work costs one Sandbox at a time
+	case *failures > 0, !p.hasWorked(pool.Wanted, time.Time{}): // so a class that cannot work costs one Sandbox at a time
 		create = max(1-len(has.starting), 0)
 	}
 	if wait := pool.refillsAfter(p.Now); create > 0 && room > 0 && wait > 0 {
@@ -207,9 +207,18 @@ func (p Pool) refillsAfter(now time.Time) time.Duration {
 
 func (p Places) isStuck(s *v1alpha1.Sandbox) bool { return usefulnessOf(s, p.Now) == stuck }
 
-// hasWorked says whether a Sandbox of the runtime with this spec was ever Ready.
-func (p Places) hasWorked(spec *v1alpha1.SandboxSpec) bool {
-	return slices.ContainsFunc(p.Sandboxes, func(s *v1alpha1.Sandbox) bool { return s.Status.ReadyAt != nil && Fits(s, spec) })
+// holdsUpPool says whether a Sandbox does not start, and others would not either. If another has started since, the cause may be one node.
+func (p Places) holdsUpPool(s *v1alpha1.Sandbox) bool {
+	spec := s.Spec
+	spec.PoolName = ""
+	return p.isStuck(s) && !p.hasWorked(&spec, s.CreationTimestamp.Time)
+}
+
+// hasWorked says whether a Sandbox of the runtime with this spec became Ready after this time.
+func (p Places) hasWorked(spec *v1alpha1.SandboxSpec, since time.Time) bool {
+	return slices.ContainsFunc(p.Sandboxes, func(s *v1alpha1.Sandbox) bool {
+		return s.Status.ReadyAt != nil && s.Status.ReadyAt.After(since) && Fits(s, spec)
+	})
 }
 
 // retryFailed deletes failed Sandboxes after a pause that grows with each, so that another can be created.
@@ -269,6 +278,7 @@ func (plan *PoolPlan) report(p Places, has poolStock, free int, full bool) {
 
 // NotCreated reports that the API server refused to create a Sandbox of the pool.
 func (plan *PoolPlan) NotCreated(refusal error) {
+	plan.recheckAfter(firstPoolPause) // no event tells when the cause has gone
 	plan.Ready.Status, plan.Ready.Reason = metav1.ConditionFalse, v1alpha1.ReasonPodRefused
 	plan.Ready.Message = clipped("a Sandbox cannot be created: " + refusal.Error())
 }

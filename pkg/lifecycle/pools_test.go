@@ -56,6 +56,7 @@ var (
 	starting change = isNow(v1alpha1.SandboxPending, v1alpha1.ReasonCreating)
 	broken   change = isNow(v1alpha1.SandboxPending, v1alpha1.ReasonImagePullBackOff)
 	failing  change = isNow(v1alpha1.SandboxFailed, v1alpha1.ReasonInvalidImageName)
+	dead     change = func(s *v1alpha1.Sandbox) { s.Status.Phase = v1alpha1.SandboxPending }
 	outdated change = func(s *v1alpha1.Sandbox) { s.Spec.Class.Image = "earlier" }
 )
 
@@ -91,6 +92,7 @@ func TestPools(t *testing.T) {
 		"no place for all: as many as there are":                       {5, 3, freeOnes{free("a")}, nil, "+2 -[] CeilingReached"},
 		"no place at all":                                              {2, 1, freeOnes{free("a")}, nil, "+0 -[] CeilingReached"},
 		"the image cannot be pulled: no other is tried":                {3, 9, freeOnes{free("a"), free("b", broken)}, nil, "+0 -[] BackOff"},
+		"one cannot start, but a later one did: others are created":    {3, 9, freeOnes{free("a"), free("b", broken, age(2*time.Minute))}, nil, "+1 -[] BackOff"},
 		"one failed: no other is tried":                                {3, 9, freeOnes{free("a"), free("b", failing)}, nil, "+0 -[] BackOff"},
 		"one failed, and none is missing: it goes at once":             {1, 9, freeOnes{free("a"), free("b", failing)}, nil, "+0 -[b] PoolFull"},
 		"one failed before: one is tried":                              {3, 9, freeOnes{used}, afterFailures(2), "+1 -[] Filling"},
@@ -207,6 +209,16 @@ func TestPools_TheStoreWasSetBack_OlderFreeSandboxesAreDeleted(t *testing.T) {
 	assert.Same(t, fresh, decided.Placements[0].Sandbox)
 }
 
+func TestPlaces_ABindThatCameLate_TheClaimKeepsTheSandboxThatItNames(t *testing.T) {
+	claim, own, late := holder("x"), sandboxFor("x"), sandboxFor("x")
+	own.Name, late.Name = claim.Status.SandboxName, "late"
+	for _, sandboxes := range [][]*v1alpha1.Sandbox{{own, late}, {late, own}} {
+		decided := Places{Runtime: ceilings(9, 3), Claims: claimList{claim}, Sandboxes: sandboxes, ClassOf: anyClass, Now: now}.Decide()
+		assert.Equal(t, []*v1alpha1.Sandbox{late}, decided.Delete)
+		assert.Empty(t, decided.Placements)
+	}
+}
+
 // TestPlaces_FreeSandboxes has a runtime with two places, which free Sandboxes hold.
 func TestPlaces_FreeSandboxes(t *testing.T) {
 	browser := instances("browser/default", 1)
@@ -232,7 +244,13 @@ func TestPlaces_FreeSandboxes(t *testing.T) {
 		"a place is about to be free: none gives way": {
 			claimList{waiter("a", 0, browser)}, []*v1alpha1.Sandbox{free("f"), beingDeleted(free("g"))}, "a: maxConcurrent", nil,
 		},
+		"a Sandbox does not end: one gives way": {
+			claimList{waiter("a", 0, browser)},
+			[]*v1alpha1.Sandbox{free("f"), free("g", func(s *v1alpha1.Sandbox) { s.DeletionTimestamp = &metav1.Time{Time: now.Add(-endingTime)} })},
+			"a: maxConcurrent", []string{"f"},
+		},
 		"of an earlier class: none gets it":     {claimList{waiter("a", 0)}, []*v1alpha1.Sandbox{free("f", outdated), free("g", outdated, age(0))}, "a: maxConcurrent", []string{"g"}},
+		"its pod has died: none gets it":        {claimList{waiter("a", 0)}, []*v1alpha1.Sandbox{free("f", dead)}, "a: created", nil},
 		"it cannot start: none gets it":         {claimList{waiter("a", 0)}, []*v1alpha1.Sandbox{free("f", broken)}, "a: created", nil},
 		"its session is full: none gives way":   {claimList{holder("x", of("s")), holder("y", of("s")), waiter("a", 0, of("s"))}, []*v1alpha1.Sandbox{sandboxFor("x"), sandboxFor("y")}, "a: maxPerSession", nil},
 		"the limit was lowered: free ones go":   {nil, []*v1alpha1.Sandbox{free("f"), free("g", age(0)), sandboxFor("x")}, "", []string{"g"}},

@@ -23,14 +23,14 @@ const (
 	usable  usefulness = iota // it is Ready
 	starts                    // it is about to be
 	stuck                     // it does not start, and may do so once somebody has fixed something
-	useless                   // it failed
+	useless                   // it failed, or no longer answers
 )
 
 func usefulnessOf(s *v1alpha1.Sandbox, now time.Time) usefulness {
 	switch {
 	case s.Status.Phase == v1alpha1.SandboxReady:
 		return usable
-	case s.Status.Phase == v1alpha1.SandboxFailed, now.Sub(s.CreationTimestamp.Time) >= freeStartTimeout:
+	case s.Status.Phase == v1alpha1.SandboxFailed, s.Status.ReadyAt != nil, now.Sub(s.CreationTimestamp.Time) >= freeStartTimeout:
 		return useless
 	case cannotStart.Has(v1alpha1.ReadyCondition(s.Status.Conditions).Reason):
 		return stuck

@@ -44,11 +44,12 @@ type Config struct {
 
 // Guard checks the store that the server serves.
 type Guard struct {
-	etcd     *etcdMark
-	host     *hostMark
-	clock    clock.WithTicker
-	interval time.Duration
-	accept   bool
+	acceptedAt time.Time
+	etcd       *etcdMark
+	host       *hostMark
+	clock      clock.WithTicker
+	interval   time.Duration
+	accept     bool
 
 	// lost is cancelled, with an *Error as its cause, when etcd no longer holds the store.
 	lost context.Context
@@ -140,7 +141,11 @@ func (g *Guard) opened(ctx context.Context, mark Mark) {
 	confirmed.Set(float64(g.clock.Now().Unix()))
 	log := klog.FromContext(ctx)
 	log.Info("Serving the store", "id", mark.ID, "generation", mark.Generation)
+	if mark.AcceptedAt != 0 {
+		g.acceptedAt = time.Unix(mark.AcceptedAt, 0)
+	}
 	if g.accept {
+		g.acceptedAt = g.clock.Now().Truncate(time.Second) // the marks do not tell of a store that was set back by less than an interval
 		log.Info("Remove --accept-new-store now: with it, a lost store would be accepted as an empty one at the next start")
 	}
 }
@@ -239,12 +244,7 @@ func (g *Guard) check(ctx context.Context) error {
 
 // AcceptedAt returns when a person accepted the store in place of another, or of a later state of itself; the zero time if nobody did. What the store
 // says of an older object may not be true: for example, a claim that is missing may have used its sandbox.
-func (g *Guard) AcceptedAt() time.Time {
-	if at := g.known().AcceptedAt; at != 0 {
-		return time.Unix(at, 0)
-	}
-	return time.Time{}
-}
+func (g *Guard) AcceptedAt() time.Time { return g.acceptedAt }
 
 // Confirm returns an error unless etcd still holds the store that this server serves, and no earlier state of it. It is called before anything is
 // deleted because a claim is missing. If etcd holds another store, Run ends too.

@@ -77,9 +77,16 @@ func TestOpen_AnotherStore_IsRefused_UntilAccepted(t *testing.T) {
 			}
 			assert.Equal(t, 1, accepted)
 			assert.Equal(t, id, w.open(accepting).known().ID, "accepted twice is accepted once")
+			assert.NotZero(t, w.open().AcceptedAt(), "it is known without the flag too")
 			assert.Equal(t, id, w.open().known().ID)
 		})
 	}
+}
+
+func TestOpen_TheMarksAgree_OnlyTheFlagSaysThatTheStoreMayHaveBeenSetBack(t *testing.T) {
+	w := newWorld(t)
+	assert.Zero(t, w.open().AcceptedAt())
+	assert.NotZero(t, w.open(accepting).AcceptedAt())
 }
 
 func TestOpen_AcceptedByAReplicaThatCrashed_TheNextCompletesIt(t *testing.T) {

@@ -58,8 +58,8 @@ type pass struct {
 	waited bool
 	// firstWaiter records one Event for all claims that begin to wait.
 	firstWaiter sync.Once
-	// outdated says that something was not written, because the object has changed since it was read.
-	outdated atomic.Bool
+	// unfinished says that something was not written: an object has changed since it was read, or a pool lacks more than one reconcile creates.
+	unfinished atomic.Bool
 }
 
 // Reconcile reconciles the claims of one AgentRuntime.
@@ -88,15 +88,18 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	}
 	for i := range p.Pools {
 		group.Go(func() error {
-			errs[len(p.Placements)+i] = r.keep(ctx, p, &p.Pools[i])
+			errs[len(p.Placements)+i] = r.applyPool(ctx, p, &p.Pools[i])
 			return nil
 		})
 	}
 	if err := errors.Join(append(errs, group.Wait())...); err != nil {
 		return reconcile.Result{}, err
 	}
-	if p.outdated.Load() {
+	if p.unfinished.Load() {
 		return reconcile.Result{RequeueAfter: cachePoll}, nil
+	}
+	for i := range p.Pools {
+		p.requeueAfter = setup.Soonest(p.requeueAfter, p.Pools[i].Recheck)
 	}
 	return reconcile.Result{RequeueAfter: setup.Soonest(recheckIfWaiting(p.Placements), p.requeueAfter)}, nil
 }
@@ -145,9 +148,6 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 	pools, next, errOfPools := r.pools(ctx, key, runtime, places.Claims, classOf)
 	places.Pools, p.requeueAfter = pools, next
 	p.Decision = places.Decide()
-	for i := range p.Pools {
-		p.requeueAfter = setup.Soonest(p.requeueAfter, p.Pools[i].Recheck)
-	}
 	return p, errors.Join(err, errOfPools)
 }
 
@@ -229,7 +229,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 		}
 	case decided.Sandbox != nil && lifecycle.IsFree(decided.Sandbox):
 		if bound, err := r.bind(ctx, decided.Sandbox, claim); err != nil || !bound {
-			p.outdated.Store(true)
+			p.unfinished.Store(true)
 			return err
 		}
 		lifecycle.CopyIsolation(claim, decided.Sandbox)
@@ -242,7 +242,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 	written, err := claimstatus.Write(ctx, r.Clusters, before, claim, p.runtime)
 	switch {
 	case !written:
-		p.outdated.Store(true)
+		p.unfinished.Store(true)
 	case waitsForPlace(claim) && !p.waited:
 		p.firstWaiter.Do(func() {
 			r.Events.Tell(setup.Event{
@@ -263,6 +263,7 @@ func (r *Reconciler) bind(ctx context.Context, free *v1alpha1.Sandbox, claim *v1
 		return false, nil
 	}
 	if err != nil {
+		r.cacheSync.reset() // it may be bound all the same
 		return false, fmt.Errorf("binding Sandbox %s/%s to claim %s: %w", s.Namespace, s.Name, claim.Name, err)
 	}
 	return true, nil

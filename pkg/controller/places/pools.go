@@ -53,15 +53,23 @@ func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, runtim
 	return out, next, nil
 }
 
-// keep carries out the decision about a pool.
-func (r *Reconciler) keep(ctx context.Context, p *pass, plan *lifecycle.PoolPlan) error {
+// createBatch is how many Sandboxes one reconcile creates for a pool. Claims that arrive meanwhile wait for the next one.
+const createBatch = 20
+
+// applyPool carries out the decision about a pool.
+func (r *Reconciler) applyPool(ctx context.Context, p *pass, plan *lifecycle.PoolPlan) error {
 	r.targets.set(plan.Object.UID, plan.Target)
 	for _, s := range plan.Delete {
 		if err := r.deleteFree(ctx, p, s); err != nil {
 			return err
 		}
 	}
-	for range plan.Create {
+	created := 0
+	for ; created < plan.Create; created++ {
+		if created == createBatch {
+			p.unfinished.Store(true)
+			break
+		}
 		s := newSandbox(plan.Object.Namespace, uuid.NewUUID(), plan.Wanted)
 		s.Spec.PoolName = plan.Object.Name
 		err := r.create(ctx, s)
@@ -73,6 +81,7 @@ func (r *Reconciler) keep(ctx context.Context, p *pass, plan *lifecycle.PoolPlan
 			return fmt.Errorf("creating a Sandbox for pool %s/%s: %w", plan.Object.Namespace, plan.Object.Name, err)
 		}
 	}
+	plan.Status.Replicas -= int32(plan.Create - created)
 	return r.writePool(ctx, p, plan)
 }
 
@@ -81,7 +90,7 @@ func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbo
 	err := r.Own.Delete(ctx, s.DeepCopy(), setup.AsRead(s))
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
-		p.outdated.Store(true)
+		p.unfinished.Store(true)
 	case err != nil:
 		return fmt.Errorf("deleting free Sandbox %s/%s: %w", s.Namespace, s.Name, err)
 	default:
@@ -105,7 +114,7 @@ func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *lifecycle.Poo
 	err := r.Own.Status().Patch(ctx, after, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
-		p.outdated.Store(true)
+		p.unfinished.Store(true)
 		return nil
 	case err != nil:
 		return fmt.Errorf("writing the status of SandboxPool %s/%s: %w", before.Namespace, before.Name, err)

@@ -119,6 +119,18 @@ func TestPool_IsFilled_OnceTheFirstSandboxIsReady(t *testing.T) {
 	assert.Empty(t, w.Told(), "that a pool fills is normal")
 }
 
+func TestPool_ALargeOne_IsFilledInBatches(t *testing.T) {
+	w := newPoolWorld(t, 2*createBatch)
+	w.changeRuntime(func(s *omniav1alpha1.AgentRuntimeSandbox) { s.MaxConcurrent = ptr.To[int32](99) })
+	w.Settle(w.r, setuptest.RuntimeName)
+	w.allReady()
+	_, after, err := w.pass()
+	require.NoError(t, err)
+	assert.Len(t, w.sandboxes(), 1+createBatch)
+	assert.EqualValues(t, 1+createBatch, w.pool().Status.Replicas)
+	assert.Equal(t, cachePoll, after)
+}
+
 func TestPool_WaitingClaim_GetsAFreeSandbox(t *testing.T) {
 	w := newPoolWorld(t, 1)
 	w.full()
@@ -202,8 +214,10 @@ func TestPool_WhatIsMissing_IsNamedAndToldOnce_AndThenItFills(t *testing.T) {
 func TestPool_SandboxesAreRefused_SaysWhy(t *testing.T) {
 	w := newPoolWorld(t, 1)
 	w.Fails[createSandbox] = apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no sandboxes on Sundays"))
-	_, _, err := w.pass()
+	_, after, err := w.pass()
 	require.NoError(t, err)
+	assert.Positive(t, after, "no event tells when it is Monday")
+	assert.Zero(t, w.pool().Status.Replicas)
 	assert.Equal(t, v1alpha1.ReasonPodRefused, w.poolReason())
 	assert.Contains(t, v1alpha1.ReadyCondition(w.pool().Status.Conditions).Message, "no sandboxes on Sundays")
 }
@@ -232,6 +246,7 @@ func TestAffectsPlaces_FreeSandboxes(t *testing.T) {
 		s.Spec.ClaimRef, s.Status.Phase = nil, v1alpha1.SandboxPending
 		return s
 	}
+	assert.True(t, affectsPlaces().Create(event.TypedCreateEvent[*v1alpha1.Sandbox]{Object: free(), IsInInitialList: true}), "its pool may be gone")
 	for name, tt := range map[string]struct {
 		change func(*v1alpha1.Sandbox)
 		passes bool

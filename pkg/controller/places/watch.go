@@ -76,10 +76,12 @@ func competes() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 }
 
 // affectsPlaces passes a Sandbox that no longer exists: its place is free, and its claim may need another Sandbox. It also passes a Sandbox of a pool
-// that changes what stands free.
+// that changes what stands free, and those that a new leader finds free: their pool may have been deleted while nobody led.
 func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	return predicate.TypedFuncs[*v1alpha1.Sandbox]{
-		CreateFunc: func(event.TypedCreateEvent[*v1alpha1.Sandbox]) bool { return false },
+		CreateFunc: func(e event.TypedCreateEvent[*v1alpha1.Sandbox]) bool {
+			return e.IsInInitialList && lifecycle.IsFree(e.Object)
+		},
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
 			before, after := e.ObjectOld, e.ObjectNew
 			return before.UID != after.UID || lifecycle.IsFree(before) && (!lifecycle.IsFree(after) || before.Status.Phase != after.Status.Phase ||

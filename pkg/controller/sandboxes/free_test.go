@@ -16,14 +16,32 @@ import (
 // free makes a Sandbox one that a pool keeps.
 func free(s *v1alpha1.Sandbox) { s.Spec.ClaimRef, s.Spec.PoolName = nil, "shell" }
 
-func TestFreeSandbox_ItsPodIsLost_ItEndsAndGetsNoOther(t *testing.T) {
+func TestFreeSandbox_ItsPodIsDeleted_ItEndsAndGetsNoOther(t *testing.T) {
 	w := readyWorld(t, free)
-	w.pod("-0", evicted)
+	w.Delete(w.name+"-0", &corev1.Pod{})
 	did, _, err := w.look()
 	require.NoError(t, err)
 	assert.Contains(t, did, "delete Sandbox")
 	assert.NotContains(t, did, createPod)
 	assert.NotNil(t, w.sandbox().DeletionTimestamp)
+}
+
+func TestFreeSandbox_ItsPodEnds_ItFails_SoThatItsPoolPauses(t *testing.T) {
+	for _, w := range []*world{newWorld(t, free), readyWorld(t, free)} {
+		w.settle()
+		w.pod("-0", evicted)
+		w.settle()
+		assert.Equal(t, v1alpha1.SandboxFailed, w.status().Phase)
+		assert.Contains(t, w.ready().Message, "the node was low on memory")
+		assert.False(t, w.Read(w.name+"-1", &corev1.Pod{}))
+	}
+}
+
+func TestSandboxOfAPool_ItsClaimDoesNotNameItYet_IsLookedAtAgain(t *testing.T) {
+	w := readyWorld(t, func(s *v1alpha1.Sandbox) { s.Spec.PoolName = "shell" })
+	assert.Positive(t, w.Settle(w.r, w.name).RequeueAfter)
+	setuptest.Update(w.World, "a", &v1alpha1.SandboxClaim{}, func(c *v1alpha1.SandboxClaim) { c.Status.SandboxName = w.name })
+	assert.Zero(t, w.Settle(w.r, w.name).RequeueAfter)
 }
 
 func TestFreeSandbox_MayBeEvicted_UntilAClaimHasIt(t *testing.T) {

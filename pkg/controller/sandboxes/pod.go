@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -115,36 +114,6 @@ func (r *Reconciler) checkPod(ctx context.Context, w *work, pod *corev1.Pod) (*c
 	return pod, lifecycle.Obstacle{}, errors.Join(r.restoreOwners(ctx, w, built, pod), r.protect(ctx, w, pod))
 }
 
-// protectAfter is how long after a free Sandbox was bound its pod is protected. The autoscaler watches a node for minutes before it removes it, and while
-// many claims come at once, the cluster has more urgent things to do.
-const protectAfter = 5 * time.Second
-
-// protect tells the cluster autoscaler not to evict the pod, once a claim has the Sandbox.
-func (r *Reconciler) protect(ctx context.Context, w *work, pod *corev1.Pod) error {
-	if w.sandbox.Spec.ClaimRef == nil || pod.Annotations[hostobjects.SafeToEvict] != "true" {
-		return nil
-	}
-	if left := w.boundAt.Add(protectAfter).Sub(r.Clock.Now()); left > 0 {
-		w.requeueAfter = setup.Soonest(w.requeueAfter, min(left, protectAfter)) // the clock of the replica that bound it may be ahead
-		return nil
-	}
-	before := pod.DeepCopy()
-	pod.Annotations[hostobjects.SafeToEvict] = "false"
-	if err := r.Host.Patch(ctx, pod, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("protecting pod %s/%s from eviction: %w", pod.Namespace, pod.Name, err)
-	}
-	return nil
-}
-
-// deleteFree deletes a Sandbox that has lost its pod before any claim got it. If it has changed since it was read, a claim may have it by now.
-func (r *Reconciler) deleteFree(ctx context.Context, s *v1alpha1.Sandbox) error {
-	err := r.Own.Delete(ctx, s.DeepCopy(), setup.AsRead(s))
-	if err == nil || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
-		return errChanged
-	}
-	return fmt.Errorf("deleting Sandbox %s/%s, whose pod is lost: %w", s.Namespace, s.Name, err)
-}
-
 // ended says whether a pod's containers have ended for good, also by eviction.
 func ended(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
@@ -154,8 +123,9 @@ func ended(pod *corev1.Pod) bool {
 // created: so the claim becomes Pending at once, and after a crash the same pod is created.
 func (r *Reconciler) replacePod(ctx context.Context, w *work, lost *corev1.Pod) (*corev1.Pod, lifecycle.Obstacle, error) {
 	s, hasEnded, exists := w.sandbox, lost != nil && ended(lost), lost != nil && lost.DeletionTimestamp == nil
-	if lifecycle.IsFree(s) { // its pool creates another
-		return nil, lifecycle.Obstacle{}, r.deleteFree(ctx, s)
+	if lifecycle.IsFree(s) {
+		obstacle, err := r.endFree(ctx, s, lost)
+		return nil, obstacle, err
 	}
 	if err := r.deleteSlices(ctx, s); err != nil { // the Service must not send requests to the lost pod
 		return nil, lifecycle.Obstacle{}, err

@@ -75,12 +75,15 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, err
 	}
 	if s.Status.Phase == v1alpha1.SandboxFailed {
-		return reconcile.Result{}, nil // it is deleted once its claim is Failed too
+		return reconcile.Result{}, nil // it is deleted once its claim is Failed too, or by its pool
 	}
 	ctx, span := r.JoinSandbox(ctx, s, spans.ReconcileSandbox)
 	w := &work{sandbox: s, before: s.DeepCopy()}
 	if claim != nil && claim.Status.BoundAt != nil {
 		w.boundAt = claim.Status.BoundAt.Time
+	}
+	if claim != nil && s.Spec.PoolName != "" && claim.Status.SandboxName != s.Name {
+		w.requeueAfter = setup.Recheck // if the claim ends before it names this Sandbox, no event leads here
 	}
 	defer func() {
 		span.Stands(string(s.UID), string(s.Status.Phase), v1alpha1.ReadyCondition(s.Status.Conditions).Reason)

@@ -126,9 +126,9 @@ func sandboxOfClaim(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile
 	return setup.Named(claim.Namespace, hostobjects.Name(claim.RuntimeName(), claim.UID)) // its status may not have the name yet
 }
 
-// notReadyFirst makes a new leader begin with the Sandboxes that an acquire may wait for.
+// notReadyFirst makes a new leader begin with the Sandboxes that an acquire may wait for. Nobody waits for a free one, so a pool that fills delays no claim.
 func notReadyFirst(s *v1alpha1.Sandbox, listed bool) int {
-	if listed && s.Status.Phase == v1alpha1.SandboxReady && s.DeletionTimestamp == nil {
+	if lifecycle.IsFree(s) || listed && s.Status.Phase == v1alpha1.SandboxReady && s.DeletionTimestamp == nil {
 		return setup.LowPriority
 	}
 	return setup.NormalPriority
