@@ -20,7 +20,8 @@ What to try next, in this folder. The cluster and the server go on.
    kubectl create --raw %[4]s -f %[5]s
    kubectl describe sbclaim -n %[3]s
    kubectl delete pod -n %[3]s -l omnia.altairalabs.ai/sandbox-agent-runtime=%[6]s    # another takes its place, at the same address
-   kubectl delete sbx -n %[3]s --all                             # each claim gets a new one
+   kubectl delete sbx -n %[3]s --all                             # each claim gets a new one, and the pool is filled again
+   kubectl scale sbp/shell -n %[3]s --replicas=4                 # so many sandboxes stand ready
    kubectl edit csbc shell-small                                 # changes only sandboxes that are created later
    kubectl auth can-i create sandboxclaims.sandbox.omnia --subresource=acquire -n %[3]s --as=system:serviceaccount:%[3]s:%[7]s
 

@@ -8,8 +8,6 @@ import (
 	"os/exec"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/altairalabs/omnia-sandboxes/hack/cluster/info"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -70,7 +68,7 @@ func installServer(ctx context.Context, s *story, c *framework.Cluster) error {
 	})
 }
 
-// applySamples applies the samples and clears what an earlier run left: claims, and the pods that played agents.
+// applySamples applies the samples and clears what an earlier run left: its pool, claims, and the pods that played agents.
 func applySamples(ctx context.Context, s *story, c *framework.Cluster) error {
 	return s.ask("kubectl apply -k manifests/samples, then -k manifests/samples/classes", func() (string, error) {
 		for _, kustomization := range []string{"manifests/samples", "manifests/samples/classes"} {
@@ -78,9 +76,10 @@ func applySamples(ctx context.Context, s *story, c *framework.Cluster) error {
 				return "", err
 			}
 		}
-		all := metav1.ListOptions{}
-		if err := c.Sandbox.SandboxV1alpha1().SandboxClaims(namespace).DeleteCollection(ctx, metav1.DeleteOptions{}, all); err != nil {
-			return "", fmt.Errorf("clearing claims of an earlier run: %w", err)
+		for _, kind := range []string{"sandboxpools.sandbox.omnia", "sandboxclaims.sandbox.omnia"} {
+			if _, err := c.Kubectl(ctx, "delete", kind, "--namespace", namespace, "--all"); err != nil {
+				return "", fmt.Errorf("clearing %s of an earlier run: %w", kind, err)
+			}
 		}
 		if err := clearPods(ctx, c); err != nil {
 			return "", err

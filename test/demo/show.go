@@ -16,6 +16,7 @@ import (
 const (
 	acquirePath = "/apis/sandbox.omnia/v1alpha1/namespaces/" + namespace + "/sandboxclaims/-/acquire"
 	requestFile = "manifests/samples/request.json"
+	poolFile    = "manifests/samples/pool.yaml"
 )
 
 // show tells the whole story.
@@ -34,6 +35,7 @@ func show(ctx context.Context, out io.Writer) error {
 		{"The sandbox server, behind the cluster's aggregator", installServer},
 		{"An AgentRuntime that may have sandboxes, and a class of sandbox", applySamples},
 		{"An agent's pod gets a sandbox and works in it", playAgent},
+		{"A pool keeps sandboxes ready: the agent of the next conversation gets one at once", fillPool},
 		{"The same by hand, twice: one handle is one sandbox", acquireByHand},
 		{"What a person sees", look},
 		{"Somebody else's ServiceAccount asks for the same sandbox", refuseStranger},
@@ -48,15 +50,42 @@ func show(ctx context.Context, out io.Writer) error {
 	return s.installation.Leave()
 }
 
-// playAgent runs the sample agent as Omnia would: in a pod with the runtime's ServiceAccount and labels.
+// playAgent has the agent begin a conversation, for which a sandbox must be started.
 func playAgent(ctx context.Context, s *story, c *framework.Cluster) error {
-	args := []string{"play", "-runtime", runtimeName, "-session", "conversation-1", "-handle", "shell/main"}
+	return converse(ctx, s, c, "conversation-1", func(log string) string { return log })
+}
+
+// fillPool shows how long the same acquire takes when a sandbox stands ready.
+func fillPool(ctx context.Context, s *story, c *framework.Cluster) error {
+	err := s.ask("kubectl apply -f "+poolFile+", and wait until the pool is full", func() (string, error) {
+		for _, args := range [][]string{
+			{"apply", "-f", poolFile},
+			{"wait", "--for=condition=Ready", "--timeout=2m", "--namespace", namespace, "sandboxpools", "--all"},
+		} {
+			if _, err := c.Kubectl(ctx, args...); err != nil {
+				return "", err
+			}
+		}
+		return c.Kubectl(ctx, "get", "sbp", "--namespace", namespace)
+	})
+	if err != nil {
+		return err
+	}
+	return converse(ctx, s, c, "conversation-2", func(log string) string {
+		acquired, _, _ := strings.Cut(log, "\n  connect")
+		return acquired + "\n  ... and goes on as above"
+	})
+}
+
+// converse runs the sample agent as Omnia would: in a pod with the runtime's ServiceAccount and labels. It tells what shown leaves of its log.
+func converse(ctx context.Context, s *story, c *framework.Cluster, session string, shown func(log string) string) error {
+	args := []string{"play", "-runtime", runtimeName, "-session", session, "-handle", "shell/main"}
 	return s.ask("a pod with ServiceAccount "+facade+" runs: agent "+strings.Join(args, " "), func() (string, error) {
 		log, code, err := c.RunPod(ctx, pod("demo-agent", facade, args...))
 		if err == nil && code != 0 {
 			err = fmt.Errorf("the agent ended with exit code %d: %s", code, log)
 		}
-		return log, errors.Join(err, clearPods(ctx, c))
+		return shown(log), errors.Join(err, clearPods(ctx, c))
 	})
 }
 
@@ -104,7 +133,7 @@ func acquire(ctx context.Context, c *framework.Cluster, kubeconfig string) (*v1a
 
 func look(ctx context.Context, s *story, c *framework.Cluster) error {
 	for _, args := range [][]string{
-		{"get", "sbclaim,sbx", "--namespace", namespace},
+		{"get", "sbclaim,sbx,sbp", "--namespace", namespace},
 		{"get", "csbc"},
 		{"get", "pods,services,endpointslices,networkpolicies", "--namespace", namespace},
 	} {

@@ -120,7 +120,9 @@ func (c *Cluster) uninstall(ctx context.Context, overlay string) error {
 	for _, step := range [][]string{
 		// Nobody acquires any more; then the sandboxes go while there is still somebody who knows whose they are.
 		{"delete", "clusterrole", "omnia-sandboxes:acquire", "--ignore-not-found"},
+		{"delete", "sandboxpools.sandbox.omnia", "--all", "--all-namespaces"},
 		{"delete", "sandboxclaims.sandbox.omnia", "--all", "--all-namespaces", "--cascade=foreground"},
+		{"delete", "sandboxes.sandbox.omnia", "--all", "--all-namespaces"},
 	} {
 		if _, err := c.Kubectl(ctx, step...); err != nil {
 			return fmt.Errorf("uninstalling: %w", err)

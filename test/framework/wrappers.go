@@ -223,3 +223,11 @@ func (w *ClaimWrapper) Handle(handle string) *ClaimWrapper {
 func MakeAcquire(runtime, session, handle string) *v1alpha1.SandboxAcquire {
 	return &v1alpha1.SandboxAcquire{Spec: v1alpha1.SandboxAcquireSpec{AgentRuntime: runtime, SessionID: session, Handle: handle}}
 }
+
+// MakePool is a SandboxPool for a sandbox of a runtime. It has the sandbox's name.
+func MakePool(namespace, runtime, sandbox string, replicas int32) *v1alpha1.SandboxPool {
+	return &v1alpha1.SandboxPool{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: sandbox},
+		Spec:       v1alpha1.SandboxPoolSpec{AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: runtime}, Sandbox: sandbox, Replicas: &replicas},
+	}
+}

@@ -91,7 +91,7 @@ func faultsOf(k told, where []string, answers []answer) (faults []string) {
 }
 
 // haveHistory lets a server do something of each kind that it counts: a sandbox that is acquired, touched and released, a
-// call that does not wait, a refusal, and a claim that fails.
+// call that does not wait, a refusal, a claim that fails, and a pool that cannot be filled.
 func haveHistory(t *testing.T, c *framework.Cluster) {
 	t.Helper()
 	namespace := c.Namespace(t)
@@ -120,6 +120,8 @@ func haveHistory(t *testing.T, c *framework.Cluster) {
 
 	c.Create(t, framework.MakeClaim("lost", namespace, runtimeName, "no-such-class").Obj())
 	c.Claim(t, namespace, "lost", framework.Failed)
+
+	c.Create(t, framework.MakePool(namespace, runtimeName, "no-such", 1))
 }
 
 // documented are the metrics of the table in docs/operations.md, with their labels.

@@ -67,6 +67,7 @@ var well = slices.Concat(
 		steady("sandbox_omnia_claims", server+`, phase="Bound", reason="SandboxReady"`, 500),
 		steady("sandbox_omnia_claims", server+`, phase="Failed", reason="ClassNotFound"`, 2),
 		steady("sandbox_omnia_claims_weakened", server, 0), steady("sandbox_omnia_claims_egress_unresolved", server, 0),
+		steady("sandbox_omnia_pools_empty", server, 0),
 		growing(ended, server+`, cause="Released"`, 2), growing(ended, server+`, cause="Idle"`, 0.5),
 		growing(ended, server+`, cause="SandboxNeverReady"`, 0), growing(ended, server+`, cause="QueueWaitExceeded"`, 0),
 		growing("sandbox_omnia_withdrawals_total", server+`, cause="hung_up"`, 0.1),
@@ -163,6 +164,10 @@ var scenarios = map[string]scenario{
 	"SandboxCallersGiveUp": {
 		fires: []string{growing("sandbox_omnia_withdrawals_total", server+`, cause="lease_expired"`, 1)},
 		quiet: []string{growing("sandbox_omnia_withdrawals_total", server+`, cause="session_limit"`, 9)},
+	},
+	"SandboxPoolsEmpty": {
+		fires: []string{steady("sandbox_omnia_pools_empty", server, 1)},
+		quiet: []string{fmt.Sprintf("sandbox_omnia_pools_empty{%s} 0x%d 1x8", server, at-9)}, // not for long
 	},
 	"SandboxIsolationWeakened": {
 		fires: []string{steady("sandbox_omnia_claims_weakened", server, 1)},

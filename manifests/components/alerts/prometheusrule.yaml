@@ -221,6 +221,19 @@ spec:
               Whoever waited for them hung up or never asked again. Callers whose own deadline is shorter than the queue is
               long look like this, and so do agents that crash: docs/lifecycle.md, "Who waits".
 
+    - name: sandbox-omnia.pools
+      rules:
+        - alert: SandboxPoolsEmpty
+          expr: sum(sandbox_omnia_pools_empty) > 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value }} SandboxPools have no sandbox ready"
+            description: >-
+              New conversations wait until a sandbox has started for them. kubectl get sbp -A shows the pools with READY 0, and the
+              reason; with -o wide, the message says what to do: docs/lifecycle.md, "Sandboxes that stand ready".
+
     - name: sandbox-omnia.isolation
       rules:
         - alert: SandboxIsolationWeakened
