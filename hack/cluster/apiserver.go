@@ -2,6 +2,8 @@ package main
 
 import "fmt"
 
+const auditPolicy = "audit.yaml"
+
 // apiServer is kube-apiserver, with aggregation set up the way kubeadm does. It routes to the endpoints of an
 // APIService's Service itself, so an aggregated server may run outside the cluster behind a hand-made EndpointSlice.
 func (c *cluster) apiServer() component {
@@ -19,6 +21,8 @@ func (c *cluster) apiServer() component {
 			// The second is what a stricter cluster has: whoever sets an owner reference that blocks must be allowed to.
 			"--enable-admission-plugins=NodeRestriction,OwnerReferencesPermissionEnforcement",
 			"--allow-privileged=true",
+			"--audit-policy-file=" + c.config(auditPolicy),
+			"--audit-log-path=" + c.dir("log", "audit.log"),
 
 			"--etcd-servers=" + etcdURL,
 			"--etcd-prefix=/registry",

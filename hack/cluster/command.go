@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/exec"
 	"strings"
 	"text/template"
@@ -26,6 +27,15 @@ func render(name string, data any) ([]byte, error) {
 		return nil, fmt.Errorf("filling in config template: %w", err)
 	}
 	return buf.Bytes(), nil
+}
+
+// writeConfig renders a config template into the cluster's folder.
+func (l layout) writeConfig(name string, data any) error {
+	config, err := render(name, data)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(l.config(name), config, 0o644)
 }
 
 // configDigest stands for all config templates, so that a cluster that was started with others is not taken for this one.

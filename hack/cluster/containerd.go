@@ -22,7 +22,7 @@ func otherRuncRoot() string { return filepath.Join(machineDir, otherHandler) }
 
 // containerd runs the containers, through runc. What has short-lived state or a socket lies in machineDir.
 func (c *cluster) containerd() (component, error) {
-	config, err := render("containerd.toml", map[string]string{
+	err := c.writeConfig("containerd.toml", map[string]string{
 		"Root":          c.state("containerd"),
 		"State":         filepath.Join(machineDir, "containerd"),
 		"Socket":        containerdSocket(),
@@ -36,9 +36,6 @@ func (c *cluster) containerd() (component, error) {
 		"PauseImage":    pauseImage,
 	})
 	if err != nil {
-		return component{}, err
-	}
-	if err := os.WriteFile(c.config("containerd.toml"), config, 0o644); err != nil {
 		return component{}, err
 	}
 	return component{

@@ -15,7 +15,7 @@ const realNodeLabel = "sandbox.omnia/node=real"
 
 // kubelet is the real node.
 func (c *cluster) kubelet() (component, error) {
-	config, err := render("kubelet.yaml", map[string]any{
+	err := c.writeConfig("kubelet.yaml", map[string]any{
 		"NodeIP":        c.nodeIP,
 		"Port":          kubeletPort,
 		"HealthPort":    kubeletHealthPort,
@@ -29,9 +29,6 @@ func (c *cluster) kubelet() (component, error) {
 		return component{}, err
 	}
 	if err := os.WriteFile(c.config("resolv.conf"), nil, 0o644); err != nil {
-		return component{}, err
-	}
-	if err := os.WriteFile(c.config("kubelet.yaml"), config, 0o644); err != nil {
 		return component{}, err
 	}
 	return component{

@@ -1,13 +1,10 @@
 package main
 
-import (
-	"fmt"
-	"os"
-)
+import "fmt"
 
 // kubeProxy makes Services reachable, from pods and from the machine itself.
 func (c *cluster) kubeProxy() (component, error) {
-	config, err := render("kube-proxy.yaml", map[string]any{
+	err := c.writeConfig("kube-proxy.yaml", map[string]any{
 		"Kubeconfig":  c.kubeconfig("kube-proxy"),
 		"PodCIDR":     podCIDR,
 		"NodeName":    nodeName,
@@ -15,9 +12,6 @@ func (c *cluster) kubeProxy() (component, error) {
 		"MetricsPort": kubeProxyMetricsPort,
 	})
 	if err != nil {
-		return component{}, err
-	}
-	if err := os.WriteFile(c.config("kube-proxy.yaml"), config, 0o644); err != nil {
 		return component{}, err
 	}
 	return component{

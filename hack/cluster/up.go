@@ -165,6 +165,9 @@ func (c *cluster) start(ctx context.Context) error {
 	if err := writeKubeconfigs(c.layout, c.server()); err != nil {
 		return err
 	}
+	if err := c.writeConfig(auditPolicy, nil); err != nil {
+		return err
+	}
 	if err := c.startAndAwait(ctx, c.etcd(), c.apiServer()); err != nil {
 		return err
 	}

@@ -106,6 +106,14 @@ func (c *Cluster) Claim(t testing.TB, namespace, name string, wanted func(*v1alp
 	return claim
 }
 
+// FreeSandboxes waits until a namespace has this many Sandboxes that are free and Ready, and gives them.
+func (c *Cluster) FreeSandboxes(t testing.TB, namespace string, count int) []v1alpha1.Sandbox {
+	t.Helper()
+	return Eventually(t, PodTimeout, fmt.Sprintf("%d Sandboxes stand free", count), func(ctx context.Context) (*v1alpha1.SandboxList, error) {
+		return c.Sandbox.SandboxV1alpha1().Sandboxes(namespace).List(ctx, metav1.ListOptions{FieldSelector: "spec.claimRef.name=,status.phase=Ready"})
+	}, func(free *v1alpha1.SandboxList) bool { return len(free.Items) == count }).Items
+}
+
 // Eventually reads again and again until what it read is as wanted, and gives it. The test fails after the timeout,
 // showing what was read last, or why nothing could be read.
 func Eventually[T any](t testing.TB, timeout time.Duration, what string, read func(context.Context) (T, error), wanted func(T) bool) T {

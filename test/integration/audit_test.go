@@ -1,15 +1,16 @@
 package integration
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -52,20 +53,39 @@ func auditing(dir string) ([]string, error) {
 func audited(t *testing.T, id types.UID) auditv1.Event {
 	t.Helper()
 	return framework.Eventually(t, framework.Shortly, "request "+string(id)+" is in the audit log", func(context.Context) (auditv1.Event, error) {
-		data, err := os.ReadFile(shared.auditLog)
-		if err != nil {
-			return auditv1.Event{}, err
+		events, err := auditEvents(shared.auditLog)
+		if i := slices.IndexFunc(events, func(event auditv1.Event) bool { return event.AuditID == id }); i >= 0 {
+			return events[i], nil
 		}
-		lines := bufio.NewScanner(bytes.NewReader(data))
-		lines.Buffer(nil, len(data)+1)
-		for lines.Scan() {
-			var event auditv1.Event
-			if json.Unmarshal(lines.Bytes(), &event) == nil && event.AuditID == id {
-				return event, nil
+		return auditv1.Event{}, err
+	}, func(event auditv1.Event) bool { return event.AuditID == id })
+}
+
+// auditEvents reads an audit log, without a last line that is still being written.
+func auditEvents(file string) (events []auditv1.Event, err error) {
+	data, err := os.ReadFile(file)
+	for line := range bytes.Lines(data) {
+		var event auditv1.Event
+		if json.Unmarshal(line, &event) == nil {
+			events = append(events, event)
+		}
+	}
+	return events, err
+}
+
+// hostCalls returns a function that tells what the servers have asked of kube-apiserver from now on, by its audit log: each a verb and a resource.
+func (w *world) hostCalls() func() []string {
+	since := time.Now()
+	return func() (calls []string) {
+		events, err := auditEvents(filepath.Join(w.Info.Dir, "log", "audit.log"))
+		require.NoError(w.t, err)
+		for _, event := range events {
+			if event.RequestReceivedTimestamp.After(since) && event.ObjectRef != nil {
+				calls = append(calls, event.Verb+" "+event.ObjectRef.Resource)
 			}
 		}
-		return auditv1.Event{}, lines.Err()
-	}, func(event auditv1.Event) bool { return event.AuditID == id })
+		return calls
+	}
 }
 
 // call does an action as the agent, and gives the answer and the audit ID, which the front proxy hands on.

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
@@ -20,11 +19,7 @@ import (
 // makePool creates a pool for a sandbox of the runtime, and names it after that.
 func (s *small) makePool(sandbox string, replicas int32) {
 	s.t.Helper()
-	_, err := s.Sandbox.SandboxV1alpha1().SandboxPools(s.namespace).Create(s.t.Context(), &v1alpha1.SandboxPool{
-		ObjectMeta: metav1.ObjectMeta{Name: sandbox},
-		Spec:       v1alpha1.SandboxPoolSpec{AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: smallName}, Sandbox: sandbox, Replicas: ptr.To(replicas)},
-	}, metav1.CreateOptions{})
-	require.NoError(s.t, err)
+	s.Create(s.t, framework.MakePool(s.namespace, smallName, sandbox, replicas))
 }
 
 // pool waits until a pool is as described.
@@ -149,37 +144,28 @@ func TestPool_WhatIsMissing_IsNamed_AndThePoolFillsOnceItIsThere(t *testing.T) {
 	s.full("later-shell", 1)
 }
 
-// While nobody leads, a free Sandbox is bound all the same, and the host cluster is not asked for anything.
-func TestPool_NoLeader_AnAcquireTakesAFreeSandbox_WithoutAWriteToTheHost(t *testing.T) {
+// While nobody leads, a free Sandbox is bound all the same. The host cluster is only asked who the caller is and what it may do.
+func TestPool_NoLeader_AnAcquireTakesAFreeSandbox_WithoutACallToTheHost(t *testing.T) {
 	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(20) })
-	s.makePool("shell", 6)
-	s.full("shell", 6)
+	calls := s.hostCalls()
+	s.makePool("shell", 5)
+	s.full("shell", 5)
 	leader, other := s.leader()
-	s.startsAgain()
 	agent := s.agentOf(other)
-	_, err := s.acquireOf(t.Context(), agent, "first", handle, 0) // it is authenticated and authorized, which is remembered
-	require.NoError(t, err)
-	s.full("shell", 6)
+	s.hasWritten(leader)
+	require.Contains(t, calls(), "create pods", "the audit log shows what the server does")
+	s.startsAgain()
 	require.NoError(t, leader.Kill())
 	require.NoError(t, leader.RemoveEndpoint(t.Context()))
-	writes := func() float64 {
-		var sum float64
-		for _, method := range []string{"POST", "PUT", "PATCH", "DELETE"} {
-			count, err := s.metric(t.Context(), other, "/metrics", "rest_client_requests_total", map[string]string{"method": method})
-			require.NoError(t, err)
-			sum += count
-		}
-		return sum
-	}
-	before := writes()
+	calls = s.hostCalls()
 	for i := range 5 {
 		got, err := s.acquireOf(t.Context(), agent, fmt.Sprint("s", i), handle, 0)
 		require.NoError(t, err)
 		assert.Equal(t, v1alpha1.PhaseBound, got.Phase)
 	}
-	after := writes()
 	leads, err := s.leads(t.Context(), other)
 	require.NoError(t, err)
 	require.False(t, leads, "the other has taken over meanwhile, so that this shows nothing")
-	assert.InDelta(t, before, after, 0)
+	t.Logf("the host's audit log has of the server: %q", calls())
+	assert.Subset(t, []string{"create tokenreviews", "create subjectaccessreviews"}, calls())
 }

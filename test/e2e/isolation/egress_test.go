@@ -56,6 +56,26 @@ func TestEgressAbsent_NothingIsReached(t *testing.T) {
 	))
 }
 
+func TestFreeSandbox_ReachesNothing_BeforeItIsBound(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, nil)
+	victim := w.bound(plain, "victim")
+	w.Create(t, framework.MakePool(w.namespace, runtimeName, plain, 1))
+	pod, err := w.Kube.CoreV1().Pods(w.namespace).Get(t.Context(), w.FreeSandboxes(t, w.namespace, 1)[0].Status.PodName, metav1.GetOptions{})
+	require.NoError(t, err)
+	targets := append(beyond(),
+		dns("no egress: DNS", "udp", shared.resolverIP+":53"),
+		tcp("no egress: the kubelet", w.Info.NodeIP+":10250"),
+		tcp("no egress: kube-apiserver", strings.TrimPrefix(w.Info.Server, "https://")),
+		tcp("no egress: a sandbox that is in use", victim.address()),
+	)
+	for i := range targets {
+		targets[i].promise = "free, " + targets[i].promise
+	}
+	(&sandbox{world: w, pod: pod}).shut(t, targets)
+	require.Equal(t, pod.UID, w.bound(plain, "next").pod.UID, "the next claim gets the pod that was attacked")
+}
+
 // beyond is what lies beyond the cluster.
 func beyond() []target {
 	return []target{
