@@ -53,14 +53,6 @@ func (f *field) costs(ctx context.Context) (report.Section, error) {
 // writeRows tell writes, all and by what was written. Events, which are for people, are told apart.
 func writeRows(where string, ours, floor []meter.Write) []report.Row {
 	beside := map[string]int{}
-	all := func(writes []meter.Write, events bool) (n int) {
-		for _, w := range writes {
-			if w.Event() == events {
-				n += w.Count
-			}
-		}
-		return n
-	}
 	for _, w := range floor {
 		beside[w.String()] = w.Count
 	}
@@ -71,13 +63,26 @@ func writeRows(where string, ours, floor []meter.Write) []report.Row {
 		}
 		return out
 	}
-	rows := []report.Row{row("writes of a life, without Events", all(ours, false), all(floor, false)), row("Events of a life", all(ours, true), all(floor, true))}
+	rows := []report.Row{
+		row("writes of a life, without Events", countWrites(ours, false), countWrites(floor, false)),
+		row("Events of a life", countWrites(ours, true), countWrites(floor, true)),
+	}
 	for _, w := range ours {
 		if !w.Event() && 2*w.Count >= livesCounted { // what only some lives need tells nothing here
 			rows = append(rows, row(w.String(), w.Count, beside[w.String()]))
 		}
 	}
 	return rows
+}
+
+// countWrites counts either the Events or all other writes.
+func countWrites(writes []meter.Write, events bool) (n int) {
+	for _, w := range writes {
+		if w.Event() == events {
+			n += w.Count
+		}
+	}
+	return n
 }
 
 func perLife(count int) float64 { return float64(count) / livesCounted }

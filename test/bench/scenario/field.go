@@ -114,12 +114,10 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 		rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"services", "pods"}, Verbs: []string{"create", "delete"}},
 		rbacv1.PolicyRule{APIGroups: []string{appsv1.GroupName}, Resources: []string{"deployments"}, Verbs: []string{"create", "delete"}},
 		rbacv1.PolicyRule{APIGroups: []string{networkingv1.GroupName}, Resources: []string{"networkpolicies"}, Verbs: []string{"create", "delete"}})...)
-	for _, object := range objects {
-		if err := f.Client.Create(ctx, object); err != nil {
-			return fmt.Errorf("making %T %s: %w", object, object.GetName(), err)
-		}
+	err := f.create(ctx, objects)
+	if err != nil {
+		return err
 	}
-	var err error
 	if f.agentConfig, err = f.AsServiceAccount(ctx, f.namespace, runtimeName+"-facade"); err != nil {
 		return err
 	}
@@ -132,6 +130,15 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 	}
 	f.builder, err = kubernetes.NewForConfig(builder)
 	return err
+}
+
+func (b *Bench) create(ctx context.Context, objects []framework.Object) error {
+	for _, object := range objects {
+		if err := b.Client.Create(ctx, object); err != nil {
+			return fmt.Errorf("making %T %s: %w", object, object.GetName(), err)
+		}
+	}
+	return nil
 }
 
 // direct is the runtime's ServiceAccount past the aggregator; nil if there is no way there.

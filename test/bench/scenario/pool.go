@@ -6,65 +6,98 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// makePool creates a pool for the sandbox that runs there, and waits until it is full.
-func (f *field) makePool(ctx context.Context, where string, replicas int32) error {
-	pool := &v1alpha1.SandboxPool{ObjectMeta: metav1.ObjectMeta{Name: where}, Spec: v1alpha1.SandboxPoolSpec{
-		AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: f.runtime}, Sandbox: where, Replicas: ptr.To(replicas),
-	}}
-	if _, err := f.Sandbox.SandboxV1alpha1().SandboxPools(f.namespace).Create(ctx, pool, metav1.CreateOptions{}); err != nil {
-		return fmt.Errorf("making a pool: %w", err)
-	}
-	return f.awaitPool(ctx, where)
+const (
+	// settleTimeout bounds the wait until a pool is full.
+	settleTimeout = 10 * time.Minute
+	// settlePause is the time between two looks at a pool, and for what still follows when a pool is full, such as Events.
+	settlePause = 200 * time.Millisecond
+)
+
+// pool is a SandboxPool or the peer's SandboxWarmPool, whose fields for their sizes have the same names. It is the only pool of its namespace.
+type pool struct {
+	*Bench
+	object *unstructured.Unstructured
 }
 
-// scalePool changes how many sandboxes stand free there, and waits until they do.
-func (f *field) scalePool(ctx context.Context, where string, replicas int32) error {
-	pools := f.Sandbox.SandboxV1alpha1().SandboxPools(f.namespace)
-	scale, err := pools.GetScale(ctx, where, metav1.GetOptions{})
+func newObject(kind schema.GroupVersionKind, namespace, name string, spec map[string]any) *unstructured.Unstructured {
+	object := &unstructured.Unstructured{Object: map[string]any{"spec": spec}}
+	object.SetGroupVersionKind(kind)
+	object.SetNamespace(namespace)
+	object.SetName(name)
+	return object
+}
+
+// makePool creates an empty pool of the field's runtime.
+func (f *field) makePool(ctx context.Context) (pool, error) {
+	made := framework.MakePool(f.namespace, f.runtime, f.place(), 0)
+	kind := v1alpha1.SchemeGroupVersion.WithKind(v1alpha1.SandboxPoolKind)
+	return pool{f.Bench, newObject(kind, made.Namespace, made.Name, nil)}, f.Client.Create(ctx, made)
+}
+
+func (p pool) scale(ctx context.Context, replicas int) error {
+	return p.Client.Patch(ctx, p.object, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas)))
+}
+
+// settle scales the pool, and waits until this many sandboxes stand free, and the namespace has no others than those in use.
+func (p pool) settle(ctx context.Context, free, inUse int) error {
+	if err := p.scale(ctx, free); err != nil {
+		return fmt.Errorf("scaling a %s: %w", p.object.GetKind(), err)
+	}
+	err := wait.PollUntilContextTimeout(ctx, settlePause, settleTimeout, true, func(ctx context.Context) (bool, error) {
+		if err := p.Client.Get(ctx, client.ObjectKeyFromObject(p.object), p.object); err != nil {
+			return false, err
+		}
+		if ready, _, err := unstructured.NestedInt64(p.object.Object, "status", "readyReplicas"); int(ready) != free {
+			return false, err
+		}
+		return p.has(ctx, free+inUse)
+	})
 	if err != nil {
-		return fmt.Errorf("reading a pool's scale: %w", err)
+		return fmt.Errorf("waiting for a %s of %d, whose status is %v: %w", p.object.GetKind(), free, p.object.Object["status"], err)
 	}
-	scale.Spec.Replicas = replicas
-	if _, err := pools.UpdateScale(ctx, where, scale, metav1.UpdateOptions{}); err != nil {
-		return fmt.Errorf("scaling a pool: %w", err)
-	}
-	return f.awaitPool(ctx, where)
+	return pause(ctx, settlePause)
 }
 
-// awaitPool waits until as many sandboxes stand free as should.
-func (f *field) awaitPool(ctx context.Context, where string) error {
-	for {
-		pool, err := f.Sandbox.SandboxV1alpha1().SandboxPools(f.namespace).Get(ctx, where, metav1.GetOptions{})
+// has says whether the pool's namespace has the objects of this many sandboxes.
+func (p pool) has(ctx context.Context, sandboxes int) (bool, error) {
+	for _, kind := range []metav1.TypeMeta{
+		{APIVersion: "v1", Kind: "PodList"}, {APIVersion: "v1", Kind: "ServiceList"}, {APIVersion: "discovery.k8s.io/v1", Kind: "EndpointSliceList"},
+	} {
+		list := &metav1.PartialObjectMetadataList{TypeMeta: kind}
+		if err := p.Client.List(ctx, list, client.InNamespace(p.object.GetNamespace())); err != nil || len(list.Items) != sandboxes {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// poolMaker acquires sandboxes that may be of a pool, and so are not named after their claims.
+func (f *field) poolMaker() maker {
+	ours, _ := f.makers(f.place())
+	ours.remove = func(ctx context.Context, session string) error {
+		claims, err := f.Sandbox.SandboxV1alpha1().SandboxClaims(f.namespace).List(ctx, metav1.ListOptions{FieldSelector: "spec.sessionID=" + session})
 		if err != nil {
-			return fmt.Errorf("reading a pool: %w", err)
+			return fmt.Errorf("finding the claims of session %s: %w", session, err)
 		}
-		if pool.Status.ReadyReplicas == *pool.Spec.Replicas && pool.Status.Replicas == *pool.Spec.Replicas {
-			return nil
-		}
-		if err := pause(ctx, 20*time.Millisecond); err != nil {
-			return fmt.Errorf("waiting for the pool, of which %d of %d stand free: %w", pool.Status.ReadyReplicas, *pool.Spec.Replicas, err)
-		}
-	}
-}
-
-// endWarm releases a session whose sandbox is of a pool, and waits until nothing of that is left.
-func (f *field) endWarm(ctx context.Context, session string) error {
-	claims, err := f.Sandbox.SandboxV1alpha1().SandboxClaims(f.namespace).List(ctx, metav1.ListOptions{FieldSelector: "spec.sessionID=" + session})
-	if err != nil {
-		return fmt.Errorf("finding the claims of session %s: %w", session, err)
-	}
-	if _, err := f.release(ctx, session); err != nil {
-		return err
-	}
-	for i := range claims.Items {
-		if err := f.timelines.await(ctx, claims.Items[i].Status.SandboxName, allGone); err != nil {
+		if _, err := f.release(ctx, session); err != nil {
 			return err
 		}
+		for i := range claims.Items {
+			if err := f.timelines.await(ctx, claims.Items[i].Status.SandboxName, allGone); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
-	return nil
+	return ours
 }

@@ -35,6 +35,7 @@ func All() []Scenario {
 		{ID: "waiters", About: "what acquires that wait cost others, and what each costs the server", play: playWaiters},
 		{ID: "fresh", About: "a new claim to Bound and its release to all gone beside a bare Deployment, Service and NetworkPolicy, step by step", play: playFresh},
 		{ID: "warm", About: "a new claim that gets a free sandbox of a pool, one at a time beside a GET, and 100 and 200 at once", play: playWarm},
+		{ID: "peer", About: "cold and warm sandboxes, their writes and memory beside kubernetes-sigs/agent-sandbox", own: true, full: true, play: playPeer},
 		{ID: "burst", About: "128 new claims at once, and how long a ready sandbox waits behind those that are still created", full: true, play: playBurst},
 		{ID: "pod", About: "what a Deployment around its pod would cost, and how soon an evicted sandbox is back", full: true, play: playPod},
 		{ID: "queue", About: "a freed slot to the next waiter Bound with a hundred claims Queued", play: playQueue},

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/ptr"
@@ -61,7 +62,8 @@ type timeline struct {
 	routed   bool                // its Service has a ready endpoint
 	freed    time.Time           // when its Sandbox was seen to be gone, and so its place to be free
 	claim    *v1alpha1.SandboxClaim
-	changed  chan struct{} // closed at the next change
+	peer     map[string]any // the peer's claim or Sandbox
+	changed  chan struct{}  // closed at the next change
 }
 
 // watch begins the timelines of the sandboxes of one namespace, and of the bare ones of another.
@@ -79,15 +81,9 @@ func watch(ctx context.Context, c *framework.Cluster, namespace, bareNamespace s
 		watched = append(watched, factory.Networking().V1().NetworkPolicies().Informer(), factory.Core().V1().Services().Informer(),
 			factory.Core().V1().Pods().Informer(), factory.Discovery().V1().EndpointSlices().Informer())
 	}
-	for _, informer := range watched {
-		if _, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
-			AddFunc:    func(object any) { t.see(object, false) },
-			UpdateFunc: func(_, object any) { t.see(object, false) },
-			DeleteFunc: func(object any) { t.see(object, true) },
-		}); err != nil {
-			cancel()
-			return nil, fmt.Errorf("watching namespaces %s and %s: %w", namespace, bareNamespace, err)
-		}
+	if err := t.follow(watched...); err != nil {
+		cancel()
+		return nil, fmt.Errorf("watching namespaces %s and %s: %w", namespace, bareNamespace, err)
 	}
 	own.Start(ctx.Done())
 	own.WaitForCacheSync(ctx.Done())
@@ -96,6 +92,20 @@ func watch(ctx context.Context, c *framework.Cluster, namespace, bareNamespace s
 		factory.WaitForCacheSync(ctx.Done())
 	}
 	return t, ctx.Err()
+}
+
+// follow takes in the events of informers.
+func (t *timelines) follow(watched ...cache.SharedIndexInformer) error {
+	for _, informer := range watched {
+		if _, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
+			AddFunc:    func(object any) { t.see(object, false) },
+			UpdateFunc: func(_, object any) { t.see(object, false) },
+			DeleteFunc: func(object any) { t.see(object, true) },
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *timelines) close() { t.cancel() }
@@ -140,6 +150,8 @@ func keyOf(object client.Object) string {
 		return hostobjects.Name(o.RuntimeName(), o.UID) // it gets a Sandbox of this name
 	case *v1alpha1.Sandbox:
 		return o.Name
+	case *unstructured.Unstructured:
+		return peerKey(o.GroupVersionKind(), o.GetName())
 	}
 	if bare := object.GetLabels()[bareLabel]; bare != "" {
 		return bare
@@ -170,6 +182,8 @@ func (s *timeline) take(object client.Object, gone bool) []step {
 			s.freed = time.Now()
 		}
 		return having([]step{stepPlaced}, o.Status.Phase == v1alpha1.SandboxReady, stepReady)
+	case *unstructured.Unstructured:
+		s.peer = o.Object
 	case *networkingv1.NetworkPolicy:
 		return []step{stepPolicy}
 	case *corev1.Service:
