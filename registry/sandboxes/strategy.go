@@ -67,6 +67,7 @@ func (strategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
 func (s strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
 	box := obj.(*sandbox.Sandbox)
 	box.Generation = 1
+	box.ManagedFields = nil // so later writes track none either: the server alone writes spec and status, and each write and watch event would carry them
 	if !slices.Contains(box.Finalizers, v1alpha1.FinalizerHost) {
 		box.Finalizers = append(box.Finalizers, v1alpha1.FinalizerHost)
 	}
