@@ -40,6 +40,9 @@ func TestDiscovery_Golden(t *testing.T) {
 		{Name: "sandboxes", SingularName: "sandbox", Namespaced: true, Kind: "Sandbox", Verbs: allVerbs, ShortNames: []string{"sbx"}},
 		{Name: "sandboxes/scale", Namespaced: true, Group: "autoscaling", Version: "v1", Kind: "Scale", Verbs: metav1.Verbs{"get"}},
 		{Name: "sandboxes/status", Namespaced: true, Kind: "Sandbox", Verbs: statusVerbs},
+		{Name: "sandboxpools", SingularName: "sandboxpool", Namespaced: true, Kind: "SandboxPool", Verbs: allVerbs, ShortNames: []string{"sbp"}},
+		{Name: "sandboxpools/scale", Namespaced: true, Group: "autoscaling", Version: "v1", Kind: "Scale", Verbs: statusVerbs},
+		{Name: "sandboxpools/status", Namespaced: true, Kind: "SandboxPool", Verbs: statusVerbs},
 	}, list.APIResources)
 }
 

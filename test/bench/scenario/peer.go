@@ -85,7 +85,7 @@ func playPeer(ctx context.Context, b *Bench) (out []report.Section, err error) {
 	}{
 		{"cold", "a sandbox that must be started", cold.times}, {"warm", "a sandbox that stands ready", warm.times},
 		{"cold-writes", "writes to the host API for a cold sandbox", cold.writes}, {"warm-writes", "writes to the host API for a warm sandbox", warm.writes},
-		{"memory", "memory of the server and of the peer's controller", warm.memory},
+		{"memory", "memory of the server and of the peer's controller", comparison{b, "cold", cold.contenders[:2]}.memory},
 	} {
 		b.say("%-10s %s", "peer", part.title)
 		rows, err := part.measure(ctx)

@@ -18,7 +18,7 @@ import (
 
 const (
 	// settleTimeout bounds the wait until a pool is full.
-	settleTimeout = 10 * time.Minute
+	settleTimeout = 3 * time.Minute
 	// settlePause is the time between two looks at a pool, and for what still follows when a pool is full, such as Events.
 	settlePause = 200 * time.Millisecond
 )
