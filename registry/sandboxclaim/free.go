@@ -3,6 +3,9 @@ package sandboxclaim
 import (
 	"context"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -31,6 +34,22 @@ const (
 	resultOutdated = "outdated"
 	resultTaken    = "taken"
 )
+
+// takeFree creates the claim without first asking etcd whether it exists, if this replica knows of none and has a free Sandbox. That saves one of three
+// round trips, and the create finds out anyway. It gives nil unless the claim is Bound now: whatever else happened, the steps that follow see it.
+func (a *acquisition) takeFree(ctx context.Context) *sandbox.SandboxClaim {
+	if a.mustExist || a.dryRun {
+		return nil
+	}
+	_, err := a.claims.store.Get(asClaims(ctx), a.name, &metav1.GetOptions{ResourceVersion: fromCache})
+	if !apierrors.IsNotFound(err) || !a.free.Any(a.owner.Namespace, a.key.runtime, a.sandbox.Name) {
+		return nil
+	}
+	if claim, err := a.create(ctx, lifecycle.AcquireFacts{}); err == nil && claim.Status.Phase == sandbox.PhaseBound {
+		return claim
+	}
+	return nil
+}
 
 // search finds free Sandboxes for a new claim.
 type search struct {

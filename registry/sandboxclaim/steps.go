@@ -44,6 +44,9 @@ type acquisition struct {
 
 // run acquires, and cleans up if the caller hangs up meanwhile.
 func (a *acquisition) run(ctx context.Context) (*sandbox.SandboxClaim, error) {
+	if claim := a.takeFree(ctx); claim != nil {
+		return claim, nil
+	}
 	claim, err := a.stepUntilAnswered(ctx)
 	if ctx.Err() != nil {
 		a.withdraw(ctx)

@@ -72,7 +72,7 @@ func metricsAPI(value *atomic.Int64) http.HandlerFunc {
 
 func TestPool_IsScaledByAHorizontalPodAutoscaler(t *testing.T) {
 	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(20) })
-	s.makePool("shell", 1)
+	s.makePool(1)
 	s.serveMetric().Store(4)
 	s.Create(t, &autoscalingv2.HorizontalPodAutoscaler{
 		ObjectMeta: metav1.ObjectMeta{Name: "shell", Namespace: s.namespace},
@@ -85,5 +85,5 @@ func TestPool_IsScaledByAHorizontalPodAutoscaler(t *testing.T) {
 			}}},
 		},
 	})
-	s.full("shell", 4)
+	s.full(4)
 }

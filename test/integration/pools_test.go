@@ -16,25 +16,26 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// makePool creates a pool for a sandbox of the runtime, and names it after that.
-func (s *small) makePool(sandbox string, replicas int32) {
+// makePool creates the pool shell, for the sandbox of that name.
+func (s *small) makePool(replicas int32) {
 	s.t.Helper()
-	s.Create(s.t, framework.MakePool(s.namespace, smallName, sandbox, replicas))
+	s.Create(s.t, framework.MakePool(s.namespace, smallName, "shell", replicas))
 }
 
 // pool waits until a pool is as described.
-func (s *small) pool(name, what string, is func(*v1alpha1.SandboxPool) bool) *v1alpha1.SandboxPool {
+func (s *small) pool(name, what string, is func(*v1alpha1.SandboxPool) bool) {
 	s.t.Helper()
-	return framework.Eventually(s.t, framework.BoundTimeout, "pool "+name+" "+what, func(ctx context.Context) (*v1alpha1.SandboxPool, error) {
+	framework.Eventually(s.t, framework.BoundTimeout, "pool "+name+" "+what, func(ctx context.Context) (*v1alpha1.SandboxPool, error) {
 		return s.Sandbox.SandboxV1alpha1().SandboxPools(s.namespace).Get(ctx, name, metav1.GetOptions{})
 	}, is)
 }
 
-func (s *small) full(name string, replicas int32) {
+func (s *small) full(replicas int32) {
 	s.t.Helper()
-	s.pool(name, fmt.Sprintf("has %d free Sandboxes", replicas), func(p *v1alpha1.SandboxPool) bool {
+	s.pool("shell", fmt.Sprintf("has %d free Sandboxes", replicas), func(p *v1alpha1.SandboxPool) bool {
 		return p.Status.ReadyReplicas == replicas && p.Status.Replicas == replicas && poolReason(p) == v1alpha1.ReasonPoolFull
 	})
+	s.FreeSandboxes(s.t, s.namespace, int(replicas)) // its status may not know yet of one that was just taken
 }
 
 func poolReason(p *v1alpha1.SandboxPool) string {
@@ -57,10 +58,10 @@ func (s *small) free() []string {
 
 func TestPool_IsScaledByKubectl_AndAnAcquireTakesWhatStands(t *testing.T) {
 	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(9) })
-	s.makePool("shell", 1)
-	s.full("shell", 1)
+	s.makePool(1)
+	s.full(1)
 	assert.Contains(t, s.kubectl(t, "scale", "sbp/shell", "--replicas=3"), "scaled")
-	s.full("shell", 3)
+	s.full(3)
 	lines := strings.Split(s.kubectl(t, "get", "sbp"), "\n")
 	assert.Equal(t, []string{"NAME", "RUNTIME", "SANDBOX", "REPLICAS", "READY", "REASON", "AGE"}, strings.Fields(lines[0]))
 	assert.Equal(t, []string{"shell", smallName, "shell", "3", "3", v1alpha1.ReasonPoolFull}, strings.Fields(lines[1])[:6])
@@ -72,7 +73,7 @@ func TestPool_IsScaledByKubectl_AndAnAcquireTakesWhatStands(t *testing.T) {
 	claim := s.Claim(t, s.namespace, got.ClaimName, framework.Bound)
 	assert.Contains(t, free, claim.Status.SandboxName)
 	assert.NotEmpty(t, got.Addresses["mcp"])
-	s.full("shell", 3)
+	s.full(3)
 
 	// Nobody but acquire wrote the claim: the controllers found it as they would have written it.
 	again, err := s.Sandbox.SandboxV1alpha1().SandboxClaims(s.namespace).Get(t.Context(), got.ClaimName, metav1.GetOptions{})
@@ -80,17 +81,17 @@ func TestPool_IsScaledByKubectl_AndAnAcquireTakesWhatStands(t *testing.T) {
 	assert.Equal(t, claim.ResourceVersion, again.ResourceVersion)
 
 	s.kubectl(t, "scale", "sbp/shell", "--replicas=0")
-	s.full("shell", 0)
+	s.full(0)
 	assert.Empty(t, s.free())
 }
 
 func TestPool_TheClassIsChanged_FreeSandboxesAreReplaced_AndBoundOnesStay(t *testing.T) {
 	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(9) })
-	s.makePool("shell", 2)
-	s.full("shell", 2)
+	s.makePool(2)
+	s.full(2)
 	bound := s.Claim(t, s.namespace, s.ask("a"), framework.Bound)
 	pod := s.PodOf(t, s.namespace, bound.UID)
-	s.full("shell", 2)
+	s.full(2)
 	before := s.free()
 	_, err := s.Sandbox.SandboxV1alpha1().ClusterSandboxClasses().Patch(t.Context(), s.class, types.MergePatchType, []byte(`{"spec":{"args":["--new"]}}`), metav1.PatchOptions{})
 	require.NoError(t, err)
@@ -103,14 +104,14 @@ func TestPool_TheClassIsChanged_FreeSandboxesAreReplaced_AndBoundOnesStay(t *tes
 	framework.Eventually(t, framework.BoundTimeout, "free Sandboxes are replaced", func(context.Context) ([]string, error) { return s.free(), nil }, func(now []string) bool {
 		return len(now) == 2 && !strings.Contains(strings.Join(before, " "), now[0]) && !strings.Contains(strings.Join(before, " "), now[1])
 	})
-	s.full("shell", 2)
+	s.full(2)
 	assert.Equal(t, pod.UID, s.PodOf(t, s.namespace, bound.UID).UID)
 }
 
 func TestPool_AtTheCeiling_GivesWayToAClaimOfAnotherKind(t *testing.T) {
 	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(2) })
-	s.makePool("shell", 2)
-	s.full("shell", 2)
+	s.makePool(2)
+	s.full(2)
 	began := time.Now()
 	got, err := s.acquireOf(t.Context(), s.agent, "a", "one/default", v1alpha1.MaxWaitSeconds)
 	require.NoError(t, err)
@@ -124,8 +125,8 @@ func TestPool_AtTheCeiling_GivesWayToAClaimOfAnotherKind(t *testing.T) {
 
 func TestPool_WhatIsMissing_IsNamed_AndThePoolFillsOnceItIsThere(t *testing.T) {
 	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(9) })
-	s.makePool("shell", 1)
-	s.full("shell", 1)
+	s.makePool(1)
+	s.full(1)
 	for _, pool := range []v1alpha1.SandboxPoolSpec{
 		{AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: "later"}, Sandbox: "shell"},
 		{AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: smallName}, Sandbox: "shell"},
@@ -141,15 +142,15 @@ func TestPool_WhatIsMissing_IsNamed_AndThePoolFillsOnceItIsThere(t *testing.T) {
 		s.pool(name, "says "+reason, func(p *v1alpha1.SandboxPool) bool { return poolReason(p) == reason })
 	}
 	s.Create(t, framework.MakeRuntime("later", s.namespace).ToolRegistry("small").Obj())
-	s.full("later-shell", 1)
+	s.pool("later-shell", "is full", func(p *v1alpha1.SandboxPool) bool { return poolReason(p) == v1alpha1.ReasonPoolFull })
 }
 
 // While nobody leads, a free Sandbox is bound all the same. The host cluster is only asked who the caller is and what it may do.
 func TestPool_NoLeader_AnAcquireTakesAFreeSandbox_WithoutACallToTheHost(t *testing.T) {
 	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(20) })
 	calls := s.hostCalls()
-	s.makePool("shell", 5)
-	s.full("shell", 5)
+	s.makePool(5)
+	s.full(5)
 	leader, other := s.leader()
 	agent := s.agentOf(other)
 	s.hasWritten(leader)

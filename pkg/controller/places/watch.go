@@ -3,6 +3,7 @@ package places
 import (
 	"context"
 	"fmt"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -22,6 +23,10 @@ import (
 // workers is how many runtimes are reconciled at once.
 const workers = 8
 
+// takenDelay is how long a reconcile is put off after an acquire has bound a free Sandbox. Nobody waits for it, and it would write the pool's status
+// for each acquire, while the next one is answered.
+const takenDelay = 250 * time.Millisecond
+
 // Add adds the controller to the manager.
 func Add(ctx context.Context, to setup.Clusters) error {
 	if err := setup.Fill(ctx, to.Host.Cache, &omniav1alpha1.ToolRegistry{}); err != nil {
@@ -29,8 +34,10 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	}
 	r := &Reconciler{Clusters: to}
 	err := builder.ControllerManagedBy(to.Manager).Named("places").WithOptions(to.Options(workers)).
-		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, waitingFirst, competes())).
-		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, nil, affectsPlaces())).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, waitingFirst, competes(), predicate.Not(boundFromStart()))).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, nil, affectsPlaces(), predicate.Not(taken()))).
+		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, takenDelay, boundFromStart())).
+		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, takenDelay, taken())).
 		WatchesRawSource(setup.WatchRuntimes(to.Host.Cache, setup.Itself)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxPool{}, runtimeOfPool, nil, predicate.TypedGenerationChangedPredicate[*v1alpha1.SandboxPool]{})).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClass{}, withPools[*v1alpha1.SandboxClass](r), nil, specChanged[*v1alpha1.SandboxClass]())).
@@ -88,6 +95,24 @@ func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 				v1alpha1.ReadyCondition(before.Status.Conditions).Reason != v1alpha1.ReadyCondition(after.Status.Conditions).Reason)
 		},
 	}
+}
+
+// boundFromStart passes only new claims that have their Sandbox already.
+func boundFromStart() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
+	only := predicate.NewTypedPredicateFuncs(func(*v1alpha1.SandboxClaim) bool { return false })
+	only.CreateFunc = func(e event.TypedCreateEvent[*v1alpha1.SandboxClaim]) bool {
+		return !e.IsInInitialList && lifecycle.Admitted(e.Object)
+	}
+	return only
+}
+
+// taken passes only free Sandboxes that get a claim.
+func taken() predicate.TypedPredicate[*v1alpha1.Sandbox] {
+	only := predicate.NewTypedPredicateFuncs(func(*v1alpha1.Sandbox) bool { return false })
+	only.UpdateFunc = func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
+		return lifecycle.IsFree(e.ObjectOld) && e.ObjectNew.Spec.ClaimRef != nil
+	}
+	return only
 }
 
 func runtimeOfPool(_ context.Context, pool *v1alpha1.SandboxPool) []reconcile.Request {

@@ -62,11 +62,11 @@ func ToolRegistry(ctx context.Context, reader client.Reader, runtime *omniav1alp
 	}
 	registry := &omniav1alpha1.ToolRegistry{}
 	err := reader.Get(ctx, client.ObjectKey{Namespace: runtime.Namespace, Name: ref.Name}, registry)
-	if err != nil && !apierrors.IsNotFound(err) {
-		return nil, fmt.Errorf("reading ToolRegistry %s/%s: %w", runtime.Namespace, ref.Name, err)
-	}
-	if err != nil {
+	switch {
+	case apierrors.IsNotFound(err):
 		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("reading ToolRegistry %s/%s: %w", runtime.Namespace, ref.Name, err)
 	}
 	return registry, nil
 }

@@ -3,6 +3,7 @@ package setup
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -34,6 +35,20 @@ const (
 func Watch[T client.Object](in cache.Cache, object T, requests func(context.Context, T) []reconcile.Request,
 	priority func(object T, listed bool) int, predicates ...predicate.TypedPredicate[T]) source.SyncingSource {
 	return source.Kind(in, object, enqueue(requests, priority), predicates...)
+}
+
+// WatchBatched queues the requests for new and changed objects after a delay, so that one reconcile serves all events of that time.
+func WatchBatched[T client.Object](in cache.Cache, object T, requests func(context.Context, T) []reconcile.Request, delay time.Duration,
+	passes predicate.TypedPredicate[T]) source.SyncingSource {
+	add := func(ctx context.Context, q queue, object T) {
+		for _, request := range requests(ctx, object) {
+			q.AddAfter(request, delay)
+		}
+	}
+	return source.Kind(in, object, handler.TypedFuncs[T, reconcile.Request]{
+		CreateFunc: func(ctx context.Context, e event.TypedCreateEvent[T], q queue) { add(ctx, q, e.Object) },
+		UpdateFunc: func(ctx context.Context, e event.TypedUpdateEvent[T], q queue) { add(ctx, q, e.ObjectNew) },
+	}, passes)
 }
 
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
