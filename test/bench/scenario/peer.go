@@ -16,7 +16,6 @@ import (
 )
 
 const (
-	peerWarmUp, peerTurns = 2, 20
 	// peerTimeout ends a comparison of the short form in which a sandbox never gets ready.
 	peerTimeout = 30 * time.Minute
 	// inUseFor is how long a sandbox whose writes are counted is kept. Both systems put some writes off for a few seconds.
@@ -25,12 +24,8 @@ const (
 	peerStanding = 200
 )
 
-var (
-	// peerBursts are how many sandboxes are asked for at once.
-	peerBursts = []int{20, 100, 200}
-	// peerFlags have the peer do what this server does by default: cache only its own pods, and answer a burst before it refills a pool.
-	peerFlags = []string{"--cache-label-selectors", "--sandbox-warm-pool-replenish-delay=2s"}
-)
+// peerFlags have the peer do what this server does by default: cache only its own pods, and answer a burst before it refills a pool.
+var peerFlags = []string{"--cache-label-selectors", "--sandbox-warm-pool-replenish-delay=2s"}
 
 // contender is one way to get a sandbox, of this server or of the peer.
 type contender struct {
@@ -121,14 +116,33 @@ func (c comparison) round(ctx context.Context, who contender, many int, use func
 	return who.pool.settle(ctx, 0, 0)
 }
 
-// times measures how long a sandbox takes, one at a time and many at once.
-func (c comparison) times(ctx context.Context) ([]report.Row, error) {
-	rows, err := c.atOnce(ctx, c.start+", one at a time", 1, peerWarmUp, c.turns(peerTurns))
-	if err != nil {
-		return nil, err
-	}
-	for _, many := range peerBursts {
-		more, err := c.atOnce(ctx, fmt.Sprintf("%s, %d at once", c.start, many), many, 0, c.turns(1))
+// demand is a way to ask for this many sandboxes, and how often that is measured.
+type demand struct {
+	words               string
+	many, warmUp, turns int
+	ask                 func(m maker, ctx context.Context, prefix string, many int) (measure.Times, error)
+}
+
+func (m maker) atOnce(ctx context.Context, prefix string, many int) (measure.Times, error) {
+	load, err := m.arrive(ctx, prefix, measure.AtOnce(many))
+	return load.Times, err
+}
+
+func (m maker) oneAfterTheOther(ctx context.Context, prefix string, many int) (measure.Times, error) {
+	times, err := measure.InTurns(ctx, 0, many, measure.Timed(m.name, func(ctx context.Context, i int) error { return m.make(ctx, numbered(prefix, i)) }))
+	return times[0], err
+}
+
+// times measures how long a sandbox takes under each demand.
+func (c comparison) times(ctx context.Context) (rows []report.Row, err error) {
+	for _, d := range []demand{
+		{"one, on an idle cluster", 1, 2, 20, maker.atOnce},
+		{"one after the other", 10, 0, 4, maker.oneAfterTheOther},
+		{"20 at once", 20, 0, 1, maker.atOnce},
+		{"100 at once", 100, 0, 1, maker.atOnce},
+		{"200 at once", 200, 0, 1, maker.atOnce},
+	} {
+		more, err := c.timesUnder(ctx, d)
 		if err != nil {
 			return nil, err
 		}
@@ -137,25 +151,26 @@ func (c comparison) times(ctx context.Context) ([]report.Row, error) {
 	return rows, nil
 }
 
-func (c comparison) atOnce(ctx context.Context, what string, many, warmUp, turns int) (rows []report.Row, err error) {
-	loads := make([]measure.Load, len(c.contenders))
+func (c comparison) timesUnder(ctx context.Context, d demand) (rows []report.Row, err error) {
+	what := c.start + ", " + d.words
+	times := make([]measure.Times, len(c.contenders))
 	var paths []measure.Path
 	for i, who := range c.contenders {
 		paths = append(paths, measure.Timed(who.name, func(ctx context.Context, turn int) error {
-			return c.round(ctx, who, many, func(prefix string) error {
-				load, err := who.arrive(ctx, prefix, measure.AtOnce(many))
-				if turn >= warmUp {
-					loads[i].Add(load)
+			return c.round(ctx, who, d.many, func(prefix string) error {
+				took, err := d.ask(who.maker, ctx, prefix, d.many)
+				if turn >= d.warmUp {
+					times[i] = append(times[i], took...)
 				}
 				return err
 			})
 		}))
 	}
-	if _, err := measure.InTurns(ctx, warmUp, turns, paths...); err != nil {
+	if _, err := measure.InTurns(ctx, d.warmUp, c.turns(d.turns), paths...); err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	for i, other := range c.contenders[1:] {
-		rows = append(rows, beside(what+", beside "+other.name, loads[0].Times, other.name, loads[i+1].Times, other.target)...)
+		rows = append(rows, beside(what+", beside "+other.name, times[0], other.name, times[i+1], other.target)...)
 	}
 	return rows, nil
 }
@@ -171,7 +186,7 @@ func (c comparison) writes(ctx context.Context) ([]report.Row, error) {
 		var answer spent
 		life, err := c.during(ctx, func() (err error) {
 			answer, err = c.during(ctx, func() error {
-				_, err := who.arrive(ctx, prefix, measure.AtOnce(livesCounted))
+				_, err := who.atOnce(ctx, prefix, livesCounted)
 				return err
 			})
 			if err != nil {
@@ -195,7 +210,7 @@ func (c comparison) memory(ctx context.Context) ([]report.Row, error) {
 			return nil, err
 		}
 		err = c.round(ctx, who, peerStanding, func(prefix string) error {
-			if _, err := who.arrive(ctx, prefix, measure.AtOnce(peerStanding)); err != nil {
+			if _, err := who.atOnce(ctx, prefix, peerStanding); err != nil {
 				return err
 			}
 			if err := errors.Join(who.pool.settle(ctx, 0, peerStanding), meter.CollectGarbage(ctx, process)); err != nil {
