@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
@@ -54,6 +55,9 @@ func (w *world) leasesLost(ctx context.Context, server *framework.Server) (float
 // hasWritten waits until a server's controllers have written all that there was to write, and gives how much they ever did.
 func (w *world) hasWritten(server *framework.Server) float64 {
 	w.t.Helper()
+	framework.Eventually(w.t, framework.GoneTimeout, "the sandboxes of earlier tests have gone", func(ctx context.Context) (*v1alpha1.SandboxList, error) {
+		return w.Sandbox.SandboxV1alpha1().Sandboxes("").List(ctx, metav1.ListOptions{FieldSelector: "metadata.namespace!=" + w.namespace})
+	}, func(others *v1alpha1.SandboxList) bool { return len(others.Items) == 0 })
 	last, still := -1.0, 0
 	return framework.Eventually(w.t, framework.BoundTimeout, "the leader has nothing left to write", func(ctx context.Context) (float64, error) {
 		return w.written(ctx, server)
