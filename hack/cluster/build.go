@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"golang.org/x/mod/modfile"
@@ -19,13 +20,20 @@ const (
 	pauseTar   = "pause.tar"
 )
 
-// build makes every program of the cluster that is not there yet and installs what Debian has to give.
+// build downloads or compiles every program of the cluster that is not there yet and installs what Debian has to give.
 func build(ctx context.Context, l layout, p *progress) error {
 	if err := os.MkdirAll(l.dir("bin"), 0o755); err != nil {
 		return err
 	}
 	start := time.Now()
-	p.say("building the cluster's programs into %s (the first time takes many minutes)", l.dir("bin"))
+	p.say("putting the cluster's programs into %s", l.dir("bin"))
+	from, err := newMirror(os.Getenv(mirrorVariable))
+	if err != nil {
+		return err
+	}
+	if err := downloadKubernetes(ctx, l, p, from); err != nil {
+		return err
+	}
 	if err := installPackages(ctx, p); err != nil {
 		return err
 	}
@@ -41,19 +49,34 @@ func build(ctx context.Context, l layout, p *progress) error {
 	return nil
 }
 
-// buildTools builds the programs of a module, unless they are up to date.
-func buildTools(ctx context.Context, l layout, p *progress, m toolModule) error {
-	programs, err := l.programs(m.name)
-	if err != nil || l.upToDate(m.name, programs) {
+// downloadKubernetes asks the mirror for those programs that are part of a Kubernetes release and are not up to date.
+func downloadKubernetes(ctx context.Context, l layout, p *progress, from mirror) error {
+	tools, err := l.outdatedTools(kubernetesModule)
+	if err != nil {
 		return err
 	}
-	return p.step(fmt.Sprintf("%s (%d programs)", m.name, len(programs)), func() error {
-		if err := compile(ctx, l, m); err != nil {
+	var programs []string
+	for _, tool := range tools {
+		if program, ok := strings.CutPrefix(tool, "k8s.io/kubernetes/cmd/"); ok {
+			programs = append(programs, program)
+		}
+	}
+	return from.provide(ctx, l, p, programs)
+}
+
+// buildTools builds those programs of a module that are not up to date.
+func buildTools(ctx context.Context, l layout, p *progress, m toolModule) error {
+	tools, err := l.outdatedTools(m.name)
+	if err != nil || len(tools) == 0 {
+		return err
+	}
+	return p.step(fmt.Sprintf("%s (%d programs)", m.name, len(tools)), func() error {
+		if err := compile(ctx, l, m, tools); err != nil {
 			return err
 		}
 		now := time.Now() // The compiler leaves a binary that has not changed alone, its time as well.
-		for _, program := range programs {
-			if err := os.Chtimes(l.bin(program), now, now); err != nil {
+		for _, tool := range tools {
+			if err := os.Chtimes(l.bin(path.Base(tool)), now, now); err != nil {
 				return err
 			}
 		}
@@ -61,11 +84,11 @@ func buildTools(ctx context.Context, l layout, p *progress, m toolModule) error 
 	})
 }
 
-// compile builds all tools of a module at once, so that some are linked while others are compiled. It runs at a lower priority, since
+// compile builds tools of a module together, so that some are linked while others are compiled. It runs at a lower priority, since
 // the first time takes all cores for minutes.
-func compile(ctx context.Context, l layout, m toolModule) error {
+func compile(ctx context.Context, l layout, m toolModule, tools []string) error {
 	args := append([]string{"-n", "10", "go", "build", "-trimpath", "-buildvcs=false", "-o", l.bin("") + "/"}, m.args...)
-	cmd := exec.CommandContext(ctx, "nice", append(args, "tool")...)
+	cmd := exec.CommandContext(ctx, "nice", append(args, tools...)...)
 	cmd.Dir = l.toolModule(m.name)
 	// Compilers and linkers seldom get to this much memory, so they hardly ever collect garbage, and a small machine has room for two.
 	cmd.Env = append(os.Environ(), "CGO_ENABLED="+m.cgo, "GOWORK=off", "GOGC=off", "GOMEMLIMIT=1GiB")
@@ -77,8 +100,8 @@ func compile(ctx context.Context, l layout, m toolModule) error {
 
 func (l layout) toolModule(name string) string { return filepath.Join(l.root, "hack", "tools", name) }
 
-// programs are the names of a module's tools, and so of their binaries.
-func (l layout) programs(module string) ([]string, error) {
+// outdatedTools are the packages of a module's tools whose binaries are missing or not up to date.
+func (l layout) outdatedTools(module string) ([]string, error) {
 	file := filepath.Join(l.toolModule(module), "go.mod")
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -88,26 +111,26 @@ func (l layout) programs(module string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := make([]string, 0, len(mod.Tool))
+	var tools []string
 	for _, tool := range mod.Tool {
-		names = append(names, path.Base(tool.Path))
+		if !l.upToDate(module, path.Base(tool.Path)) {
+			tools = append(tools, tool.Path)
+		}
 	}
-	return names, nil
+	return tools, nil
 }
 
-// upToDate tells whether a module's binaries are newer than all that decides their versions. The compiler would take seconds to tell,
+// upToDate tells whether a binary is newer than all that decides its version. The compiler would take seconds to tell,
 // and would compile everything again if its cache had been cleared.
-func (l layout) upToDate(module string, programs []string) bool {
-	for _, program := range programs {
-		binary, err := os.Stat(l.bin(program))
-		if err != nil {
+func (l layout) upToDate(module, program string) bool {
+	binary, err := os.Stat(l.bin(program))
+	if err != nil {
+		return false
+	}
+	for _, source := range []string{"go.mod", "go.sum"} {
+		info, err := os.Stat(filepath.Join(l.toolModule(module), source))
+		if err != nil || info.ModTime().After(binary.ModTime()) {
 			return false
-		}
-		for _, source := range []string{"go.mod", "go.sum"} {
-			info, err := os.Stat(filepath.Join(l.toolModule(module), source))
-			if err != nil || info.ModTime().After(binary.ModTime()) {
-				return false
-			}
 		}
 	}
 	return true

@@ -34,6 +34,8 @@ func TestCommandLine(t *testing.T) {
 		"load without a tarball":                  {"load", "requires at least 1 arg"},
 		"kill without a program":                  {"kill", "accepts 1 arg"},
 		"start of two programs":                   {"start etcd kubelet", "accepts 1 arg"},
+		"start with further flags":                {"start kube-apiserver -- --emulated-version=1.35", right},
+		"start with flags and no program":         {"start -- --v=2", "accepts 1 arg"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cmd := newCommand()
@@ -72,13 +74,9 @@ func TestKubernetesVersion_IsWhatTheModuleRequires(t *testing.T) {
 
 // What the cluster starts and what its users call must be built.
 func TestPrograms_AllOfTheCluster(t *testing.T) {
-	l, built := layout{root: "../.."}, []string{hostpathProvisioner}
+	l, built := freshClone(t), []string{hostpathProvisioner}
 	for _, m := range toolModules {
-		programs, err := l.programs(m.name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		built = append(built, programs...)
+		built = append(built, leftToBuild(t, l, m.name)...)
 	}
 	for _, name := range append(componentNames(&info.Cluster{RealNode: true, FakeNodes: 1}), "containerd-shim-runc-v2", "runc", "ctr", "kubectl") {
 		if !slices.Contains(built, name) {
@@ -108,7 +106,7 @@ func TestUpToDate(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if got := l.upToDate("m", []string{"containerd", "ctr"}); got != c.want {
+			if got := l.upToDate("m", "containerd"); got != c.want {
 				t.Errorf("upToDate = %v, want %v", got, c.want)
 			}
 		})

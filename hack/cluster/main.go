@@ -1,6 +1,7 @@
 // Command cluster runs a real Kubernetes on this machine for development, tests and the demo: etcd, the control plane,
-// one node that runs containers, and as many fake nodes as wanted. Everything is built from the Go module proxy, so no
-// image registry and no download page is needed. `go run ./hack/cluster help` lists its commands.
+// one node that runs containers, and as many fake nodes as wanted. Kubernetes' release binaries are downloaded from
+// dl.k8s.io if it answers, or from the URL or folder in KUBERNETES_BINARIES. All that is not downloaded is built from the
+// Go module proxy, so no image registry and no download page is needed. `go run ./hack/cluster help` lists its commands.
 //
 // Run it as root from the repository's root. All files lie in .cluster, sockets in /run/omnia-cluster. A machine has
 // one such cluster at a time: up from another clone ends the earlier one.
@@ -52,6 +53,14 @@ func main() {
 // action is what a command does in a clone.
 type action func(ctx context.Context, l layout, args []string) error
 
+// oneArgBeforeDash accepts one argument, and anything after "--".
+func oneArgBeforeDash(cmd *cobra.Command, args []string) error {
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		args = args[:dash]
+	}
+	return cobra.ExactArgs(1)(cmd, args)
+}
+
 func newCommand() *cobra.Command {
 	p := &progress{out: os.Stdout}
 	root := &cobra.Command{
@@ -75,7 +84,7 @@ func newCommand() *cobra.Command {
 		root.AddCommand(cmd)
 		return cmd
 	}
-	add("build", "Build the cluster's programs into .cluster/bin and install missing Debian packages", cobra.NoArgs,
+	add("build", "Download or build the cluster's programs into .cluster/bin and install missing Debian packages", cobra.NoArgs,
 		alone(func(ctx context.Context, l layout, _ []string) error { return build(ctx, l, p) }))
 	var options upOptions
 	flags := add("up", "Build, start the cluster, and wait until it is ready", func(cmd *cobra.Command, args []string) error {
@@ -90,8 +99,10 @@ func newCommand() *cobra.Command {
 		func(_ context.Context, l layout, args []string) error { return load(l, p, args) })
 	add("kill <program>", "End one of the programs of status by SIGKILL, to try what that does", cobra.ExactArgs(1),
 		alone(func(_ context.Context, l layout, args []string) error { return kill(l, p, args[0]) }))
-	add("start <program>", "Start a program again as it was started, and wait until it is ready", cobra.ExactArgs(1),
-		alone(func(ctx context.Context, l layout, args []string) error { return startAgain(ctx, l, p, args[0]) }))
+	add("start <program> [-- <flag>...]", "Start a program again, with further flags until it ends, and wait until it is ready", oneArgBeforeDash,
+		alone(func(ctx context.Context, l layout, args []string) error {
+			return startAgain(ctx, l, p, args[0], args[1:]...)
+		}))
 	add("down", "Stop everything and clean the machine; .cluster/bin stays", cobra.NoArgs,
 		alone(func(_ context.Context, l layout, _ []string) error { return down(l, p) }))
 	return root

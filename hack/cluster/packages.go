@@ -29,6 +29,8 @@ var debianPackages = map[string]string{
 	"ethtool":                     "/usr/*bin/ethtool",
 	// For test/chaos, which makes a disk slow by it.
 	"strace": "/usr/*bin/strace",
+	// For the image in which examples/agent runs.
+	"curl": "/usr/bin/curl",
 }
 
 // missingPackages lists the packages whose file is not found, in alphabetical order.

@@ -38,13 +38,16 @@ func kill(l layout, p *progress, name string) error {
 }
 
 // startAgain starts one program of a cluster that is up, after kill or when it died, and waits until it is ready. One that
-// runs is left alone.
-func startAgain(ctx context.Context, l layout, p *progress, name string) error {
+// runs is left alone. The further flags are not recorded, so the next start is without them.
+func startAgain(ctx context.Context, l layout, p *progress, name string, flags ...string) error {
 	c, err := clusterOf(l, p, name)
 	if err != nil {
 		return err
 	}
 	if running(c.layout, name) {
+		if len(flags) > 0 {
+			return fmt.Errorf("%s runs, so it cannot be given further flags: run `go run ./hack/cluster kill %[1]s` first", name)
+		}
 		p.say("%s runs", name)
 		return nil
 	}
@@ -52,6 +55,7 @@ func startAgain(ctx context.Context, l layout, p *progress, name string) error {
 	if err != nil {
 		return err
 	}
+	part.args = append(part.args, flags...)
 	return c.startAndAwait(ctx, part)
 }
 

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/altairalabs/omnia-sandboxes/hack/cluster/info"
 )
 
@@ -66,6 +69,20 @@ func TestClusterOf_LinkedFolder_IsThatOfItsOwner(t *testing.T) {
 	}
 }
 
+func TestStartAgain_FurtherFlags_AreForOneLife(t *testing.T) {
+	l := described(t)
+	writeFile(t, l.bin("kube-apiserver"), "#!/bin/sh\nprintf %s \"$*\" >args\n")
+	require.NoError(t, os.Chmod(l.bin("kube-apiserver"), 0o755))
+	argsOfLife := func(flags ...string) string {
+		require.ErrorContains(t, startAgain(t.Context(), l, &progress{out: io.Discard}, "kube-apiserver", flags...), "ended")
+		args, err := os.ReadFile(l.dir("run", "args"))
+		require.NoError(t, err)
+		return string(args)
+	}
+	first, second := argsOfLife("--emulated-version=1.35"), argsOfLife()
+	assert.Equal(t, second+" --emulated-version=1.35", first)
+}
+
 func TestKill_EndsTheRecordedProcess_StartLeavesOneThatRuns(t *testing.T) {
 	l := described(t)
 	if err := start(l, "etcd", "/bin/sleep", "60"); err != nil {
@@ -80,6 +97,7 @@ func TestKill_EndsTheRecordedProcess_StartLeavesOneThatRuns(t *testing.T) {
 	if err := startAgain(t.Context(), l, say, "etcd"); err != nil || !p.alive() {
 		t.Fatalf("starting what runs: %v, alive: %t", err, p.alive())
 	}
+	assert.ErrorContains(t, startAgain(t.Context(), l, say, "etcd", "--debug"), "kill etcd` first")
 	if err := kill(l, say, "etcd"); err != nil || p.alive() {
 		t.Fatalf("killing: %v, alive: %t", err, p.alive())
 	}

@@ -11,7 +11,8 @@ type toolModule struct {
 }
 
 const (
-	stripped = "-ldflags=-s -w"
+	kubernetesModule = "kubernetes"
+	stripped         = "-ldflags=-s -w"
 	// kubernetesVersion must be what hack/tools/kubernetes/go.mod requires; a test compares them. The linker writes it
 	// into the programs, which otherwise call themselves v0.0.0.
 	kubernetesVersion = "v1.37.2"
@@ -23,7 +24,7 @@ const (
 )
 
 var toolModules = []toolModule{
-	{"kubernetes", []string{kubernetesStamp}, "0"},
+	{kubernetesModule, []string{kubernetesStamp}, "0"},
 	{"containerd", []string{stripped, containerdTags}, "0"},
 	{"runc", []string{stripped, "-tags=seccomp"}, "1"},
 }

@@ -12,9 +12,9 @@ func (c *Cluster) KillComponent(ctx context.Context, program string) error {
 }
 
 // StartComponent starts one of the cluster's programs as it was started, and waits until it is ready. One that runs is left
-// alone.
-func (c *Cluster) StartComponent(ctx context.Context, program string) error {
-	return c.launcher(ctx, "start", program)
+// alone. Further flags hold for this life of the program, which must have been killed before.
+func (c *Cluster) StartComponent(ctx context.Context, program string, flags ...string) error {
+	return c.launcher(ctx, append([]string{"start", program, "--"}, flags...)...)
 }
 
 // launcher runs a command of hack/cluster.
