@@ -1,0 +1,53 @@
+// Command sandbox-tools gives any image commands and files over MCP: `prepare` copies it into a pod, and `serve` runs there.
+// It refuses to need anything of the image, or to know Kubernetes.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+)
+
+const usage = "usage: sandbox-tools prepare [--install=DIR] | serve [--addr=:PORT] [--workdir=DIR] | --version"
+
+func main() {
+	if len(os.Args) < 2 {
+		exit(2, usage)
+	}
+	flags := flag.NewFlagSet(os.Args[1], flag.ExitOnError)
+	var run func() error
+	switch flags.Name() {
+	case "prepare":
+		folder := flags.String("install", "/.omnia", "folder to copy this program to")
+		log := flags.String("termination-log", "/dev/termination-log", "file to write the cause of a failure to")
+		run = func() error { return toolserver.Prepare(*folder, *log) }
+	case "serve":
+		addr := flags.String("addr", ":8080", "address to serve /mcp and /healthz on")
+		workdir := flags.String("workdir", os.TempDir(), "folder where commands and relative paths start")
+		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+		defer stop()
+		run = func() error { return toolserver.Run(ctx, *addr, *workdir) }
+	case "--version":
+		fmt.Println(version.Version)
+		return
+	case "--help", "-h":
+		exit(0, usage)
+	}
+	if run == nil || flags.Parse(os.Args[2:]) != nil || flags.NArg() > 0 {
+		exit(2, usage)
+	}
+	if err := run(); err != nil {
+		exit(1, "sandbox-tools: "+err.Error())
+	}
+}
+
+func exit(code int, message string) {
+	fmt.Fprintln(os.Stderr, message)
+	os.Exit(code)
+}

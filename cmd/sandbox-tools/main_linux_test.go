@@ -1,0 +1,178 @@
+package main
+
+import (
+	"bufio"
+	"debug/buildinfo"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+)
+
+// program is the path of the real binary: its memory and its imports are not those of a test binary.
+type program string
+
+func TestProgram(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "built")
+	out, err := exec.Command("go", "build", "-buildvcs=false", "-o", path, ".").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	info, err := buildinfo.ReadFile(path)
+	require.NoError(t, err)
+	assert.NotContains(t, info.String(), "k8s.io")
+
+	p := program(path)
+	t.Run("command lines", p.commandLines)
+	t.Run("prepare, also while the copy runs: one working copy", p.prepares)
+	t.Run("prepare fails: a termination message", p.failsToPrepare)
+	t.Run("PID 1: reaps orphans and keeps exit codes", p.reaps)
+	t.Run("SIGTERM: answers the running call and ends", p.terminates)
+	t.Run("floods of output: memory is bounded", p.boundsMemory)
+}
+
+func (p program) run(args ...string) (string, int) {
+	cmd := exec.Command(string(p), args...)
+	out, _ := cmd.CombinedOutput()
+	return string(out), cmd.ProcessState.ExitCode()
+}
+
+// serve starts the server without any environment, and gives its URL.
+func (p program) serve(t *testing.T, namespaces *syscall.SysProcAttr) (*exec.Cmd, string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), string(p), "serve", "--addr=127.0.0.1:0", "--workdir="+t.TempDir())
+	cmd.Env, cmd.SysProcAttr = []string{}, namespaces
+	log, err := cmd.StderrPipe()
+	require.NoError(t, err)
+	if err = cmd.Start(); namespaces != nil && errors.Is(err, os.ErrPermission) {
+		t.Skip("this user may not make namespaces")
+	}
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = cmd.Wait() })
+	line, err := bufio.NewReader(log).ReadString('\n')
+	require.NoError(t, err)
+	return cmd, regexp.MustCompile(`http://[^/]+`).FindString(line)
+}
+
+func begin(url, line, meta string) (*http.Response, error) {
+	return http.Post(url+"/mcp", "application/x-www-form-urlencoded", strings.NewReader(fmt.Sprintf(
+		`{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"run_command","arguments":{"command":%q},"_meta":{%s}}}`, line, meta)))
+}
+
+// answer gives the body, or the error's text.
+func answer(response *http.Response, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	body, err := io.ReadAll(response.Body)
+	if err := errors.Join(err, response.Body.Close()); err != nil {
+		return err.Error()
+	}
+	return string(body)
+}
+
+func (p program) commandLines(t *testing.T) {
+	for line, want := range map[string]struct {
+		says string
+		code int
+	}{"--version": {version.Version, 0}, "--help": {usage, 0}, "": {usage, 2}, "dance": {usage, 2}, "serve now": {usage, 2}, "serve --port=1": {"-addr", 2}} {
+		out, code := p.run(strings.Fields(line)...)
+		assert.Contains(t, out, want.says, line)
+		assert.Equal(t, want.code, code, line)
+	}
+}
+
+func (p program) prepares(t *testing.T) {
+	folder := t.TempDir()
+	for range 2 {
+		out, code := p.run("prepare", "--install="+folder, "--termination-log="+folder+"/log")
+		require.Zero(t, code, out)
+		_, url := program(folder+"/sandbox-tools").serve(t, nil)
+		assert.Equal(t, "ok\n", answer(http.Get(url+"/healthz")))
+	}
+	files, err := os.ReadDir(folder)
+	require.NoError(t, err)
+	require.Len(t, files, 1)
+	info, err := files[0].Info()
+	require.NoError(t, err)
+	assert.EqualValues(t, 0o755, info.Mode())
+}
+
+func (p program) failsToPrepare(t *testing.T) {
+	log := filepath.Join(t.TempDir(), "log")
+	_, code := p.run("prepare", "--install="+os.DevNull, "--termination-log="+log)
+	assert.Equal(t, 1, code)
+	data, err := os.ReadFile(log)
+	require.NoError(t, err)
+	var got map[string]string
+	require.NoError(t, json.Unmarshal(data, &got))
+	assert.Equal(t, v1alpha1.ReasonPrepareFailed, got["reason"])
+	assert.Regexp(t, "must be a writable volume.*not a directory", got["message"])
+}
+
+func (p program) reaps(t *testing.T) {
+	_, url := p.serve(t, &syscall.SysProcAttr{
+		Cloneflags:  syscall.CLONE_NEWPID | syscall.CLONE_NEWUSER,
+		UidMappings: []syscall.SysProcIDMap{{ContainerID: 65532, HostID: os.Getuid(), Size: 1}},
+		GidMappings: []syscall.SysProcIDMap{{ContainerID: 65532, HostID: os.Getgid(), Size: 1}},
+	})
+	var callers sync.WaitGroup
+	for code := range 16 {
+		callers.Go(func() {
+			for range 10 {
+				line := fmt.Sprintf("(sleep 0.01 & echo $! >> orphans); printf $PPID; exit %d", code)
+				assert.Contains(t, answer(begin(url, line, "")), fmt.Sprintf(`"exit_code":%d,"stderr":"","stdout":"1"`, code))
+			}
+		})
+	}
+	callers.Wait()
+	// A zombie still takes a signal.
+	assert.EventuallyWithT(t, func(t *assert.CollectT) {
+		assert.Contains(t, answer(begin(url, "for p in $(cat orphans); do kill -0 $p || echo; done | wc -l", "")), `"stdout":"160\n"`)
+	}, 20*time.Second, 10*time.Millisecond)
+}
+
+func (p program) terminates(t *testing.T) {
+	cmd, url := p.serve(t, nil)
+	running, err := begin(url, "trap '' TERM; echo begun; sleep 60", `"progressToken":1`)
+	require.NoError(t, err)
+	stalled, err := begin(url, "yes", `"progressToken":1`)
+	require.NoError(t, err)
+	began := time.Now()
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	assert.Contains(t, answer(running, nil), "may have run in part: the sandbox is ending")
+	require.NoError(t, cmd.Wait())
+	assert.Less(t, time.Since(began), 5*time.Second)
+	require.NoError(t, stalled.Body.Close())
+}
+
+func (p program) boundsMemory(t *testing.T) {
+	cmd, url := p.serve(t, nil)
+	var callers sync.WaitGroup
+	for range 8 {
+		callers.Go(func() {
+			got := answer(begin(url, "yes | head -c 20000000; head -c 20000000 /dev/zero >&2", ""))
+			assert.Contains(t, got[max(0, len(got)-100):], `"truncated":true`)
+		})
+	}
+	callers.Wait()
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, cmd.Wait())
+	peak := int(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss >> 10)
+	t.Logf("peak: %d MiB", peak)
+	assert.Less(t, peak, 128, "MiB, the limit of the sample class")
+}

@@ -1,0 +1,67 @@
+package toolserver
+
+import (
+	"os"
+	"os/exec"
+	"os/signal"
+	"sync"
+	"syscall"
+)
+
+// children are the commands that somebody waits for. The kernel has no way to wait for orphans alone, so the reaper may get a command's
+// status first, and then hands it over. The lock keeps it from reaping a command that is not listed yet.
+var children = struct {
+	sync.Mutex
+	reaped map[int]chan syscall.WaitStatus
+}{reaped: map[int]chan syscall.WaitStatus{}}
+
+// start starts cmd. wait gives its exit code as a shell does: 128 plus the number of a signal that ended it.
+func start(cmd *exec.Cmd) (wait func() int, err error) {
+	children.Lock()
+	defer children.Unlock()
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	pid, reaped := cmd.Process.Pid, make(chan syscall.WaitStatus, 1)
+	children.reaped[pid] = reaped
+	return func() int {
+		if _ = cmd.Wait(); cmd.ProcessState == nil {
+			_ = cmd.Process.Release()
+			return exitCode(<-reaped)
+		}
+		children.Lock()
+		defer children.Unlock()
+		delete(children.reaped, pid)
+		return exitCode(cmd.ProcessState.Sys().(syscall.WaitStatus))
+	}, nil
+}
+
+func exitCode(status syscall.WaitStatus) int {
+	if status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return status.ExitStatus()
+}
+
+// reapOrphans does the duty of PID 1 for as long as the process lives.
+func reapOrphans() {
+	ended := make(chan os.Signal, 1)
+	signal.Notify(ended, syscall.SIGCHLD)
+	for {
+		if !reapOne() {
+			<-ended
+		}
+	}
+}
+
+func reapOne() bool {
+	children.Lock()
+	defer children.Unlock()
+	var status syscall.WaitStatus
+	pid, _ := syscall.Wait4(-1, &status, syscall.WNOHANG, nil) // It fails only if there is no child.
+	if reaped, ok := children.reaped[pid]; ok {
+		reaped <- status
+		delete(children.reaped, pid)
+	}
+	return pid > 0
+}

@@ -1,0 +1,193 @@
+package toolserver
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestRunCommand(t *testing.T) {
+	t.Setenv("INHERITED", "a")
+	t.Setenv("REPLACED", "old")
+	large := strings.Repeat("x", maxContent)
+	for name, tt := range map[string]struct {
+		in   commandInput
+		want commandResult
+	}{
+		"a failure: a result":        {commandInput{Command: "echo a; echo b >&2; exit 3"}, commandResult{ExitCode: 3, Stdout: "a\n", Stderr: "b\n"}},
+		"its group signalled: 143":   {commandInput{Command: "kill 0"}, commandResult{ExitCode: 143}},
+		"args: no shell":             {commandInput{Args: []string{"echo", "$HOME;"}}, commandResult{Stdout: "$HOME;\n"}},
+		"args: found from cwd":       {commandInput{Args: []string{"./own"}, Cwd: "bin"}, commandResult{Stdout: "own\n"}},
+		"args: found by their PATH":  {commandInput{Args: []string{"own"}, Env: map[string]string{"PATH": "/none:bin"}}, commandResult{Stdout: "own\n"}},
+		"an absolute cwd: in PWD":    {commandInput{Args: []string{"printenv", "PWD"}, Cwd: "/usr"}, commandResult{Stdout: "/usr\n"}},
+		"env: added to the server's": {commandInput{Command: "echo $INHERITED$REPLACED", Env: map[string]string{"REPLACED": "b"}}, commandResult{Stdout: "ab\n"}},
+		"no stdin: at its end":       {commandInput{Command: "cat", TimeoutSeconds: 3600}, commandResult{}},
+		"a MiB: whole":               {commandInput{Command: "cat", Stdin: large}, commandResult{Stdout: large}},
+		"more: its end":              {commandInput{Command: "cat >&2", Stdin: "a" + large}, commandResult{Stderr: large, Truncated: true}},
+		"cut in a character: clean":  {commandInput{Command: "cat", Stdin: "€" + large[1:]}, commandResult{Stdout: large[1:], Truncated: true}},
+		"not UTF-8: replaced":        {commandInput{Command: `printf 'a\377b\342\202'`}, commandResult{Stdout: "a\ufffdb\ufffd"}},
+		"zero bytes: fewer are kept": {commandInput{Command: "head -c 1000000 /dev/zero"}, commandResult{Stdout: string(make([]byte, 256<<10)), Truncated: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSandbox(t)
+			s.sh(`mkdir bin; printf '#!/bin/sh\necho own' > bin/own; chmod +x bin/own`)
+			assert.Equal(t, tt.want, succeed[commandResult](s, "run_command", tt.in))
+		})
+	}
+}
+
+func TestRunCommand_Refused_SaysWhatToDo(t *testing.T) {
+	s := newSandbox(t, func(s *server) { s.shell = "/none/sh" })
+	ok := []string{"true"}
+	for want, in := range map[string]commandInput{
+		"this image has no /bin/sh: give args": {Command: "true"},
+		"give either command":                  {},
+		"either command or args":               {Command: "true", Args: ok},
+		"between 0 and 3600":                   {Args: ok, TimeoutSeconds: -1},
+		"start longer work in the background":  {Args: ok, TimeoutSeconds: 3601},
+		"none is not a folder":                 {Args: ok, Cwd: "none"},
+		`env has the name "A=B"`:               {Args: ok, Env: map[string]string{"A=B": ""}},
+		`no program "none" in PATH`:            {Args: []string{"none"}},
+		"permission denied: check the mode":    {Args: []string{os.DevNull}},
+		"pass long text by stdin":              {Args: []string{"true", strings.Repeat("x", 3<<20)}},
+	} {
+		assert.Contains(t, s.refusal("run_command", in), want)
+	}
+	assert.Zero(t, succeed[commandResult](s, "run_command", commandInput{Args: ok}), "args need no shell")
+}
+
+func TestEnvironment(t *testing.T) {
+	own, tmp := filepath.Join(t.TempDir(), "new"), t.TempDir()
+	for _, tt := range []struct{ home, tmp, want string }{{own, tmp, own}, {"", tmp, tmp}, {os.DevNull, os.DevNull, "/workspace"}} {
+		for name, value := range map[string]string{"HOME": tt.home, "TMPDIR": tt.tmp, "PATH": "", "USER": ""} {
+			t.Setenv(name, value)
+		}
+		assert.Subset(t, (&exec.Cmd{Env: environment("/workspace")}).Environ(), []string{"HOME=" + tt.want, "PATH=" + defaultPath, "USER=sandbox"})
+	}
+}
+
+// family is a command with a child. Both ignore SIGTERM, and hold the FIFO of watchFamily open.
+const family = "trap '' TERM; exec 3>alive; sleep 60 & echo begun; wait"
+
+// watchFamily gives a function that says whether all processes of family have ended.
+func (s *sandbox) watchFamily() func() bool {
+	s.sh("mkfifo alive")
+	fd, err := syscall.Open(filepath.Join(s.workdir, "alive"), syscall.O_RDONLY|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
+	require.NoError(s.t, err)
+	s.t.Cleanup(func() { _ = syscall.Close(fd) })
+	return func() bool {
+		n, _ := syscall.Read(fd, make([]byte, 1))
+		return n == 0
+	}
+}
+
+func TestRunCommand_Timeout_KillsTheGroup(t *testing.T) {
+	s := newSandbox(t)
+	ended := s.watchFamily()
+	got := succeed[commandResult](s, "run_command", commandInput{Command: family, TimeoutSeconds: 1})
+	assert.Equal(t, commandResult{ExitCode: 137, Stdout: "begun\n", TimedOut: true}, got)
+	assert.Eventually(t, ended, patience, tick)
+}
+
+func TestRunCommand_HangUp_KillsTheGroup(t *testing.T) {
+	for _, revision := range revisions {
+		s := newSandbox(t)
+		ended := s.watchFamily()
+		response := s.open(plainCall(revision, family))
+		require.False(t, ended())
+		require.NoError(t, response.Body.Close())
+		assert.Eventually(t, ended, patience, tick, revision)
+	}
+}
+
+func TestRunCommand_CancelledByNotification_KillsOnlyThatClients(t *testing.T) {
+	s := newSandbox(t)
+	begin := func(line string) (*http.Response, http.Header) {
+		_, _, answered := s.post(`{"jsonrpc":"2.0","id":0,"method":"initialize","params":{"protocolVersion":"2025-06-18"}}`, nil)
+		body, header := plainCall("2025-06-18", line)
+		header.Set(sessionHeader, answered.Get(sessionHeader))
+		return s.open(body, header), header
+	}
+	ended := s.watchFamily()
+	_, header := begin(family)
+	other, _ := begin("mkfifo gate; echo begun; cat gate")
+	require.False(t, ended())
+	s.post(`{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":1}}`, header)
+	assert.Eventually(t, ended, patience, tick)
+	s.sh("echo > gate")
+	answer, err := io.ReadAll(other.Body)
+	require.NoError(t, err)
+	assert.Contains(t, string(answer), `"exit_code":0`)
+}
+
+func TestRunCommand_BackgroundChildHoldsThePipes_AnsweredAndItLivesOn(t *testing.T) {
+	s := newSandbox(t)
+	got := succeed[commandResult](s, "run_command", commandInput{
+		Command: "mkfifo gate back; exec 3<&0; (cat gate && head -c 3000000 /dev/zero && echo alive > back) & echo started",
+		Stdin:   strings.Repeat("unread", 100_000),
+	})
+	assert.Equal(t, commandResult{Stdout: "started\n"}, got)
+	assert.Equal(t, "alive\n", s.sh("echo > gate; cat back"))
+}
+
+func TestRunCommand_BackgroundChildNeverStopsWriting_Answered(t *testing.T) {
+	s := newSandbox(t)
+	s.sh("kill " + s.sh("yes >&2 & echo $!"))
+}
+
+func TestRunCommand_ProgressToken_OutputIsSentWhileItRuns(t *testing.T) {
+	for _, revision := range revisions {
+		s := newSandbox(t)
+		heard := make(chan []any, 3)
+		session := s.connect(revision, &mcp.ClientOptions{ProgressNotificationHandler: func(_ context.Context, r *mcp.ProgressNotificationClientRequest) {
+			heard <- []any{r.Params.ProgressToken, r.Params.Meta["stream"], r.Params.Message, r.Params.Progress}
+			assert.NoError(t, os.WriteFile(filepath.Join(s.workdir, r.Params.Message), nil, 0o600))
+		}})
+		// After each write, the command waits until the client has heard it.
+		result, err := session.CallTool(t.Context(), &mcp.CallToolParams{Name: "run_command", Meta: mcp.Meta{"progressToken": "p"},
+			Arguments: commandInput{Command: `mkfifo a b €; printf 'a\342'; cat a; printf b >&2; cat b; printf '\202\254'; cat €`}})
+		require.NoError(t, err)
+		require.Contains(t, textOf(result), `"stdout":"a€","timed_out":false`)
+		assert.Equal(t, [][]any{{"p", "stdout", "a", 1.0}, {"p", "stderr", "b", 2.0}, {"p", "stdout", "€", 5.0}}, [][]any{<-heard, <-heard, <-heard})
+	}
+}
+
+func TestOutput_ByteByByte_SentInWholeCharacters(t *testing.T) {
+	var sent []string
+	out := &output{send: func(_, text string) { sent = append(sent, text) }}
+	for _, b := range []byte("aé€😀\xe2b") {
+		_, _ = out.Write([]byte{b})
+	}
+	assert.Equal(t, []string{"a", "é", "€", "😀", "\ufffdb"}, sent)
+}
+
+func TestOutput_StillInThePipeAtTheDeadline_Kept(t *testing.T) {
+	reader, writer, err := os.Pipe()
+	require.NoError(t, err)
+	_, err = writer.WriteString("last")
+	require.NoError(t, err)
+	require.NoError(t, reader.SetReadDeadline(time.Unix(1, 0)))
+	out := &output{send: func(string, string) {}}
+	out.collect(reader)
+	assert.Equal(t, "last", out.text())
+	require.NoError(t, writer.Close())
+}
+
+func TestStart_TheReaperIsFirst_TheExitCodeIsKept(t *testing.T) {
+	wait, err := start(exec.Command("/bin/sh", "-c", "exit 7"))
+	require.NoError(t, err)
+	require.Eventually(t, reapOne, patience, tick)
+	assert.Equal(t, 7, wait())
+	assert.Empty(t, children.reaped)
+}

@@ -1,0 +1,36 @@
+package toolserver
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// reasonPrepareFailed is spelled here because the API's package would bring Kubernetes' libraries with it.
+const reasonPrepareFailed = "PrepareFailed"
+
+// Prepare is the work of the init container: it copies the running program to folder, as sandbox-tools. It may run again, also while
+// that copy runs. A failure is written to terminationLog too, from where it reaches the claim.
+func Prepare(folder, terminationLog string) error {
+	err := install(folder)
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("copying sandbox-tools to %s, which must be a writable volume with room for it: %w", folder, err)
+	message, encodeErr := json.Marshal(map[string]string{"reason": reasonPrepareFailed, "message": err.Error()})
+	return errors.Join(err, encodeErr, os.WriteFile(terminationLog, message, 0o644))
+}
+
+func install(folder string) error {
+	path, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	program, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(replace(filepath.Join(folder, "sandbox-tools"), program, 0o755), program.Close())
+}
