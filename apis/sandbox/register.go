@@ -28,7 +28,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SandboxPool{}, &SandboxPoolList{},
 		&SandboxClass{}, &SandboxClassList{},
 		&ClusterSandboxClass{}, &ClusterSandboxClassList{},
-		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{},
+		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxProxyOptions{},
 	)
 	return nil
 }

@@ -90,3 +90,10 @@ type ReleasedClaim struct {
 	ReleaseAt *metav1.MicroTime
 	Deleted   bool
 }
+
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+
+type SandboxProxyOptions struct {
+	metav1.TypeMeta
+	Path string
+}

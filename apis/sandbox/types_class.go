@@ -49,6 +49,7 @@ type SandboxClassSpec struct {
 	Args             []string
 	Env              []EnvVar
 	Ports            []ClassPort
+	ToolServer       *ToolServer
 	Readiness        *Readiness
 	Filesystem       *Filesystem
 	Resources        corev1.ResourceRequirements
@@ -71,6 +72,10 @@ type EnvVar struct {
 type ClassPort struct {
 	Name string
 	Port int32
+}
+
+type ToolServer struct {
+	Port string
 }
 
 type Readiness struct {

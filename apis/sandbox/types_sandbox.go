@@ -28,6 +28,7 @@ type SandboxSpec struct {
 	PoolName        string
 	ClassRef        ClassReference
 	Class           SandboxClassSpec
+	ToolsImage      string
 	ClaimRef        *ClaimReference
 }
 

@@ -14,6 +14,7 @@ import (
 	"k8s.io/component-base/term"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 func main() {
@@ -26,6 +27,7 @@ func newCommand() *cobra.Command {
 		Use:           "sandbox-apiserver",
 		Short:         "Serves SandboxClaims and their classes, and turns claims into sandboxes",
 		Long:          "Serves SandboxClaims and their classes, and turns claims into sandboxes.\n\nThe commands snapshot and restore back up the embedded etcd.",
+		Version:       version.Version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,

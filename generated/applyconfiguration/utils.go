@@ -83,6 +83,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ScratchVolume"):
 		return &sandboxv1alpha1.ScratchVolumeApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ToolServer"):
+		return &sandboxv1alpha1.ToolServerApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("View"):
 		return &sandboxv1alpha1.ViewApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("WaitLease"):

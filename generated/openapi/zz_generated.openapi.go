@@ -62,6 +62,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxPoolList{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolList(ref),
 		v1alpha1.SandboxPoolSpec{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolSpec(ref),
 		v1alpha1.SandboxPoolStatus{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref),
+		v1alpha1.SandboxProxyOptions{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProxyOptions(ref),
 		v1alpha1.SandboxRelease{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxRelease(ref),
 		v1alpha1.SandboxReleaseSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseSpec(ref),
 		v1alpha1.SandboxReleaseStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseStatus(ref),
@@ -71,6 +72,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxTouchSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref),
 		v1alpha1.SandboxTouchStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref),
 		v1alpha1.ScratchVolume{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref),
+		v1alpha1.ToolServer{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref),
 		v1alpha1.View{}.OpenAPIModelName():                             schema_omnia_sandboxes_apis_sandbox_v1alpha1_View(ref),
 		v1alpha1.WaitLease{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_WaitLease(ref),
 		v1alpha1.WorkspaceMount{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceMount(ref),
@@ -843,9 +845,15 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							},
 						},
 					},
+					"toolServer": {
+						SchemaProps: spec.SchemaProps{
+							Description: "toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file requests by MCP. args must be empty with it.",
+							Ref:         ref(v1alpha1.ToolServer{}.OpenAPIModelName()),
+						},
+					},
 					"readiness": {
 						SchemaProps: spec.SchemaProps{
-							Description: "readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port.",
+							Description: "readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.",
 							Ref:         ref(v1alpha1.Readiness{}.OpenAPIModelName()),
 						},
 					},
@@ -980,7 +988,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
+			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
 	}
 }
 
@@ -2118,7 +2126,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxClassSpec says how to run an image, and nothing about the image's tools or the protocol on its ports.",
+				Description: "SandboxClassSpec says how to run an image. Unless it has toolServer, it says nothing about the image's tools or the protocol on its ports.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"image": {
@@ -2198,9 +2206,15 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							},
 						},
 					},
+					"toolServer": {
+						SchemaProps: spec.SchemaProps{
+							Description: "toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file requests by MCP. args must be empty with it.",
+							Ref:         ref(v1alpha1.ToolServer{}.OpenAPIModelName()),
+						},
+					},
 					"readiness": {
 						SchemaProps: spec.SchemaProps{
-							Description: "readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port.",
+							Description: "readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.",
 							Ref:         ref(v1alpha1.Readiness{}.OpenAPIModelName()),
 						},
 					},
@@ -2329,7 +2343,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
+			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
 	}
 }
 
@@ -2636,6 +2650,40 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProxyOptions(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxProxyOptions is what admission sees of a request for sandboxclaims/{name}/proxy.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"path": {
+						SchemaProps: spec.SchemaProps{
+							Description: "path is what follows proxy in the URL: the name of a port of the class, and the path that the sandbox is asked for, as in /mcp/healthz.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxRelease(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -2802,6 +2850,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 							Description: "class is a copy of the class, made when the Sandbox was created. A later change of the class does not change the Sandbox.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxClassSpec{}.OpenAPIModelName()),
+						},
+					},
+					"toolsImage": {
+						SchemaProps: spec.SchemaProps{
+							Description: "toolsImage is the image of the init container, as the server's --tools-image was when the Sandbox was created; empty if the class needs none.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"claimRef": {
@@ -3046,6 +3101,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref common.Refer
 		},
 		Dependencies: []string{
 			resource.Quantity{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ToolServer says how the tool server runs in a sandbox.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is the name of the port at which it serves /mcp and /healthz. Unset means the first port.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
 	}
 }
 

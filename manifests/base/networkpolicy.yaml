@@ -26,6 +26,6 @@ spec:
     - ports:
         - {port: 53, protocol: UDP}
         - {port: 53, protocol: TCP}
-    # Its admission webhooks, at whatever port they serve. Those of the host's network need theirs added.
+    # Sandboxes and admission webhooks, at whatever port they serve. Those of the host's network need theirs added.
     - to:
         - namespaceSelector: {}

@@ -45,9 +45,14 @@ func limitURLs(next http.Handler) http.Handler {
 var watches = genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch"), nil)
 
 // isLongRunning says which requests have no timeout, and do not count against the limit of requests in flight. An acquire waits for long, and is
-// bounded by --max-waiters.
+// bounded by --max-waiters. Requests to a sandbox have a limit of their own too.
 func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
-	return watches(r, info) || isOf(info, "sandboxclaims") && info.Verb == "create" && info.Subresource == "acquire"
+	return watches(r, info) || isProxied(info) || isOf(info, "sandboxclaims") && info.Verb == "create" && info.Subresource == "acquire"
+}
+
+// isProxied says whether a request is forwarded to a sandbox. Its body is streamed, and never decoded.
+func isProxied(info *request.RequestInfo) bool {
+	return isOf(info, "sandboxclaims") && info.Subresource == "proxy"
 }
 
 func isOf(info *request.RequestInfo, resources ...string) bool {
@@ -69,7 +74,7 @@ func limitCallers(next http.Handler) http.Handler {
 				return
 			}
 			defer open.Return(user.GetName())
-		case isOf(info, "sandboxclaims", "sandboxpools") && r.Body != nil:
+		case isOf(info, "sandboxclaims", "sandboxpools") && !isProxied(info) && r.Body != nil:
 			if err := limitBody(r); err != nil {
 				refuse(w, r, err)
 				return

@@ -71,6 +71,7 @@ func TestLimitCallers_Bodies(t *testing.T) {
 		"a touch's larger body: refused":     {"/a/touch", large, http.StatusRequestEntityTooLarge},
 		"a larger claim: refused":            {"", large, http.StatusRequestEntityTooLarge},
 		"a larger pool: refused":             {"/../sandboxpools", large, http.StatusRequestEntityTooLarge},
+		"a body for a sandbox may be larger": {"/a/proxy/mcp", large, http.StatusOK},
 		"a class may be larger: served":      {"/../sandboxclasses", large, http.StatusOK},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -7,9 +7,12 @@ import (
 
 	"k8s.io/apiserver/pkg/endpoints/openapi"
 	genericapiserver "k8s.io/apiserver/pkg/server"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
 	generatedopenapi "github.com/altairalabs/omnia-sandboxes/generated/openapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -19,6 +22,7 @@ type Config struct {
 	Clock      clock.WithTicker
 	MaxWaiters int
 	Etcd       *txn.Client
+	Pods       corev1client.PodsGetter // for the subresource proxy
 	// StoreSince is when the store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
 }
@@ -37,6 +41,8 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	generic.OpenAPIV3Config = genericapiserver.DefaultOpenAPIV3Config(generatedopenapi.GetOpenAPIDefinitions, namer)
 	generic.OpenAPIConfig.Info.Title = "Omnia Sandboxes"
 	generic.OpenAPIV3Config.Info.Title = "Omnia Sandboxes"
+	// kubectl sandbox version reads it there: the aggregator does not pass /version on.
+	generic.OpenAPIConfig.Info.Version, generic.OpenAPIV3Config.Info.Version = version.Version, version.Version
 	generic.LongRunningFunc = isLongRunning
 	generic.BuildHandlerChainFunc = buildHandlerChain
 	recommended := *o.Generic
@@ -50,5 +56,11 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if generic.Authorization.Authorizer, err = o.authorizer(); err != nil {
 		return nil, err
 	}
-	return &Config{Generic: generic, Clock: o.Clock, MaxWaiters: o.MaxWaiters}, nil
+	host := rest.CopyConfig(generic.ClientConfig)
+	host.QPS = -1 // one limit for all would let a namespace hold up the others. The proxy limits each by itself
+	pods, err := corev1client.NewForConfig(host)
+	if err != nil {
+		return nil, fmt.Errorf("making a client of pods: %w", err)
+	}
+	return &Config{Generic: generic, Pods: pods, Clock: o.Clock, MaxWaiters: o.MaxWaiters}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distribution/reference"
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -25,6 +26,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/leadership"
 	"github.com/altairalabs/omnia-sandboxes/pkg/servingcert"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 const (
@@ -51,6 +53,7 @@ type Options struct {
 	ServiceName            string
 	ServingCertSecret      string
 	DNSPeers               []string
+	ToolsImage             string
 	HostQPS                float32
 	HostBurst              int
 	Election               leadership.Election
@@ -78,6 +81,7 @@ func NewOptions() *Options {
 		Namespace:              ownNamespace(),
 		ServiceName:            "sandbox-apiserver",
 		DNSPeers:               []string{"kube-system/k8s-app=kube-dns"}, // right for most clusters
+		ToolsImage:             "sandbox.omnia/sandbox-tools:" + version.Version,
 		HostQPS:                200,
 		HostBurst:              400,
 		Election:               leadership.DefaultElection(),
@@ -110,6 +114,7 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	own.StringVar(&o.ServiceName, "service-name", o.ServiceName, "Name of the server's Service. With --serving-cert-secret, the serving certificate is issued for it.")
 	own.StringVar(&o.ServingCertSecret, "serving-cert-secret", o.ServingCertSecret, "Secret in --namespace, created empty, in which the server stores a CA and a serving certificate. The server issues and renews both, writes the certificate to --cert-dir and updates the APIService's caBundle. If unset, set --tls-cert-file and --tls-private-key-file, and the caBundle, for example by cert-manager.")
 	own.StringArrayVar(&o.DNSPeers, "dns-peer", o.DNSPeers, "DNS server that sandboxes of a class with egress.dns may reach: NAMESPACE/LABEL-SELECTOR or CIDR, with @PORT if it is not 53. Examples: openshift-dns/dns.operator.openshift.io/daemonset-dns=default@5353, or 169.254.20.10/32 for a resolver on each node. Repeat the flag for each server. A cluster IP does not work.")
+	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "Image sandbox-tools, from which new sandboxes of a class with toolServer get their tool server. Nodes must be able to pull it for pods of every namespace.")
 	own.Float32Var(&o.HostQPS, "kube-api-qps", o.HostQPS, "Requests a second that the controllers may make to the host cluster.")
 	own.IntVar(&o.HostBurst, "kube-api-burst", o.HostBurst, "Requests that the controllers may make to the host cluster at once.")
 	o.Election.AddFlags(own)
@@ -211,6 +216,9 @@ func (o *Options) Validate() error {
 	}
 	if o.Namespace == "" {
 		errs = append(errs, errors.New("--namespace is empty: name the namespace that the server runs in, and may write Leases in"))
+	}
+	if _, err := reference.ParseNormalizedNamed(o.ToolsImage); err != nil {
+		errs = append(errs, fmt.Errorf("--tools-image is %q: %w: name the image sandbox-tools of this release", o.ToolsImage, err))
 	}
 	if _, err := o.dnsPeers(); err != nil {
 		errs = append(errs, err)

@@ -88,6 +88,9 @@ func (o *Options) rotateServingCert(ctx context.Context, group *errgroup.Group) 
 
 // serve builds the server and runs its parts in the group.
 func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *traces, guard *storeguard.Guard) error {
+	if err := o.fitAdmissionToHost(ctx); err != nil {
+		return err
+	}
 	config, err := o.Config(traces)
 	if err != nil {
 		return err
@@ -108,7 +111,7 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	}
 	controllers := controller.Config{
 		Host: host, Loopback: config.Generic.LoopbackClientConfig, Namespace: o.Namespace, Election: o.Election,
-		Resolver: resolver, Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock,
+		Resolver: resolver, Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
 	}
 	traces.applyToControllers(&controllers)
 	return server.run(ctx, group, controllers)

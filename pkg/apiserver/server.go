@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/apiserver/pkg/registry/rest"
 	genericapiserver "k8s.io/apiserver/pkg/server"
@@ -64,7 +64,7 @@ func (c *Config) New() (*Server, error) {
 	claims, err := sandboxclaim.NewStorage(sandboxclaim.Config{
 		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: reader,
 		Classes: sandboxclass.Finder(classes, clusterClasses, c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()),
-		Free:    boxes.Free, Pools: pools.Pools.ExistsFor,
+		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Pods),
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
 	})
 	if err != nil {
@@ -79,6 +79,7 @@ func (c *Config) New() (*Server, error) {
 		"sandboxclaims/acquire": claims.Acquire,
 		"sandboxclaims/touch":   claims.Touch,
 		"sandboxclaims/release": claims.Release,
+		"sandboxclaims/proxy":   claims.Proxy,
 		"sandboxes":             boxes.Sandboxes,
 		"sandboxes/status":      boxes.Status,
 		"sandboxes/scale":       boxes.Scale,
@@ -91,7 +92,7 @@ func (c *Config) New() (*Server, error) {
 }
 
 func (s *Server) install(claims *sandboxclaim.Storage, resources map[string]rest.Storage) error {
-	group := genericapiserver.NewDefaultAPIGroupInfo(sandbox.GroupName, Scheme, metav1.ParameterCodec, Codecs)
+	group := genericapiserver.NewDefaultAPIGroupInfo(sandbox.GroupName, Scheme, runtime.NewParameterCodec(Scheme), Codecs)
 	group.NegotiatedSerializer = withoutProtobuf{Codecs}
 	group.VersionedResourcesStorageMap[v1alpha1.SchemeGroupVersion.Version] = resources
 	if err := s.Generic.InstallAPIGroup(&group); err != nil {

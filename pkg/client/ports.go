@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"k8s.io/klog/v2"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
 // waitReachable waits until each named port accepts a connection, or any port if none is named. A Service is routed a moment after its claim is
@@ -48,7 +50,8 @@ func (c *Client) waitAccepting(ctx context.Context, s *Sandbox, ports []string, 
 			return ctx.Err()
 		}
 		if ctx.Err() != nil || !c.Clock.Now().Before(deadline) {
-			return &UnreachableError{Sandbox: s, Err: fmt.Errorf("it accepts no connection to %s: %w", strings.Join(ports, ", "), err)}
+			return &UnreachableError{Sandbox: s, Err: fmt.Errorf("it accepts no connection to %s: %w; only pods of namespace %s with the labels %s may connect",
+				strings.Join(ports, ", "), err, s.Namespace, v1alpha1.AgentLabels(s.runtime))}
 		}
 		pause := delay.Step()
 		klog.FromContext(ctx).V(2).Info("Sandbox accepts no connection yet; dialling again", "ports", ports, "after", pause, "err", err)

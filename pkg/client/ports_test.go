@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
 // dials answers dials in turn; the last answer stands.
@@ -70,6 +72,7 @@ func TestAcquireWithPorts(t *testing.T) {
 	}{
 		"none named, one accepts: returned":         {nil, listening{web}, false, ""},
 		"none named, none accepts: all are told":    {nil, nil, false, "sandbox a is bound, but it accepts no connection to mcp, web: connection refused"},
+		"none accepts: the labels are told":         {nil, nil, false, "with the labels " + v1alpha1.AgentLabels(spec.AgentRuntime).String()},
 		"the named one accepts: returned":           {[]string{"mcp"}, listening{mcp}, false, ""},
 		"only another accepts: unreachable":         {[]string{"mcp"}, listening{web}, false, "no connection to mcp:"},
 		"one of the named does not: unreachable":    {[]string{"mcp", "web"}, listening{mcp}, false, "no connection to web:"},

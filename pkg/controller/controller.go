@@ -69,6 +69,8 @@ type Config struct {
 	Confirm func(context.Context) error
 	// StoreSince is when that store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
+	// ToolsImage is the image of the init container of new sandboxes.
+	ToolsImage string
 	// Clock is the clock by which claims expire.
 	Clock clock.WithTicker
 	// Traces makes the spans of reconciles; nil makes none.
@@ -132,6 +134,7 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 		Own:     setup.Cluster{Client: own.GetClient(), Live: own.GetAPIReader(), Cache: own.GetCache()},
 		Events:  setup.Events{Recorder: manager.GetEventRecorder("sandbox-apiserver")},
 		Clock:   cfg.Clock, NewQueue: queueOn(cfg.Clock), Confirm: cfg.Confirm, StoreSince: cfg.StoreSince, Spans: spans.By(cfg.Traces),
+		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage,
 	}
 	if err := addControllers(t.Context(), to, cfg.Resolver); err != nil {
 		return err

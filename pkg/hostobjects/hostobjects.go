@@ -17,12 +17,10 @@ const (
 	sandboxKind = "Sandbox"
 
 	labelName      = "app.kubernetes.io/name"
-	labelInstance  = "app.kubernetes.io/instance"
 	labelManagedBy = "app.kubernetes.io/managed-by"
-	labelComponent = "omnia.altairalabs.ai/component"
 
-	sandboxAppName   = "omnia-sandbox"
-	sandboxManagedBy = "sandbox-apiserver"
+	sandboxAppName = "omnia-sandbox"
+	serverName     = "sandbox-apiserver"
 )
 
 const (
@@ -45,7 +43,7 @@ func selector(s *v1alpha1.Sandbox) map[string]string {
 func labels(s *v1alpha1.Sandbox) map[string]string {
 	out := map[string]string{
 		labelName:                  sandboxAppName,
-		labelManagedBy:             sandboxManagedBy,
+		labelManagedBy:             serverName,
 		v1alpha1.LabelSandboxUID:   string(s.UID),
 		v1alpha1.LabelAgentRuntime: s.RuntimeName(),
 	}

@@ -88,7 +88,7 @@ func TestGolden(t *testing.T) {
 		rules, faults := Egress(s, servicesOf(mirror(), queue()), []DNSPeer{dnsPeer(t, "kube-system/k8s-app=kube-dns")})
 		assert.Empty(t, faults)
 		for kind, object := range map[string]any{
-			"pod": newPod(s), "service": Service(s), "networkpolicy": NetworkPolicy(s, rules),
+			"pod": newPod(s), "service": Service(s), "networkpolicy": NetworkPolicy(s, "sandbox-system", rules),
 			"endpointslice": EndpointSlice(s, "10.0.0.1", podOf(s, "10.1.0.1")),
 		} {
 			t.Run(name+" "+kind, func(t *testing.T) {
@@ -104,6 +104,23 @@ func TestGolden(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestPod_WithAToolServer(t *testing.T) {
+	s := boxOf(plain())
+	s.Spec.Class.ToolServer, s.Spec.ToolsImage = &v1alpha1.ToolServer{}, "tools:1"
+	spec := newPod(s).Spec
+	prepare, main := spec.InitContainers[0], spec.Containers[0]
+	assert.Equal(t, "tools:1", prepare.Image)
+	assert.Equal(t, main.Resources, prepare.Resources)
+	assert.Equal(t, []corev1.VolumeMount{{Name: "sandbox-tools", MountPath: "/.omnia"}}, prepare.VolumeMounts)
+	assert.Contains(t, main.VolumeMounts, corev1.VolumeMount{Name: "sandbox-tools", MountPath: "/.omnia", ReadOnly: true})
+	assert.Equal(t, []string{"/.omnia/sandbox-tools", "serve", "--addr=:8080", "--workdir=/tmp"}, main.Command)
+
+	s.Spec.Class = everything()
+	s.Spec.Class.ToolServer, s.Spec.Class.Readiness = &v1alpha1.ToolServer{Port: "view"}, nil
+	assert.Equal(t, []string{"--addr=:9090", "--workdir=/cache"}, newPod(s).Spec.Containers[0].Command[2:])
+	assert.Equal(t, "GET /healthz at port view", DescribeProbe(&s.Spec.Class))
 }
 
 func TestName(t *testing.T) {
@@ -219,7 +236,7 @@ func TestEndpointSlice_Ready(t *testing.T) {
 }
 
 func TestSameNetworkPolicy(t *testing.T) {
-	built := NetworkPolicy(boxOf(plain()), nil)
+	built := NetworkPolicy(boxOf(plain()), "sandbox-system", nil)
 	assert.True(t, SameNetworkPolicy(built, built.DeepCopy()))
 	for name, change := range map[string]func(*networkingv1.NetworkPolicy){
 		"an egress rule more": func(p *networkingv1.NetworkPolicy) { p.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{{}} },

@@ -11,30 +11,25 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// NetworkPolicy allows ingress from the pods of the Sandbox's AgentRuntime to the class's ports, and egress by these rules. Without rules the
-// sandbox can reach nothing, not even DNS.
-func NetworkPolicy(s *v1alpha1.Sandbox, egress []networkingv1.NetworkPolicyEgressRule) *networkingv1.NetworkPolicy {
+// NetworkPolicy allows ingress to the class's ports from the pods of the Sandbox's AgentRuntime, and from this server's for its subresource proxy. It
+// allows egress by these rules. Without rules the sandbox can reach nothing, not even DNS.
+func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []networkingv1.NetworkPolicyEgressRule) *networkingv1.NetworkPolicy {
+	agents := networkingv1.NetworkPolicyPeer{PodSelector: &metav1.LabelSelector{MatchLabels: v1alpha1.AgentLabels(s.RuntimeName())}}
+	server := networkingv1.NetworkPolicyPeer{
+		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: serverNamespace}},
+		PodSelector:       &metav1.LabelSelector{MatchLabels: map[string]string{labelName: serverName}},
+	}
 	return &networkingv1.NetworkPolicy{
 		ObjectMeta: meta(s, s.Name),
 		Spec: networkingv1.NetworkPolicySpec{
 			PodSelector: metav1.LabelSelector{MatchLabels: selector(s)},
 			PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress},
 			Ingress: []networkingv1.NetworkPolicyIngressRule{{
-				From:  []networkingv1.NetworkPolicyPeer{{PodSelector: &metav1.LabelSelector{MatchLabels: agentLabels(s)}}},
+				From:  []networkingv1.NetworkPolicyPeer{agents, server},
 				Ports: policyPorts(s.Spec.Class.Ports),
 			}},
 			Egress: egress,
 		},
-	}
-}
-
-// agentLabels are the labels of the AgentRuntime's pods that never change.
-func agentLabels(s *v1alpha1.Sandbox) map[string]string {
-	return map[string]string{
-		labelName:      "omnia-agent",
-		labelInstance:  s.RuntimeName(),
-		labelManagedBy: "omnia-operator",
-		labelComponent: "agent",
 	}
 }
 

@@ -57,7 +57,7 @@ func TestOwnerOf(t *testing.T) {
 		"a user's copy, named after the Sandbox: nobody's":         {named(Service(s), s.Name+"-copy"), Foreign},
 		"a user's copy of a Service, under another name: nobody's": {named(Service(s), "my-copy"), Foreign},
 		"a user's copy, under a single word: nobody's":             {named(Service(s), "copy"), Foreign},
-		"a NetworkPolicy: by its labels":                           {NetworkPolicy(s, nil), Own},
+		"a NetworkPolicy: by its labels":                           {NetworkPolicy(s, "sandbox-system", nil), Own},
 		"an EndpointSlice, which the pod owns: by its labels":      {EndpointSlice(s, "10.0.0.1", podOf(s, "10.1.0.1")), Own},
 	}
 	for name, tt := range tests {

@@ -1,6 +1,7 @@
 package hostobjects
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -18,8 +19,7 @@ import (
 )
 
 const (
-	containerName       = "sandbox"
-	sandboxUser   int64 = 65532 // the group is the same
+	sandboxUser int64 = 65532 // the group is the same
 
 	terminationGraceSeconds int64 = 10
 	probePeriodSeconds      int32 = 1
@@ -52,6 +52,9 @@ const SafeToEvict = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 // Pod is the Sandbox's pod of this name. It meets the restricted Pod Security Standard, whatever the class says.
 func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: meta(s, name), Spec: podSpec(&s.Spec.Class)}
+	if s.Spec.Class.ToolServer != nil {
+		runToolServer(&pod.Spec, &s.Spec)
+	}
 	pod.Annotations = map[string]string{SafeToEvict: strconv.FormatBool(s.Spec.ClaimRef == nil)}
 	// The pod is the only object with a Sandbox as its owner, because kubectl drain and PodDisruptionBudgets look for the controller of a pod.
 	pod.OwnerReferences = []metav1.OwnerReference{{
@@ -91,7 +94,7 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 		},
 		Volumes: volumes,
 		Containers: []corev1.Container{{
-			Name:            containerName,
+			Name:            v1alpha1.SandboxContainer,
 			Image:           class.Image,
 			ImagePullPolicy: class.ImagePullPolicy,
 			Args:            slices.Clone(class.Args),
@@ -100,20 +103,27 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 			Resources:       resources(class, volumes),
 			ReadinessProbe:  readiness(class),
 			VolumeMounts:    mounts,
-			SecurityContext: &corev1.SecurityContext{
-				AllowPrivilegeEscalation: ptr.To(false),
-				ReadOnlyRootFilesystem:   ptr.To(class.Filesystem != nil && class.Filesystem.ReadOnlyRoot),
-				Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-			},
+			SecurityContext: unprivileged(class.Filesystem != nil && class.Filesystem.ReadOnlyRoot),
 		}},
 	}
 }
 
-// environment escapes $ in a class's values, because the kubelet would expand $(NAME). It hides the address of the API server by empty variables.
+func unprivileged(readOnlyRoot bool) *corev1.SecurityContext {
+	return &corev1.SecurityContext{
+		AllowPrivilegeEscalation: ptr.To(false),
+		ReadOnlyRootFilesystem:   &readOnlyRoot,
+		Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
+	}
+}
+
+// literal escapes $, because the kubelet would expand $(NAME).
+func literal(text string) string { return strings.ReplaceAll(text, "$", "$$") }
+
+// environment is the class's, and hides the address of the API server by empty variables.
 func environment(env []v1alpha1.EnvVar) []corev1.EnvVar {
 	var out []corev1.EnvVar
 	for _, e := range env {
-		out = append(out, corev1.EnvVar{Name: e.Name, Value: strings.ReplaceAll(e.Value, "$", "$$")})
+		out = append(out, corev1.EnvVar{Name: e.Name, Value: literal(e.Value)})
 	}
 	for _, name := range apiServerVariables {
 		if !slices.ContainsFunc(env, func(e v1alpha1.EnvVar) bool { return e.Name == name }) {
@@ -131,17 +141,31 @@ func containerPorts(ports []v1alpha1.ClassPort) []corev1.ContainerPort {
 	return out
 }
 
+// probed is what a class's readiness probe tries, with the name of its port.
+func probed(class *v1alpha1.SandboxClassSpec) v1alpha1.Readiness {
+	if class.Readiness == nil && class.ToolServer != nil {
+		return v1alpha1.Readiness{Port: toolPort(class).Name, HTTPGet: &v1alpha1.HTTPGet{Path: "/healthz"}}
+	}
+	r := ptr.Deref(class.Readiness, v1alpha1.Readiness{})
+	r.Port = cmp.Or(r.Port, class.Ports[0].Name)
+	return r
+}
+
+// DescribeProbe says what a class's readiness probe tries, for a person.
+func DescribeProbe(class *v1alpha1.SandboxClassSpec) string {
+	r := probed(class)
+	if r.HTTPGet != nil {
+		return fmt.Sprintf("GET %s at port %s", r.HTTPGet.Path, r.Port)
+	}
+	return "a connection to port " + r.Port
+}
+
 func readiness(class *v1alpha1.SandboxClassSpec) *corev1.Probe {
-	port := intstr.FromString(class.Ports[0].Name)
+	r := probed(class)
+	port := intstr.FromString(r.Port)
 	handler := corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}
-	if r := class.Readiness; r != nil {
-		if r.Port != "" {
-			port = intstr.FromString(r.Port)
-		}
-		handler.TCPSocket.Port = port
-		if r.HTTPGet != nil {
-			handler = corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: r.HTTPGet.Path, Port: port, Scheme: corev1.URISchemeHTTP}}
-		}
+	if r.HTTPGet != nil {
+		handler = corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: r.HTTPGet.Path, Port: port, Scheme: corev1.URISchemeHTTP}}
 	}
 	return &corev1.Probe{
 		ProbeHandler: handler, PeriodSeconds: probePeriodSeconds, TimeoutSeconds: probeTimeoutSeconds,
@@ -171,6 +195,10 @@ func volumes(class *v1alpha1.SandboxClassSpec) ([]corev1.Volume, []corev1.Volume
 	if !hasTmp {
 		add(v1alpha1.ReservedScratchName, tmpPath, tmpLimit.DeepCopy(), corev1.StorageMediumDefault)
 	}
+	if class.ToolServer != nil {
+		add(v1alpha1.ToolsVolume, v1alpha1.ToolsPath, toolsLimit.DeepCopy(), corev1.StorageMediumDefault)
+		mounts[len(mounts)-1].ReadOnly = true
+	}
 	return volumes, mounts
 }
 
@@ -196,6 +224,11 @@ func resources(class *v1alpha1.SandboxClassSpec, volumes []corev1.Volume) corev1
 	out.Limits[corev1.ResourceEphemeralStorage] = limit
 	out.Requests[corev1.ResourceEphemeralStorage] = request // if it were unset, Kubernetes would reserve as much as the limit
 	return out
+}
+
+// Serves says whether a pod is the Sandbox's, and ready at an IP of its own. The IP of a pod that has ended may be another's by now.
+func Serves(s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
+	return OwnerOf(s, pod) == Own && PodReady(pod) && pod.DeletionTimestamp == nil && pod.Status.PodIP != "" && !pod.Spec.HostNetwork
 }
 
 // HasLabels says whether an existing object has the labels that it was built with.

@@ -57,7 +57,7 @@ func EndpointSlice(s *v1alpha1.Sandbox, clusterIP string, pod *corev1.Pod) *disc
 		slice.Ports = append(slice.Ports, discoveryv1.EndpointPort{Name: ptr.To(p.Name), Port: ptr.To(p.Port), Protocol: ptr.To(corev1.ProtocolTCP)})
 	}
 	slice.Labels[discoveryv1.LabelServiceName] = s.Name
-	slice.Labels[discoveryv1.LabelManagedBy] = sandboxManagedBy
+	slice.Labels[discoveryv1.LabelManagedBy] = serverName
 	slice.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}}
 	return slice
 }

@@ -19,7 +19,7 @@ import (
 func TestWidens(t *testing.T) {
 	s := allows(v1alpha1.AllowedService{Name: "mirror", Namespace: "artifacts"})
 	rules, _ := Egress(s, servicesOf(mirror()), nil)
-	own := NetworkPolicy(s, rules).Spec
+	own := NetworkPolicy(s, "sandbox-system", rules).Spec
 	ingress, egress := networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress
 	agents := own.Ingress[0].From[0]
 	narrower := *agents.DeepCopy()
@@ -81,7 +81,7 @@ func TestWidens(t *testing.T) {
 // The pairs of peers and ports of such a policy would take gigabytes.
 func TestWidens_PolicyWithMillionsOfPairs_IsCheap(t *testing.T) {
 	s := boxOf(plain())
-	own := NetworkPolicy(s, nil).Spec
+	own := NetworkPolicy(s, "sandbox-system", nil).Spec
 	other := networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}
 	rule := &other.Ingress[0]
 	for range 4000 {
@@ -115,7 +115,7 @@ func TestLimitPolicy(t *testing.T) {
 	LimitPolicy(large)
 	assert.Less(t, large.Spec.Size(), 100)
 	assert.Equal(t, small.Spec.PodSelector, large.Spec.PodSelector)
-	ingress, egress := Widens(&large.Spec, &NetworkPolicy(s, nil).Spec)
+	ingress, egress := Widens(&large.Spec, &NetworkPolicy(s, "sandbox-system", nil).Spec)
 	assert.Equal(t, []bool{false, true}, []bool{ingress, egress}, "it counts as allowing more, where it has rules")
 
 	selector := policy(1)
@@ -125,7 +125,7 @@ func TestLimitPolicy(t *testing.T) {
 	LimitPolicy(selector)
 	assert.True(t, Selects(selector, s, nil), "and as selecting every pod")
 
-	own := NetworkPolicy(s, []networkingv1.NetworkPolicyEgressRule{{To: peers(1000)}})
+	own := NetworkPolicy(s, "sandbox-system", []networkingv1.NetworkPolicyEgressRule{{To: peers(1000)}})
 	want := own.DeepCopy()
 	LimitPolicy(own)
 	assert.Equal(t, want, own, "a sandbox's own policy may have the rules of many Services")
@@ -159,7 +159,7 @@ func TestSelects(t *testing.T) {
 	assert.True(t, selects(mesh, map[string]string{"mesh": "on"}), "a label that a webhook gave the pod")
 	assert.True(t, selects(metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: "a", Operator: "Like"}}}, nil), "what cannot be read")
 
-	own := NetworkPolicy(s, nil)
+	own := NetworkPolicy(s, "sandbox-system", nil)
 	assert.True(t, Selects(own, s, nil))
 	other := boxOf(plain())
 	other.UID = "another"

@@ -76,6 +76,15 @@ func classMissing(ref v1alpha1.ClassReference, namespace string) string {
 	return fmt.Sprintf("there is no %s %s in namespace %s: create it", ref.Kind, ref.Name, namespace)
 }
 
+// RegistryMissing says why a runtime has no ToolRegistry.
+func RegistryMissing(runtime *omniav1alpha1.AgentRuntime) string {
+	if ref := runtime.Spec.ToolRegistryRef; ref != nil && ref.Name != "" && (ref.Namespace == "" || ref.Namespace == runtime.Namespace) {
+		return fmt.Sprintf("ToolRegistry %s does not exist (AgentRuntime %s refers to it): create it in namespace %s, or correct spec.toolRegistryRef",
+			ref.Name, runtime.Name, runtime.Namespace)
+	}
+	return fmt.Sprintf("AgentRuntime %s/%s has no ToolRegistry: set its spec.toolRegistryRef to one of its namespace that declares the sandbox", runtime.Namespace, runtime.Name)
+}
+
 func hasWorkspace(class *v1alpha1.SandboxClassSpec) bool {
 	return class.Filesystem != nil && class.Filesystem.Workspace != nil
 }

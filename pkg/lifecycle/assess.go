@@ -51,6 +51,7 @@ type PodObserved struct {
 	Unschedulable                 string // the scheduler's message if the pod cannot be scheduled
 	WaitingReason, WaitingMessage string // the kubelet's, if a container is not running
 	LastExit                      string // how a container that is not ready last ended; empty if it never did
+	PrepareFailure                string // what the init container said when it failed
 }
 
 // Assessment is what a Sandbox's status should say.
@@ -106,6 +107,8 @@ func Assess(seen Observed) Assessment {
 			Message: "the sandbox's pod is ready, and can be reached at its addresses"}
 	case terminalWaiting[pod.WaitingReason] != "":
 		return sandboxFailed(terminalWaiting[pod.WaitingReason], fmt.Sprintf("pod %s: %s", pod.Name, kubeletMessage(pod)))
+	case pod.PrepareFailure != "":
+		return sandboxFailed(v1alpha1.ReasonPrepareFailed, fmt.Sprintf("pod %s: %s", pod.Name, pod.PrepareFailure))
 	case pod.Unschedulable != "":
 		return sandboxPending(v1alpha1.ReasonUnschedulable, pod.Unschedulable)
 	case temporaryWaiting[pod.WaitingReason] != "":

@@ -2,7 +2,11 @@ package lifecycle
 
 import (
 	"fmt"
+	"slices"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -28,6 +32,34 @@ func (e Expiry) Instead(phase v1alpha1.Phase, verdict Verdict) Verdict {
 		return *e.Failed
 	}
 	return verdict
+}
+
+// Quoting adds the last warning about the claim's pod to the message of its failure. Only these Events say why a readiness probe fails.
+func (e Expiry) Quoting(events []corev1.Event) Expiry {
+	for _, event := range UsefulEvents(events) {
+		if event.Type == corev1.EventTypeWarning {
+			e.Failed = ptr.To(failed(e.Failed.Reason, fmt.Sprintf("%s; the pod's last warning: %s", e.Failed.Message, event.Message)))
+			break
+		}
+	}
+	return e
+}
+
+// UsefulEvents gives a pod's Events, the newest first, and of one second the one that was listed last. It leaves out those that would hide a cause: the
+// kubelet repeats at each step that a cluster has no DNS, and follows the reason for a failed pull with its bare name.
+func UsefulEvents(events []corev1.Event) []corev1.Event {
+	out := slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool {
+		return e.Reason == "MissingClusterDNS" || e.Message == "Error: ErrImagePull" || e.Message == "Error: ImagePullBackOff"
+	})
+	slices.SortStableFunc(out, func(a, b corev1.Event) int { return LastSeen(&a).Compare(LastSeen(&b)) })
+	slices.Reverse(out)
+	return out
+}
+
+// LastSeen is when an Event last happened, in whole seconds, by whichever of Kubernetes' two APIs it was recorded.
+func LastSeen(event *corev1.Event) time.Time {
+	series := ptr.Deref(event.Series, corev1.EventSeries{})
+	return slices.MaxFunc([]time.Time{event.LastTimestamp.Time, event.EventTime.Time, series.LastObservedTime.Time}, time.Time.Compare).Truncate(time.Second)
 }
 
 // ExpiryCause is why a claim expires.

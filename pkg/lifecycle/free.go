@@ -16,9 +16,15 @@ func SpecFor(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) *v1
 // IsFree says whether a Sandbox has no claim, and may get one.
 func IsFree(s *v1alpha1.Sandbox) bool { return s.Spec.ClaimRef == nil && s.DeletionTimestamp == nil }
 
-// Fits says whether a free Sandbox is exactly what would be created from this spec. Its pool makes no difference.
+// Fits says whether a free Sandbox is exactly what would be created from this spec. Its pool and its tools image make no difference, so that
+// an upgraded server still binds those that stand.
 func Fits(s *v1alpha1.Sandbox, want *v1alpha1.SandboxSpec) bool {
 	have := s.Spec
-	have.PoolName, have.ClaimRef = "", nil
+	have.PoolName, have.ClaimRef, have.ToolsImage = want.PoolName, want.ClaimRef, want.ToolsImage
 	return have.ClassRef == want.ClassRef && equality.Semantic.DeepEqual(&have, want)
+}
+
+// upToDate says whether a Sandbox fits a spec, and has its tools image too.
+func upToDate(s *v1alpha1.Sandbox, want *v1alpha1.SandboxSpec) bool {
+	return s.Spec.ToolsImage == want.ToolsImage && Fits(s, want)
 }

@@ -25,6 +25,8 @@ type Places struct {
 	// StoreSince is when the store was accepted in place of another, such as a later state of itself. A Sandbox that is older and free may have been
 	// used by a claim that the store has lost.
 	StoreSince time.Time
+	// ToolsImage is the image of the init container of new Sandboxes.
+	ToolsImage string
 }
 
 // MaxWaiting is how many claims of a runtime may wait for a place. Each costs memory and storage that all runtimes share.
@@ -145,7 +147,17 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	if room <= 0 {
 		return Placement{Claim: claim, Verdict: waitsFor(LimitConcurrent, claim, p.Runtime)}
 	}
-	return Placement{Claim: claim, Verdict: creating(), Create: want}
+	return Placement{Claim: claim, Verdict: creating(), Create: p.withToolsImage(want)}
+}
+
+// withToolsImage completes the spec of a new Sandbox, which may be nil.
+func (p Places) withToolsImage(spec *v1alpha1.SandboxSpec) *v1alpha1.SandboxSpec {
+	if spec == nil || spec.Class.ToolServer == nil {
+		return spec
+	}
+	out := *spec
+	out.ToolsImage = p.ToolsImage
+	return &out
 }
 
 // bound has the Sandboxes by the UID of their claim. A write that binds a free Sandbox may get no answer, and reach etcd after the claim has got
@@ -170,6 +182,23 @@ func (p Places) bound() (byClaim map[types.UID]*v1alpha1.Sandbox, extra []*v1alp
 		byClaim[s.Spec.ClaimRef.UID] = s
 	}
 	return byClaim, extra
+}
+
+// PlaceInQueue is 1 if a claim gets the next place of its runtime, 2 if one of the runtime's other claims gets one before it, and so on.
+func PlaceInQueue(claim *v1alpha1.SandboxClaim, ofRuntime []v1alpha1.SandboxClaim) int {
+	place := 1
+	for i := range ofRuntime {
+		if WaitsForPlace(&ofRuntime[i]) && comesBefore(&ofRuntime[i], claim) < 0 {
+			place++
+		}
+	}
+	return place
+}
+
+// WaitsForPlace says whether a claim is Queued because its runtime's maxConcurrent is full.
+func WaitsForPlace(claim *v1alpha1.SandboxClaim) bool {
+	return claim.Status.Phase == v1alpha1.PhaseQueued && claim.DeletionTimestamp == nil &&
+		v1alpha1.ReadyCondition(claim.Status.Conditions).Reason == v1alpha1.ReasonCeilingReached
 }
 
 // comesBefore orders claims for admission: first those that were admitted before, then the oldest.

@@ -66,8 +66,7 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 	case !runtime.SandboxesEnabled():
 		return cannot(v1alpha1.ReasonSandboxesDisabled, "AgentRuntime %s may not have sandboxes: set its spec.sandbox.enabled to true", owner)
 	case registry == nil:
-		return cannot(v1alpha1.ReasonUnknownSandbox,
-			"AgentRuntime %s has no ToolRegistry: set its spec.toolRegistryRef to one of its namespace that declares sandbox %s", owner, pool.Spec.Sandbox)
+		return cannot(v1alpha1.ReasonUnknownSandbox, "%s", RegistryMissing(runtime))
 	}
 	declared, found := registry.Sandbox(pool.Spec.Sandbox)
 	if !found {
@@ -98,6 +97,7 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 	oldest := map[string]string{} // the name of each sandbox's oldest pool
 	plans := make([]PoolPlan, 0, len(pools))
 	for _, pool := range pools {
+		pool.Wanted = p.withToolsImage(pool.Wanted)
 		sandbox := pool.Object.Spec.Sandbox
 		if other := oldest[sandbox]; other != "" {
 			pool.Wanted, pool.Reason = nil, v1alpha1.ReasonPoolExists
@@ -116,7 +116,7 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 type poolStock struct {
 	ready, starting []*v1alpha1.Sandbox // with the spec that the pool wants
 	failed          []*v1alpha1.Sandbox // with that spec too
-	outdated        []*v1alpha1.Sandbox // Ready, but with another spec, because the class or the ToolRegistry has changed
+	outdated        []*v1alpha1.Sandbox // Ready, but with another spec, because the class, the ToolRegistry or the tools image has changed
 	unwanted        []*v1alpha1.Sandbox // with another spec, and not Ready
 }
 
@@ -163,7 +163,7 @@ func (p Places) sortStock(pool Pool, free []*v1alpha1.Sandbox) poolStock {
 	for _, s := range free {
 		into := &out.starting
 		switch of := usefulnessOf(s, p.Now); {
-		case pool.Wanted == nil || !Fits(s, pool.Wanted):
+		case pool.Wanted == nil || !upToDate(s, pool.Wanted):
 			into = &out.unwanted
 			if of == usable {
 				into = &out.outdated
@@ -209,15 +209,13 @@ func (p Places) isStuck(s *v1alpha1.Sandbox) bool { return usefulnessOf(s, p.Now
 
 // holdsUpPool says whether a Sandbox does not start, and others would not either. If another has started since, the cause may be one node.
 func (p Places) holdsUpPool(s *v1alpha1.Sandbox) bool {
-	spec := s.Spec
-	spec.PoolName = ""
-	return p.isStuck(s) && !p.hasWorked(&spec, s.CreationTimestamp.Time)
+	return p.isStuck(s) && !p.hasWorked(&s.Spec, s.CreationTimestamp.Time)
 }
 
 // hasWorked says whether a Sandbox of the runtime with this spec became Ready after this time.
 func (p Places) hasWorked(spec *v1alpha1.SandboxSpec, since time.Time) bool {
 	return slices.ContainsFunc(p.Sandboxes, func(s *v1alpha1.Sandbox) bool {
-		return s.Status.ReadyAt != nil && s.Status.ReadyAt.After(since) && Fits(s, spec)
+		return s.Status.ReadyAt != nil && s.Status.ReadyAt.After(since) && upToDate(s, spec)
 	})
 }
 

@@ -209,6 +209,22 @@ func TestPools_TheStoreWasSetBack_OlderFreeSandboxesAreDeleted(t *testing.T) {
 	assert.Same(t, fresh, decided.Placements[0].Sandbox)
 }
 
+func TestPools_AnotherToolsImage_FreeSandboxesAreStillBound_AndReplaced(t *testing.T) {
+	class, pool := anyClass(nil).DeepCopy(), poolOf(1)
+	class.ToolServer = &v1alpha1.ToolServer{}
+	pool.Wanted.Class = *class
+	old := free("old", func(s *v1alpha1.Sandbox) { s.Spec.Class, s.Spec.ToolsImage = *class, "tools:1" })
+	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{old}, Pools: []Pool{pool}, Now: now, ToolsImage: "tools:2",
+		ClassOf: func(*v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec { return class }}
+	plan := p.Decide().Pools[0]
+	assert.Equal(t, "+1 -[] Filling", planned(plan))
+	assert.Equal(t, "tools:2", plan.Wanted.ToolsImage)
+	p.Claims = claimList{waiter("a", 0), waiter("b", 1)}
+	placed := p.Decide().Placements
+	assert.Same(t, old, placed[0].Sandbox)
+	assert.Equal(t, "tools:2", placed[1].Create.ToolsImage)
+}
+
 func TestPlaces_ABindThatCameLate_TheClaimKeepsTheSandboxThatItNames(t *testing.T) {
 	claim, own, late := holder("x"), sandboxFor("x"), sandboxFor("x")
 	own.Name, late.Name = claim.Status.SandboxName, "late"
@@ -364,6 +380,7 @@ func carryOut(p Places, decided Decision) (Places, bool) {
 
 func TestPoolOf(t *testing.T) {
 	runtime := unlimited()
+	runtime.Name = "my-agent"
 	runtime.Spec.ToolRegistryRef = &omniav1alpha1.ToolRegistryReference{Name: "tools"}
 	class := &v1alpha1.SandboxClassSpec{Image: "shell:1"}
 	registry := func(change func(*omniav1alpha1.RegistrySandbox)) *omniav1alpha1.ToolRegistry {
@@ -382,7 +399,7 @@ func TestPoolOf(t *testing.T) {
 		"all there":           {runtime, registry(asIs), class, "", ""},
 		"no runtime":          {nil, nil, class, v1alpha1.ReasonAgentRuntimeNotFound, "AgentRuntime agents/my-agent does not exist: create it"},
 		"it forbids":          {&omniav1alpha1.AgentRuntime{}, registry(asIs), class, v1alpha1.ReasonSandboxesDisabled, "spec.sandbox.enabled"},
-		"no ToolRegistry":     {runtime, nil, class, v1alpha1.ReasonUnknownSandbox, "spec.toolRegistryRef"},
+		"no ToolRegistry":     {runtime, nil, class, v1alpha1.ReasonUnknownSandbox, "ToolRegistry tools does not exist (AgentRuntime my-agent refers to it)"},
 		"not declared":        {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Name = "browser" }), class, v1alpha1.ReasonUnknownSandbox, "ToolRegistry agents/tools does not declare sandbox shell"},
 		"no class":            {runtime, registry(asIs), nil, v1alpha1.ReasonClassNotFound, "there is no ClusterSandboxClass small"},
 		"a workspace":         {runtime, registry(asIs), withWorkspace, v1alpha1.ReasonNotPoolable, "created for its claim"},

@@ -23,6 +23,9 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonDeclarationMismatch: http.StatusConflict,
 	v1alpha1.StatusReasonSandboxFailed:       http.StatusConflict,
 	v1alpha1.StatusReasonNotYetSupported:     http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonNotBound:            http.StatusConflict,
+	v1alpha1.StatusReasonUnknownPort:         http.StatusNotFound,
+	v1alpha1.StatusReasonPortUnreachable:     http.StatusBadGateway,
 }
 
 // New makes an error with one of v1alpha1's reasons. claim is the claim's name, or empty.

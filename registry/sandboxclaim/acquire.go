@@ -159,8 +159,7 @@ func (r *AcquireREST) declaredSandbox(ctx context.Context, owner *omniav1alpha1.
 	registry, err := r.neighbours.ToolRegistry(ctx, owner)
 	switch {
 	case apierrors.IsNotFound(err):
-		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "",
-			"sandbox %q is not declared: AgentRuntime %s/%s has no ToolRegistry; set its spec.toolRegistryRef to one that lists the sandbox", name, owner.Namespace, owner.Name)
+		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "%s", lifecycle.RegistryMissing(owner))
 	case err != nil:
 		return nil, fmt.Errorf("reading the ToolRegistry of AgentRuntime %s/%s: %w", owner.Namespace, owner.Name, err)
 	}

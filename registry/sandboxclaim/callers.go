@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
@@ -87,9 +88,24 @@ func (c *callers) mayGetClaims(ctx context.Context, namespace, name string) (boo
 	return c.allowed(ctx, caller, "get", sandbox.GroupName, "sandboxclaims", namespace, name)
 }
 
+// mayProxy requires the verb create, whatever the request's method is: a WebSocket is a GET, and the right to read must not open a shell.
+func (c *callers) mayProxy(ctx context.Context, name string) error {
+	caller, ok := request.UserFrom(ctx)
+	if !ok {
+		return apierrors.NewUnauthorized("the request has no user")
+	}
+	allowed, err := c.allowed(ctx, caller, "create", sandbox.GroupName, "sandboxclaims/proxy", request.NamespaceValue(ctx), name)
+	if err != nil || allowed {
+		return err
+	}
+	return apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), name, fmt.Errorf(
+		"%q needs the verb create on sandboxclaims/proxy, for every method: ask for the ClusterRole omnia-sandboxes:operator in this namespace", caller.GetName()))
+}
+
 func (c *callers) allowed(ctx context.Context, caller user.Info, verb, group, resource, namespace, name string) (bool, error) {
+	parent, subresource, _ := strings.Cut(resource, "/")
 	decision, _, err := c.authorizer.Authorize(ctx, authorizer.AttributesRecord{
-		User: caller, Verb: verb, APIGroup: group, APIVersion: "*", Resource: resource, Namespace: namespace, Name: name, ResourceRequest: true,
+		User: caller, Verb: verb, APIGroup: group, APIVersion: "*", Resource: parent, Subresource: subresource, Namespace: namespace, Name: name, ResourceRequest: true,
 	})
 	if err != nil && decision != authorizer.DecisionAllow {
 		return false, apierrors.NewInternalError(fmt.Errorf("checking whether %s may %s %s %s/%s: %w", caller.GetName(), verb, resource, namespace, name, err))

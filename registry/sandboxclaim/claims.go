@@ -33,7 +33,7 @@ const fieldManagerName = "sandbox-apiserver"
 type claims struct {
 	store, status        *genericregistry.Store
 	joined               *genericregistry.Store // for writes under conditions (registry/txn)
-	clock                clock.PassiveClock
+	clock                clock.Clock
 	scheme               *runtime.Scheme
 	admission            admission.Interface
 	interfaces           admission.ObjectInterfaces
@@ -65,7 +65,7 @@ func (c *claims) get(ctx context.Context, name string) (*sandbox.SandboxClaim, e
 	return obj.(*sandbox.SandboxClaim), nil
 }
 
-// The resourceVersion of a list.
+// The resourceVersion of a read.
 const (
 	fromCache = "0" // as this replica's watch cache has it
 	fromStore = ""  // as etcd has it now

@@ -3,6 +3,7 @@ package sandboxclaim
 import (
 	"context"
 	"os"
+	"path"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -215,7 +216,7 @@ func (w *world) class(_ context.Context, _ string, ref v1alpha1.ClassReference) 
 
 // authorize answers as RBAC would.
 func (w *world) authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-	if w.allowed[a.GetVerb()+" "+a.GetResource()] {
+	if w.allowed[a.GetVerb()+" "+path.Join(a.GetResource(), a.GetSubresource())] {
 		return authorizer.DecisionAllow, "", nil
 	}
 	return authorizer.DecisionNoOpinion, "", nil

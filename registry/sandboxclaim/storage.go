@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -31,6 +32,7 @@ type Config struct {
 	Classes     ClassFinder
 	Free        FreeSandboxes
 	Pools       PoolFinder
+	Pods        PodFinder
 	Etcd        *txn.Client         // creates claims under conditions, and together with the write that binds a Sandbox
 	Admission   admission.Interface // admits the claims that acquire creates; may be nil
 	MaxWaiters  int                 // how many acquires may wait at once in this replica
@@ -43,6 +45,7 @@ type Storage struct {
 	Acquire *AcquireREST
 	Touch   *TouchREST
 	Release *ReleaseREST
+	Proxy   *ProxyREST
 	Waiters *Waiters // must run while the server serves
 
 	writes *claims
@@ -106,6 +109,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 		Acquire: &AcquireREST{claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools, waiters: waiters, clock: cfg.Clock},
 		Touch:   &TouchREST{claims: writes, callers: callers},
 		Release: &ReleaseREST{claims: writes, callers: callers, clock: cfg.Clock},
+		Proxy:   &ProxyREST{claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing},
 		Waiters: waiters,
 		writes:  writes,
 	}, nil

@@ -1,7 +1,9 @@
 package sandboxclaim
 
 import (
+	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta/table"
@@ -24,6 +26,7 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Handle", Type: "string", Description: "The sandbox and its instance within the session."},
 	{Name: "Phase", Type: "string", Description: "Queued, Pending, Bound, Completed or Failed."},
 	{Name: "Reason", Type: "string", Description: "The Ready condition's reason: what it waits for, or why it failed."},
+	{Name: "Warnings", Type: "string", Description: "EgressUnresolved if the sandbox reaches less than its class allows, IsolationWeakened if it is allowed more."},
 	{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
 	{Name: "Class", Type: "string", Priority: 1, Description: "The class of its sandbox."},
 	{Name: "Addresses", Type: "string", Priority: 1, Description: "Where the sandbox can be reached, as port=host:port."},
@@ -38,10 +41,18 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		phase := printing.Phase(string(claim.Status.Phase), claim.DeletionTimestamp)
 		idle := table.ConvertToHumanReadableDateType(metav1.Time(ptr.Deref(claim.Status.LastUsedAt, metav1.MicroTime{})))
 		return []any{
-			claim.Name, runtimeOf(claim), claim.Spec.SessionID, claim.Spec.Handle, phase, reason, age,
+			claim.Name, runtimeOf(claim), claim.Spec.SessionID, claim.Spec.Handle, phase, reason, warnings(claim), age,
 			printing.ClassName(claim.Spec.ClassRef), printing.Addresses(claim.Status.Addresses), idle, release(claim),
 		}
 	})
+}
+
+func warnings(claim *sandbox.SandboxClaim) string {
+	var words []string
+	for _, warning := range v1alpha1.Warnings(claim.Status.Conditions) {
+		words = append(words, warning.Type)
+	}
+	return cmp.Or(strings.Join(words, ","), "<none>")
 }
 
 func release(claim *sandbox.SandboxClaim) string {

@@ -48,15 +48,9 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 			return nil, err
 		}
 	}
-	claim, owner, err := namedClaim(ctx, r.claims, r.callers, name, body.Spec.UID)
+	claim, owner, err := claimToUse(ctx, r.claims, r.callers, name, body.Spec.UID)
 	if err != nil {
 		return nil, err
-	}
-	if owner == nil {
-		return nil, noSuchRuntime(runtimeOf(claim))
-	}
-	if ofEarlier(claim, owner) {
-		return nil, apierrors.NewConflict(sandbox.Resource("sandboxclaims"), name, errors.New("the claim belongs to an earlier AgentRuntime of this name: acquire again"))
 	}
 	if !dryrun.IsDryRun(options.DryRun) {
 		if claim, err = r.claims.use(ctx, claim, owner.IdleTimeout()); err != nil {
@@ -68,6 +62,20 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 	body.Status = sandbox.SandboxTouchStatus{ClaimUID: claim.UID, Phase: claim.Status.Phase, LastUsedAt: claim.Status.LastUsedAt}
 	body.ManagedFields = nil
 	return body, nil
+}
+
+// claimToUse is namedClaim for a claim whose AgentRuntime must still exist.
+func claimToUse(ctx context.Context, store *claims, callers *callers, name string, uid types.UID) (*sandbox.SandboxClaim, *omniav1alpha1.AgentRuntime, error) {
+	claim, owner, err := namedClaim(ctx, store, callers, name, uid)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case owner == nil:
+		return nil, nil, noSuchRuntime(runtimeOf(claim))
+	case ofEarlier(claim, owner):
+		return nil, nil, apierrors.NewConflict(sandbox.Resource("sandboxclaims"), name, errors.New("the claim belongs to an earlier AgentRuntime of this name: acquire again"))
+	}
+	return claim, owner, nil
 }
 
 // namedClaim reads a claim and its AgentRuntime, for which the caller must be allowed to act. The runtime is nil if it is gone. A caller who may

@@ -32,7 +32,9 @@ func TestComponents_BesideEveryOverlay(t *testing.T) {
 			assert.Contains(t, objects, "Secret/sandbox-apiserver-cert")
 			assert.Contains(t, args(t, objects), "--serving-cert-secret=sandbox-apiserver-cert")
 			assert.Contains(t, args(t, objects), "--lease-identity=$(POD_NAME)_$(POD_UID)")
-			assert.Equal(t, map[string]string{"POD_NAME": "metadata.name", "POD_UID": "metadata.uid"}, podFields(t, objects), "what it is called after")
+			assert.Equal(t, map[string]string{
+				"POD_NAME": "metadata.name", "POD_UID": "metadata.uid", "TOOLS_IMAGE": "metadata.annotations['sandbox.omnia/tools-image']",
+			}, podFields(t, objects))
 		})
 		t.Run(overlay+" with cert-manager", func(t *testing.T) {
 			objects := render(t, c, overlay, "cert-manager")

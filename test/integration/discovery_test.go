@@ -33,6 +33,7 @@ func TestDiscovery_Golden(t *testing.T) {
 		{Name: "clustersandboxclasses", SingularName: "clustersandboxclass", Kind: "ClusterSandboxClass", Verbs: allVerbs, ShortNames: []string{"csbc"}},
 		{Name: "sandboxclaims", SingularName: "sandboxclaim", Namespaced: true, Kind: "SandboxClaim", Verbs: allVerbs, ShortNames: []string{"sbclaim"}},
 		{Name: "sandboxclaims/acquire", Namespaced: true, Kind: "SandboxAcquire", Verbs: actionVerbs},
+		{Name: "sandboxclaims/proxy", Namespaced: true, Kind: "SandboxProxyOptions", Verbs: metav1.Verbs{"create", "delete", "get", "patch", "update"}},
 		{Name: "sandboxclaims/release", Namespaced: true, Kind: "SandboxRelease", Verbs: actionVerbs},
 		{Name: "sandboxclaims/status", Namespaced: true, Kind: "SandboxClaim", Verbs: statusVerbs},
 		{Name: "sandboxclaims/touch", Namespaced: true, Kind: "SandboxTouch", Verbs: actionVerbs},

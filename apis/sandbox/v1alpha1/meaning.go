@@ -49,3 +49,28 @@ func WrittenByAcquire(conditions []metav1.Condition) bool {
 	c := meta.FindStatusCondition(conditions, ConditionProvenanceVerified)
 	return c != nil && c.Status == metav1.ConditionTrue && c.Reason == ReasonWrittenByOperator
 }
+
+// AgentLabels are the labels that a pod needs to connect to the sandboxes of an AgentRuntime. Omnia puts them on the runtime's pods.
+func AgentLabels(runtime string) labels.Set {
+	return labels.Set{
+		"app.kubernetes.io/name":         "omnia-agent",
+		"app.kubernetes.io/instance":     runtime,
+		"app.kubernetes.io/managed-by":   "omnia-operator",
+		"omnia.altairalabs.ai/component": "agent",
+	}
+}
+
+// Warnings are the conditions of a claim that a person should know of in any phase, each with the word for it as its type.
+func Warnings(conditions []metav1.Condition) []metav1.Condition {
+	var out []metav1.Condition
+	for _, c := range conditions {
+		switch {
+		case c.Type == ConditionEgressResolved && c.Status == metav1.ConditionFalse:
+			c.Type, c.Status = "EgressUnresolved", metav1.ConditionTrue
+			out = append(out, c)
+		case c.Type == ConditionIsolationWeakened && c.Status == metav1.ConditionTrue:
+			out = append(out, c)
+		}
+	}
+	return out
+}

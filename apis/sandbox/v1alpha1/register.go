@@ -29,7 +29,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SandboxPool{}, &SandboxPoolList{},
 		&SandboxClass{}, &SandboxClassList{},
 		&ClusterSandboxClass{}, &ClusterSandboxClassList{},
-		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{},
+		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxProxyOptions{},
 	)
 	metav1.AddToGroupVersion(scheme, SchemeGroupVersion)
 	return nil

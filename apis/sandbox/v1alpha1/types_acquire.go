@@ -199,3 +199,16 @@ type ReleasedClaim struct {
 	// +optional
 	Deleted bool `json:"deleted,omitempty"`
 }
+
+// +k8s:conversion-gen:explicit-from=net/url.Values
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+
+// SandboxProxyOptions is what admission sees of a request for sandboxclaims/{name}/proxy.
+type SandboxProxyOptions struct {
+	// +k8s:opaqueType
+	metav1.TypeMeta `json:",inline"`
+
+	// path is what follows proxy in the URL: the name of a port of the class, and the path that the sandbox is asked for, as in /mcp/healthz.
+	// +optional
+	Path string `json:"path,omitempty"`
+}

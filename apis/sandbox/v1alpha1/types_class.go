@@ -77,7 +77,7 @@ type ClusterSandboxClassSpec struct {
 	NamespaceSelector *metav1.LabelSelector `json:"namespaceSelector,omitempty"`
 }
 
-// SandboxClassSpec says how to run an image, and nothing about the image's tools or the protocol on its ports.
+// SandboxClassSpec says how to run an image. Unless it has toolServer, it says nothing about the image's tools or the protocol on its ports.
 type SandboxClassSpec struct {
 	// image is the container image (at most 1024 characters).
 	// +k8s:maxLength=1024
@@ -109,7 +109,11 @@ type SandboxClassSpec struct {
 	// +k8s:listType=map
 	// +k8s:listMapKey=name
 	Ports []ClassPort `json:"ports"`
-	// readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port.
+	// toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file
+	// requests by MCP. args must be empty with it.
+	// +optional
+	ToolServer *ToolServer `json:"toolServer,omitempty"`
+	// readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.
 	// +optional
 	// +k8s:optional
 	Readiness *Readiness `json:"readiness,omitempty"`
@@ -187,6 +191,25 @@ type ClassPort struct {
 	// +k8s:maximum=65535
 	Port int32 `json:"port"`
 }
+
+// ToolServer says how the tool server runs in a sandbox.
+type ToolServer struct {
+	// port is the name of the port at which it serves /mcp and /healthz. Unset means the first port.
+	// +optional
+	Port string `json:"port,omitempty"`
+}
+
+// The volume that holds the tool server, and where it is mounted. A class with toolServer may use neither for a volume of its own.
+const (
+	ToolsVolume = "sandbox-tools"
+	ToolsPath   = "/.omnia"
+)
+
+// The containers of a sandbox's pod. Only a class with toolServer has the init container.
+const (
+	SandboxContainer = "sandbox"
+	PrepareContainer = "prepare"
+)
 
 // Readiness is a readiness probe. It runs every second from the start of the pod, and fails after ten failures in a row.
 type Readiness struct {

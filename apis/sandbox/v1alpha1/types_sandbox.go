@@ -59,6 +59,10 @@ type SandboxSpec struct {
 	// class is a copy of the class, made when the Sandbox was created. A later change of the class does not change the Sandbox.
 	// +k8s:opaqueType
 	Class SandboxClassSpec `json:"class"`
+	// toolsImage is the image of the init container, as the server's --tools-image was when the Sandbox was created; empty if the class needs
+	// none.
+	// +optional
+	ToolsImage string `json:"toolsImage,omitempty"`
 	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
 	// claim gets a used sandbox.
 	// +optional

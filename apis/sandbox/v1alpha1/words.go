@@ -99,6 +99,7 @@ const (
 	ReasonSandboxRejected       = "SandboxRejected"       // the API server rejected the sandbox's objects.
 	ReasonInvalidImageName      = "InvalidImageName"      // the class's image is not an image reference.
 	ReasonErrImageNeverPull     = "ErrImageNeverPull"     // the image is not on the node and may not be pulled.
+	ReasonPrepareFailed         = "PrepareFailed"         // the init container could not prepare the sandbox; the message is its own.
 	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // a mount or targetPath, and the class has no filesystem.workspace.
 	ReasonNoWorkspaceStorage    = "NoWorkspaceStorage"    // the class has a filesystem.workspace, and there is no storage for it.
 	ReasonMountNotGranted       = "MountNotGranted"       // a configured mount on a claim that acquire did not write.
@@ -120,6 +121,13 @@ const (
 	StatusReasonDeclarationMismatch metav1.StatusReason = "DeclarationMismatch" // 409: the handle's claim mounts something else.
 	StatusReasonSandboxFailed       metav1.StatusReason = "SandboxFailed"       // 409: the claim failed; the message is its Ready message.
 	StatusReasonNotYetSupported     metav1.StatusReason = "NotYetSupported"     // 422: the server does not support a field yet; the message names it.
+)
+
+// Reasons of a request for sandboxclaims/proxy that the sandbox did not answer.
+const (
+	StatusReasonNotBound        metav1.StatusReason = "NotBound"        // 409: the claim is not Bound; the message says what it waits for.
+	StatusReasonUnknownPort     metav1.StatusReason = "UnknownPort"     // 404: the class has no port of this name.
+	StatusReasonPortUnreachable metav1.StatusReason = "PortUnreachable" // 502: the port accepts no connection, breaks it, or redirects.
 )
 
 // Each of these functions says whether err is a refusal with the reason in its name.

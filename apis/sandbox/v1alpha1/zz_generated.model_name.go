@@ -209,6 +209,11 @@ func (in SandboxPoolStatus) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxProxyOptions) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxProxyOptions"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxRelease) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxRelease"
 }
@@ -251,6 +256,11 @@ func (in SandboxTouchStatus) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ScratchVolume) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ScratchVolume"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ToolServer) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ToolServer"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

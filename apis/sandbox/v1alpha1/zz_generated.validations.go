@@ -1637,6 +1637,8 @@ func Validate_SandboxClassSpec(
 		errs = append(errs, fn(fldPath.Child("ports"), obj.Ports, oldVal, oldObj != nil)...)
 	}
 
+	// field SandboxClassSpec.ToolServer has no validation
+
 	{ // field SandboxClassSpec.Readiness
 		fn := func(
 			fldPath *field.Path,
@@ -2238,6 +2240,7 @@ func Validate_SandboxSpec(
 	}
 
 	// field SandboxSpec.Class has no validation
+	// field SandboxSpec.ToolsImage has no validation
 
 	{ // field SandboxSpec.ClaimRef
 		fn := func(

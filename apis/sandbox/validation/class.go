@@ -1,9 +1,13 @@
 package validation
 
 import (
+	_ "crypto/sha256" // for digests in image names
+	_ "crypto/sha512"
+	"path"
 	"slices"
 	"strings"
 
+	"github.com/distribution/reference"
 	corev1 "k8s.io/api/core/v1"
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -12,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
 // proxyVariables are set for the claim's egress proxy. A class may not set them, whether in upper or in lower case.
@@ -83,6 +88,9 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	errs = append(errs, validatePlacement(spec, at)...)
 	errs = append(errs, validateClassMounts(spec, at.Child("mounts"))...)
 	errs = append(errs, validateClassConnections(spec, at.Child("connections"))...)
+	if spec.ToolServer != nil {
+		errs = append(errs, validateToolServer(spec, at)...)
+	}
 	if spec.View != nil {
 		errs = append(errs, validatePortName(spec, spec.View.Port, at.Child("view", "port"))...)
 	}
@@ -99,6 +107,10 @@ func validateImage(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLi
 		errs = append(errs, field.Required(at.Child("image"), "name the container image"))
 	case image != spec.Image:
 		errs = append(errs, field.Invalid(at.Child("image"), spec.Image, "may not begin or end with white space: drop it"))
+	default:
+		if _, err := reference.ParseNormalizedNamed(image); err != nil { // as the kubelet does
+			errs = append(errs, field.Invalid(at.Child("image"), image, err.Error()+": write a name such as python:3.13-slim"))
+		}
 	}
 	policies := []corev1.PullPolicy{corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever}
 	if !slices.Contains(policies, spec.ImagePullPolicy) {
@@ -139,6 +151,36 @@ func validatePorts(ports []sandbox.ClassPort, at *field.Path) field.ErrorList {
 			errs = append(errs, field.Duplicate(at.Index(i).Child("port"), p.Port))
 		}
 		seen[p.Port] = true
+	}
+	return errs
+}
+
+func validateToolServer(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
+	var errs field.ErrorList
+	if len(spec.Args) > 0 {
+		errs = append(errs, field.Forbidden(at.Child("args"), "are for the image's own program, which does not run with toolServer: drop one of the two"))
+	}
+	if port := spec.ToolServer.Port; port != "" {
+		errs = append(errs, validatePortName(spec, port, at.Child("toolServer", "port"))...)
+	}
+	if spec.Filesystem == nil {
+		return errs
+	}
+	const reserved = "is reserved for the tool server: choose another"
+	checkPath := func(mountPath string, of *field.Path) {
+		if within(path.Clean(mountPath), v1alpha1.ToolsPath) {
+			errs = append(errs, field.Invalid(of.Child("mountPath"), mountPath, reserved))
+		}
+	}
+	if hasWorkspace(spec) {
+		checkPath(spec.Filesystem.Workspace.MountPath, at.Child("filesystem", "workspace"))
+	}
+	for i, v := range spec.Filesystem.Scratch {
+		volume := at.Child("filesystem", "scratch").Index(i)
+		checkPath(v.MountPath, volume)
+		if v.Name == v1alpha1.ToolsVolume {
+			errs = append(errs, field.Invalid(volume.Child("name"), v.Name, reserved))
+		}
 	}
 	return errs
 }

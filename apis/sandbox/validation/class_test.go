@@ -2,6 +2,7 @@ package validation
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -100,12 +101,21 @@ func manyPorts(n int32) []sandbox.ClassPort {
 
 func TestValidateSandboxClassImage(t *testing.T) {
 	runClass(t, map[string]onClass{
-		"a plain class: good":                    {func(*class) {}, nil},
-		"no image":                               {func(c *class) { c.Image = "" }, []string{"spec.image"}},
-		"an image of white space":                {func(c *class) { c.Image = " " }, []string{"spec.image"}},
-		"an image with white space about it":     {func(c *class) { c.Image = "a\n" }, []string{"spec.image"}},
-		"an image of 1024 characters: good":      {func(c *class) { c.Image = characters(1024) }, nil},
-		"an image of 1025 characters":            {func(c *class) { c.Image = characters(1025) }, []string{"spec.image"}},
+		"a plain class: good":                   {func(*class) {}, nil},
+		"no image":                              {func(c *class) { c.Image = "" }, []string{"spec.image"}},
+		"an image of white space":               {func(c *class) { c.Image = " " }, []string{"spec.image"}},
+		"an image with white space about it":    {func(c *class) { c.Image = "a\n" }, []string{"spec.image"}},
+		"an image of 1024 characters: good":     {func(c *class) { c.Image = strings.Repeat("a", 1020) + ".b/c" }, nil},
+		"an image of 1025 characters":           {func(c *class) { c.Image = strings.Repeat("a", 1021) + ".b/c" }, []string{"spec.image"}},
+		"an image by its digest: good":          {func(c *class) { c.Image = "a@sha256:" + strings.Repeat("0", 64) }, nil},
+		"no image's name":                       {func(c *class) { c.Image = "Not An Image" }, []string{"spec.image"}},
+		"a tool server: good":                   {func(c *class) { c.ToolServer = &sandbox.ToolServer{} }, nil},
+		"a tool server at no port of the class": {func(c *class) { c.ToolServer = &sandbox.ToolServer{Port: "none"} }, []string{"spec.toolServer.port"}},
+		"a tool server, and args":               {func(c *class) { c.ToolServer, c.Args = &sandbox.ToolServer{}, []string{"a"} }, []string{"spec.args"}},
+		"a tool server, and a volume in its way": {func(c *class) {
+			c.ToolServer = &sandbox.ToolServer{}
+			c.Filesystem = &sandbox.Filesystem{Scratch: []sandbox.ScratchVolume{{Name: "sandbox-tools", MountPath: "/.omnia/", SizeLimit: resource.MustParse("1Mi"), Medium: "Disk"}}}
+		}, []string{"spec.filesystem.scratch[0].mountPath", "spec.filesystem.scratch[0].name"}},
 		"it always pulls: good":                  {func(c *class) { c.ImagePullPolicy = corev1.PullAlways }, nil},
 		"it never pulls: good":                   {func(c *class) { c.ImagePullPolicy = corev1.PullNever }, nil},
 		"an unknown pull policy":                 {func(c *class) { c.ImagePullPolicy = "Sometimes" }, []string{"spec.imagePullPolicy"}},

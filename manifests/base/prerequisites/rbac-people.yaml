@@ -1,6 +1,6 @@
 # Roles for people and agents. Whoever may view, edit or administer a namespace sees the claims, Sandboxes, pools and classes in it, and with
-# view cluster-wide ClusterSandboxClasses. Whoever may edit or administer it may also create, change and delete its pools. No role here may
-# create a claim, or delete a claim or a Sandbox.
+# view cluster-wide ClusterSandboxClasses. Whoever may edit or administer it may also create, change and delete its pools. The other roles
+# are bound to nobody.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -31,6 +31,55 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxpools/scale]
     verbs: [get, update, patch]
+---
+# For whoever helps the agents of a namespace: bind it there. It may use and end the sandboxes of all its runtimes. kubectl sandbox run, shell, logs, cp
+# and port-forward also need the rights on pods that edit has.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: omnia-sandboxes:operator
+  labels:
+    app.kubernetes.io/part-of: omnia-sandboxes
+rules:
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims, sandboxes, sandboxpools, sandboxclasses, clustersandboxclasses]
+    verbs: [get, list, watch]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims]
+    verbs: [patch, delete]
+  # Its claim then gets a new one.
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxes]
+    verbs: [delete]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release]
+    verbs: [create]
+  # Every verb, because Kubernetes has none for the method OPTIONS.
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/proxy]
+    verbs: ["*"]
+  - apiGroups: [omnia.altairalabs.ai]
+    resources: [agentruntimes]
+    verbs: [get, list, acquire]
+  # kubectl sandbox reads which sandboxes a runtime has, and what their pods wait for.
+  - apiGroups: [omnia.altairalabs.ai]
+    resources: [toolregistries]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
+---
+# For whoever may choose what the sandboxes of a namespace run and reach. It is no part of edit, because an image is what an agent can do.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: omnia-sandboxes:class-editor
+  labels:
+    app.kubernetes.io/part-of: omnia-sandboxes
+rules:
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclasses]
+    verbs: [get, list, watch, create, update, patch, delete]
 ---
 # For whoever scrapes /metrics and /metrics/controllers. Bind it to the scraper's ServiceAccount.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -6,3 +6,5 @@ patches:
     target:
       kind: StatefulSet|Deployment
       name: sandbox-apiserver
+configurations:
+  - images.yaml

@@ -11,6 +11,8 @@ spec:
       labels:
         app.kubernetes.io/name: sandbox-apiserver
         app.kubernetes.io/part-of: omnia-sandboxes
+      annotations:
+        sandbox.omnia/tools-image: sandbox-tools
     spec:
       serviceAccountName: sandbox-apiserver
       # While the server is away no namespace can be deleted, in the whole cluster: it goes before what needs it.
@@ -38,6 +40,7 @@ spec:
             - --shutdown-delay-duration=5s
             # A leader's container that starts again is who it was, and takes its own Lease up at once.
             - --lease-identity=$(POD_NAME)_$(POD_UID)
+            - --tools-image=$(TOOLS_IMAGE)
           env:
             # Near the container's limit, Go frees memory instead of growing.
             - {name: GOMEMLIMIT, value: 900MiB}
@@ -47,6 +50,9 @@ spec:
             - name: POD_UID
               valueFrom:
                 fieldRef: {fieldPath: metadata.uid}
+            - name: TOOLS_IMAGE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.annotations['sandbox.omnia/tools-image']"}
           ports:
             - name: https
               containerPort: 8443

@@ -121,11 +121,16 @@ func trimPod(pod *corev1.Pod) {
 			pod.Status.Conditions = append(pod.Status.Conditions, c)
 		}
 	}
-	for _, c := range old.ContainerStatuses {
+	pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses = notReady(old.InitContainerStatuses), notReady(old.ContainerStatuses)
+}
+
+func notReady(containers []corev1.ContainerStatus) (out []corev1.ContainerStatus) {
+	for _, c := range containers {
 		if !c.Ready {
-			pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{State: c.State, LastTerminationState: c.LastTerminationState})
+			out = append(out, corev1.ContainerStatus{Name: c.Name, State: c.State, LastTerminationState: c.LastTerminationState})
 		}
 	}
+	return out
 }
 
 // maxListed is one more than the endpoints, and the ports, that a sandbox's EndpointSlice can have. More need not be kept of others.

@@ -57,7 +57,7 @@ func TestWhatTheControllersRead_SurvivesTheTrim(t *testing.T) {
 	assert.Equal(t, whole.claim.Status, s.claim.Status)
 	assert.Equal(t, whole.sandbox.Spec, s.sandbox.Spec)
 	assert.Equal(t, whole.sandbox.Status, s.sandbox.Status)
-	assert.True(t, hostobjects.SameNetworkPolicy(hostobjects.NetworkPolicy(whole.sandbox, nil), s.policy))
+	assert.True(t, hostobjects.SameNetworkPolicy(hostobjects.NetworkPolicy(whole.sandbox, "sandbox-system", nil), s.policy))
 	assert.True(t, hostobjects.SameService(hostobjects.Service(whole.sandbox), s.service))
 	assert.True(t, hostobjects.SameEndpointSlice(hostobjects.EndpointSlice(whole.sandbox, s.service.Spec.ClusterIP, s.pod), s.slice))
 }

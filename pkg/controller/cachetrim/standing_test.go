@@ -37,7 +37,7 @@ type standing struct {
 func standingClaim(t testing.TB, i int) standing {
 	t.Helper()
 	claim, sandbox := boundClaim(i), readySandbox(i)
-	policy, service, pod := hostobjects.NetworkPolicy(sandbox, nil), hostobjects.Service(sandbox), runningPod(sandbox, i)
+	policy, service, pod := hostobjects.NetworkPolicy(sandbox, "sandbox-system", nil), hostobjects.Service(sandbox), runningPod(sandbox, i)
 	service.Spec.ClusterIP, service.Spec.ClusterIPs = clusterIP(i), []string{clusterIP(i)}
 	service.Spec.IPFamilies, service.Spec.IPFamilyPolicy = []corev1.IPFamily{corev1.IPv4Protocol}, ptr.To(corev1.IPFamilyPolicySingleStack)
 	service.Spec.SessionAffinity, service.Spec.InternalTrafficPolicy = corev1.ServiceAffinityNone, ptr.To(corev1.ServiceInternalTrafficPolicyCluster)

@@ -70,6 +70,19 @@ func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav
 	r.Events.Tell(event)
 }
 
+// maxEvents is how many Events of a pod are read. A pod has about ten, but a tenant can create more.
+const maxEvents = 30
+
+// podEvents reads the Events of a Sandbox's pod. They only explain a failure, so it does without them if they cannot be read.
+func (r *Reconciler) podEvents(ctx context.Context, s *v1alpha1.Sandbox) []corev1.Event {
+	var events corev1.EventList
+	err := r.Host.Live.List(ctx, &events, client.InNamespace(s.Namespace), client.MatchingFields{"involvedObject.name": s.Status.PodName}, client.Limit(maxEvents))
+	if err != nil {
+		klog.FromContext(ctx).Error(err, "Reading why a pod never became ready", "sandbox", klog.KObj(s))
+	}
+	return events.Items
+}
+
 // abandoned says whether the claim must be withdrawn because no acquire waits for it any more. If an acquire may still wait, it returns when
 // its wait lease ends.
 func (r *Reconciler) abandoned(claim *v1alpha1.SandboxClaim) (bool, time.Duration) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-base/metrics/testutil"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -81,6 +82,17 @@ func TestExpiredClaim_ThatWasUsedMeanwhile_IsKept(t *testing.T) {
 			assert.Equal(t, v1alpha1.PhaseBound, w.status().Phase)
 		})
 	}
+}
+
+func TestClaim_NeverReady_QuotesTheProbe(t *testing.T) {
+	w, s := newWorld(t), &v1alpha1.Sandbox{}
+	w.Settle(w.r, "a")
+	require.True(t, w.Read(w.status().SandboxName, s))
+	w.Create(&corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "e"}, InvolvedObject: corev1.ObjectReference{Name: s.Status.PodName},
+		Type: corev1.EventTypeWarning, Reason: "Unhealthy", Message: "Readiness probe failed: statuscode: 404"})
+	w.Now.Step(idle)
+	w.Settle(w.r, "a")
+	assert.Contains(t, w.ready().Message, "the pod's last warning: Readiness probe failed: statuscode: 404")
 }
 
 func TestClaim_WaitedForTooLong_Fails_AndIsDeletedLater(t *testing.T) {

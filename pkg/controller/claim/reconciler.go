@@ -74,6 +74,9 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 		span.End(err)
 	}()
 	before := claim.DeepCopy()
+	if expiry.Cause == lifecycle.ExpiredPending && s != nil {
+		expiry = expiry.Quoting(r.podEvents(ctx, s))
+	}
 	r.follow(claim, s, expiry)
 	written, err := claimstatus.Write(ctx, r.Clusters, before, claim, runtime)
 	if err != nil {

@@ -138,13 +138,13 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 		return read[ref]
 	}
 	places := lifecycle.Places{
-		Runtime: runtime, Claims: pointers(claims.Items), Now: r.Clock.Now(), StoreSince: r.StoreSince,
+		Runtime: runtime, Claims: pointers(claims.Items), Now: r.Clock.Now(), StoreSince: r.StoreSince, ToolsImage: r.ToolsImage,
 		ClassOf: func(claim *v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec { return classOf(claim.Spec.ClassRef) },
 	}
 	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, pointers(sandboxes.Items)); err != nil {
 		return nil, err
 	}
-	p := &pass{runtime: runtime, surplus: places.Surplus(), waited: slices.ContainsFunc(places.Claims, waitsForPlace)}
+	p := &pass{runtime: runtime, surplus: places.Surplus(), waited: slices.ContainsFunc(places.Claims, lifecycle.WaitsForPlace)}
 	pools, next, errOfPools := r.pools(ctx, key, runtime, places.Claims, classOf)
 	places.Pools, p.requeueAfter = pools, next
 	p.Decision = places.Decide()
@@ -243,7 +243,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 	switch {
 	case !written:
 		p.unfinished.Store(true)
-	case waitsForPlace(claim) && !p.waited:
+	case lifecycle.WaitsForPlace(claim) && !p.waited:
 		p.firstWaiter.Do(func() {
 			r.Events.Tell(setup.Event{
 				Regarding: setup.RuntimeRef(p.runtime), Related: setup.ClaimRef(claim), Type: corev1.EventTypeWarning,
@@ -315,9 +315,4 @@ func (r *Reconciler) create(ctx context.Context, s *v1alpha1.Sandbox) error {
 // refused says whether the error means that the API server has not created the object.
 func refused(err error) bool {
 	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
-}
-
-func waitsForPlace(claim *v1alpha1.SandboxClaim) bool {
-	return claim.Status.Phase == v1alpha1.PhaseQueued && claim.DeletionTimestamp == nil &&
-		v1alpha1.ReadyCondition(claim.Status.Conditions).Reason == v1alpha1.ReasonCeilingReached
 }

@@ -40,7 +40,7 @@ type part struct {
 
 // policyPart is the sandbox's NetworkPolicy. It depends on the Services that the class allows.
 func (r *Reconciler) policyPart(w *work) *part {
-	built, live := hostobjects.NetworkPolicy(w.sandbox, w.egress.rules), &networkingv1.NetworkPolicy{}
+	built, live := hostobjects.NetworkPolicy(w.sandbox, r.ServerNamespace, w.egress.rules), &networkingv1.NetworkPolicy{}
 	return &part{
 		kind: "NetworkPolicy", built: built, live: live,
 		same:    func() bool { return hostobjects.SameNetworkPolicy(built, live) },

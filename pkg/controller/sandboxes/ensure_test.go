@@ -31,7 +31,7 @@ func TestObjectOfTheSandboxsName(t *testing.T) {
 	theirPod := theirs
 	theirPod.Name += "-0"
 	for name, tt := range map[string]struct{ foreign, predecessor client.Object }{
-		"NetworkPolicy": {&networkingv1.NetworkPolicy{ObjectMeta: theirs}, hostobjects.NetworkPolicy(earlier, nil)},
+		"NetworkPolicy": {&networkingv1.NetworkPolicy{ObjectMeta: theirs}, hostobjects.NetworkPolicy(earlier, "sandbox-system", nil)},
 		"Service":       {&corev1.Service{ObjectMeta: theirs}, hostobjects.Service(earlier)},
 		"Pod":           {&corev1.Pod{ObjectMeta: theirPod}, hostobjects.Pod(earlier, theirPod.Name)},
 	} {
@@ -69,7 +69,7 @@ func TestObjectsOfAnEarlierSandbox_ItsPolicyGoesAfterItsPod(t *testing.T) {
 	w := newWorld(t)
 	earlier := setuptest.Sandbox(setuptest.Claim("a"))
 	earlier.UID = "earlier"
-	w.Create(hostobjects.NetworkPolicy(earlier, nil), hostobjects.Pod(earlier, w.name+"-0"))
+	w.Create(hostobjects.NetworkPolicy(earlier, "sandbox-system", nil), hostobjects.Pod(earlier, w.name+"-0"))
 	did, _, err := w.look()
 	require.NoError(t, err)
 	assert.Equal(t, []string{"delete Pod", writeStatus}, did)

@@ -1,9 +1,12 @@
 package sandboxes
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -215,15 +218,15 @@ func observedPod(pod *corev1.Pod) lifecycle.PodObserved {
 			out.Unschedulable = c.Message
 		}
 	}
-	for _, c := range pod.Status.ContainerStatuses {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if c.Ready {
 			continue
 		}
 		if w := c.State.Waiting; w != nil && !normalWaits.Has(w.Reason) {
 			out.WaitingReason, out.WaitingMessage = w.Reason, w.Message
 		}
-		if out.LastExit = lastExit(c.State.Terminated); out.LastExit == "" {
-			out.LastExit = lastExit(c.LastTerminationState.Terminated)
+		if exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); exit != nil {
+			observeExit(&out, c.Name, exit)
 		}
 	}
 	if out.LastExit == "" && ended(pod) {
@@ -232,9 +235,16 @@ func observedPod(pod *corev1.Pod) lifecycle.PodObserved {
 	return out
 }
 
-func lastExit(ended *corev1.ContainerStateTerminated) string {
-	if ended == nil {
-		return ""
+// observeExit notes how a container ended. Only the init container's termination message is read: the sandbox can write anything into its own.
+func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.ContainerStateTerminated) {
+	which := "container"
+	if container == v1alpha1.PrepareContainer {
+		if exit.ExitCode == 0 {
+			return
+		}
+		var said struct{ Message string }
+		_ = json.Unmarshal([]byte(exit.Message), &said) // if it was killed, it said nothing, and is started again
+		which, out.PrepareFailure = "init container", said.Message
 	}
-	return fmt.Sprintf("its container ended with exit code %d (%s)", ended.ExitCode, ended.Reason)
+	out.LastExit = fmt.Sprintf("its %s ended with exit code %d (%s)", which, exit.ExitCode, exit.Reason)
 }

@@ -224,3 +224,26 @@ func TestObservedPod_QuotesTheScheduler(t *testing.T) {
 		assert.Equal(t, "in the scheduler's words", observedPod(pod).Unschedulable, reason)
 	}
 }
+
+func TestInitContainer_ThatDoesNotEndWell_IsQuoted(t *testing.T) {
+	type exit = corev1.ContainerStateTerminated
+	for name, tt := range map[string]struct {
+		state           corev1.ContainerState
+		reason, message string
+	}{
+		"its image is missing": {corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: "no tools"}}, v1alpha1.ReasonImagePullBackOff, "no tools"},
+		"it says why":          {corev1.ContainerState{Terminated: &exit{ExitCode: 1, Message: `{"message":"disk full"}`}}, v1alpha1.ReasonPrepareFailed, "disk full"},
+		"it was killed":        {corev1.ContainerState{Terminated: &exit{ExitCode: 137}}, v1alpha1.ReasonPodNotReady, "its init container ended with exit code 137"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.settle()
+			w.pod("-0", func(pod *corev1.Pod) {
+				pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: v1alpha1.PrepareContainer, State: tt.state}}
+			})
+			w.settle()
+			assert.Equal(t, tt.reason, w.ready().Reason)
+			assert.Contains(t, w.ready().Message, tt.message)
+		})
+	}
+}

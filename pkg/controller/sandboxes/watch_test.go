@@ -132,7 +132,7 @@ func TestTargetsChanged(t *testing.T) {
 func TestForeignPolicyChanged(t *testing.T) {
 	s := setuptest.Sandbox(setuptest.Claim("a"))
 	s.UID = "s"
-	own, open := hostobjects.NetworkPolicy(s, nil), &networkingv1.NetworkPolicy{}
+	own, open := hostobjects.NetworkPolicy(s, "sandbox-system", nil), &networkingv1.NetworkPolicy{}
 	open.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{{}}
 	events[*networkingv1.NetworkPolicy]{
 		"a Sandbox's own allows more":            {func(p *networkingv1.NetworkPolicy) { p.Spec.Egress = open.Spec.Egress }, false},
@@ -151,7 +151,7 @@ func TestForeignPolicyChanged(t *testing.T) {
 // Whoever copies the labels of a sandbox's own policy could otherwise open the sandbox without being noticed.
 func TestPolicyThatClaimsToBeASandboxs_IsDeleted(t *testing.T) {
 	w := readyWorld(t)
-	own := hostobjects.NetworkPolicy(w.sandbox(), nil)
+	own := hostobjects.NetworkPolicy(w.sandbox(), "sandbox-system", nil)
 	assert.Empty(t, w.r.ofNoSandbox(t.Context(), own))
 	assert.Empty(t, w.r.ofNoSandbox(t.Context(), &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: setuptest.Namespace, Name: "theirs"}}))
 

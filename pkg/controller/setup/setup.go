@@ -55,6 +55,8 @@ type Clusters struct {
 	Confirm func(context.Context) error
 	// StoreSince is when that store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
+	// ServerNamespace is where this server runs, and ToolsImage is its --tools-image.
+	ServerNamespace, ToolsImage string
 }
 
 // Options returns the options of a controller.

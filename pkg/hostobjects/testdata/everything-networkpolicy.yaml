@@ -47,6 +47,12 @@ spec:
           app.kubernetes.io/managed-by: omnia-operator
           app.kubernetes.io/name: omnia-agent
           omnia.altairalabs.ai/component: agent
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: sandbox-system
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: sandbox-apiserver
     ports:
     - port: 8080
       protocol: TCP

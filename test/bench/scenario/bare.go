@@ -11,6 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
 // bareLabel marks the objects of a sandbox that was created without a claim. They stand in a namespace without Sandboxes, since the server looks
@@ -30,7 +31,7 @@ func (f *field) newBare(name, where string) *bare {
 	meta := metav1.ObjectMeta{Namespace: f.bareNamespace, Name: name, Labels: map[string]string{bareLabel: name}}
 	s := &v1alpha1.Sandbox{ObjectMeta: meta}
 	s.Spec.AgentRuntimeRef, s.Spec.Class = &v1alpha1.AgentRuntimeReference{Name: f.runtime}, *f.classes[where]
-	b := &bare{policy: hostobjects.NetworkPolicy(s, nil), service: hostobjects.Service(s), deployment: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{
+	b := &bare{policy: hostobjects.NetworkPolicy(s, framework.SystemNamespace, nil), service: hostobjects.Service(s), deployment: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{
 		Replicas:             ptr.To[int32](1),
 		Strategy:             appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType},
 		RevisionHistoryLimit: ptr.To[int32](0),

@@ -82,7 +82,7 @@ func TestTimelines_WhatBelongsToAClaimIsOfOneSandbox(t *testing.T) {
 	s := &v1alpha1.Sandbox{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: v1alpha1.SandboxStatus{Phase: v1alpha1.SandboxReady}}
 	s.Spec.Class.Ports = []v1alpha1.ClassPort{{Name: "mcp", Port: 8080}}
 	timelines.see(s, false)
-	timelines.see(hostobjects.NetworkPolicy(s, nil), false)
+	timelines.see(hostobjects.NetworkPolicy(s, "sandbox-system", nil), false)
 	timelines.see(hostobjects.Service(s), false)
 	pod := hostobjects.Pod(s, hostobjects.PodName(name, 0))
 	timelines.see(pod.DeepCopy(), false)

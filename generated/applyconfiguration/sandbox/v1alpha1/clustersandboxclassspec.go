@@ -79,6 +79,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithPorts(values ...*ClassPo
 	return b
 }
 
+// WithToolServer sets the ToolServer field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the ToolServer field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithToolServer(value *ToolServerApplyConfiguration) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.ToolServer = value
+	return b
+}
+
 // WithReadiness sets the Readiness field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Readiness field is set to the value of the last call.

@@ -12,7 +12,7 @@ import (
 // SandboxClassSpecApplyConfiguration represents a declarative configuration of the SandboxClassSpec type for use
 // with apply.
 //
-// SandboxClassSpec says how to run an image, and nothing about the image's tools or the protocol on its ports.
+// SandboxClassSpec says how to run an image. Unless it has toolServer, it says nothing about the image's tools or the protocol on its ports.
 type SandboxClassSpecApplyConfiguration struct {
 	// image is the container image (at most 1024 characters).
 	Image *string `json:"image,omitempty"`
@@ -26,7 +26,10 @@ type SandboxClassSpecApplyConfiguration struct {
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
 	// ports are what a ToolRegistry handler addresses by name (1 to 8). Immutable.
 	Ports []ClassPortApplyConfiguration `json:"ports,omitempty"`
-	// readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port.
+	// toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file
+	// requests by MCP. args must be empty with it.
+	ToolServer *ToolServerApplyConfiguration `json:"toolServer,omitempty"`
+	// readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.
 	Readiness *ReadinessApplyConfiguration `json:"readiness,omitempty"`
 	// filesystem says what the sandbox may write to.
 	Filesystem *FilesystemApplyConfiguration `json:"filesystem,omitempty"`
@@ -107,6 +110,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithPorts(values ...*ClassPortApply
 		}
 		b.Ports = append(b.Ports, *values[i])
 	}
+	return b
+}
+
+// WithToolServer sets the ToolServer field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the ToolServer field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithToolServer(value *ToolServerApplyConfiguration) *SandboxClassSpecApplyConfiguration {
+	b.ToolServer = value
 	return b
 }
 

@@ -21,6 +21,9 @@ type SandboxSpecApplyConfiguration struct {
 	ClassRef *ClassReferenceApplyConfiguration `json:"classRef,omitempty"`
 	// class is a copy of the class, made when the Sandbox was created. A later change of the class does not change the Sandbox.
 	Class *SandboxClassSpecApplyConfiguration `json:"class,omitempty"`
+	// toolsImage is the image of the init container, as the server's --tools-image was when the Sandbox was created; empty if the class needs
+	// none.
+	ToolsImage *string `json:"toolsImage,omitempty"`
 	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
 	// claim gets a used sandbox.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
@@ -69,6 +72,14 @@ func (b *SandboxSpecApplyConfiguration) WithClassRef(value *ClassReferenceApplyC
 // If called multiple times, the Class field is set to the value of the last call.
 func (b *SandboxSpecApplyConfiguration) WithClass(value *SandboxClassSpecApplyConfiguration) *SandboxSpecApplyConfiguration {
 	b.Class = value
+	return b
+}
+
+// WithToolsImage sets the ToolsImage field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the ToolsImage field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithToolsImage(value string) *SandboxSpecApplyConfiguration {
+	b.ToolsImage = &value
 	return b
 }
 

@@ -71,11 +71,13 @@ func New(t *testing.T, objects ...client.Object) *World {
 	require.NoError(t, v1alpha1.AddToScheme(ownScheme))
 	w := &World{
 		T: t, Now: clocktesting.NewFakeClock(Began), Fails: map[string]error{}, Before: map[string]func(client.Object){}, Lags: map[string]client.Object{},
-		host: fake.NewClientBuilder().WithScheme(hostScheme).WithIndex(&corev1.Pod{}, "spec.hostNetwork", onHostNetwork).Build(), own: fake.NewClientBuilder().WithScheme(ownScheme).Build(),
+		host: fake.NewClientBuilder().WithScheme(hostScheme).WithIndex(&corev1.Pod{}, "spec.hostNetwork", onHostNetwork).
+			WithIndex(&corev1.Event{}, "involvedObject.name", func(e client.Object) []string { return []string{e.(*corev1.Event).InvolvedObject.Name} }).Build(),
+		own:  fake.NewClientBuilder().WithScheme(ownScheme).Build(),
 		told: events.NewFakeRecorder(100), indexes: map[string]client.IndexerFunc{},
 	}
 	w.Clusters = setup.Clusters{Host: w.cluster(w.host), Own: w.cluster(w.own), Events: setup.Events{Recorder: w.told}, Clock: w.Now,
-		Confirm: func(context.Context) error { return nil }}
+		Confirm: func(context.Context) error { return nil }, ServerNamespace: "sandbox-system"}
 	w.Create(Runtime(), Class(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}})
 	w.Create(objects...)
 	return w

@@ -1,0 +1,151 @@
+package sandboxclaim
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/registry/rest"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+)
+
+// proxied is a Bound claim whose port mcp answers with the path, and whose port web accepts no connection. The path /stream is never answered.
+type proxied struct {
+	*world
+	name string
+	pod  *corev1.Pod
+}
+
+func newProxied(t *testing.T) proxied {
+	t.Helper()
+	w := newWorld(t, 10)
+	w.allowed["create sandboxclaims/proxy"] = true
+	port := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/stream" {
+			<-r.Context().Done()
+		}
+		fmt.Fprint(out, r.URL.Path)
+	}))
+	t.Cleanup(port.Close)
+	got, err := w.acquire(w.agent(), v1alpha1.AnyClaim, acquireOf("s", "shell/default", 0))
+	require.NoError(t, err)
+	w.becomes(got.ClaimName, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+	w.set(got.ClaimName, func(s *sandbox.SandboxClaimStatus) {
+		s.Addresses = map[string]string{"mcp": "never dialled", "web": "never dialled"}
+	})
+	box := &v1alpha1.Sandbox{Spec: v1alpha1.SandboxSpec{ClaimRef: &v1alpha1.ClaimReference{UID: got.ClaimUID}}}
+	box.Name, box.Spec.Class.Ports = "box", []v1alpha1.ClassPort{{Name: "mcp", Port: int32(port.Listener.Addr().(*net.TCPAddr).Port)}, {Name: "web", Port: 1}}
+	pod := hostobjects.Pod(box, "box-0")
+	pod.Status = corev1.PodStatus{PodIP: "127.0.0.1", Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
+	w.Proxy.pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) { return box, pod, nil }
+	return proxied{w, got.ClaimName, pod}
+}
+
+type errorResponder struct {
+	rest.Responder
+	err error
+}
+
+func (r *errorResponder) Error(err error) { r.err = err }
+
+func (p proxied) call(ctx context.Context, path string) (string, error) {
+	responder, answer := &errorResponder{}, httptest.NewRecorder()
+	handler, err := p.Proxy.Connect(ctx, p.name, &sandbox.SandboxProxyOptions{Path: path}, responder)
+	if err != nil {
+		return "", err
+	}
+	handler.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+	return answer.Body.String(), responder.err
+}
+
+func TestProxy_ForwardsAndTouches(t *testing.T) {
+	p := newProxied(t)
+	p.clock.Step(20 * time.Minute)
+	for path, want := range map[string]string{"/mcp": "/", "/mcp/": "/", "/mcp/a/b/": "/a/b/"} {
+		got, err := p.call(p.agent(), path)
+		require.NoError(t, err)
+		assert.Equal(t, want, got)
+	}
+	assert.True(t, p.get(p.name).Status.LastUsedAt.Time.Equal(p.clock.Now()))
+}
+
+func TestProxyRefusals(t *testing.T) {
+	asIs := func(proxied) {}
+	for name, tt := range map[string]struct {
+		change        func(proxied)
+		account, path string
+		code          int32
+		message       string
+	}{
+		"without the verb create":       {func(p proxied) { clear(p.allowed) }, "my-agent-facade", "/mcp", 403, "the verb create on sandboxclaims/proxy"},
+		"another runtime's caller":      {asIs, "stranger", "/mcp", 403, "an AgentRuntime that you may not act for"},
+		"no such port":                  {asIs, "my-agent-facade", "/8080/mcp", 404, "class shell has the ports mcp, web"},
+		"no port":                       {asIs, "my-agent-facade", "", 404, "put one of these names after proxy/"},
+		"nothing listens":               {asIs, "my-agent-facade", "/web", 502, "connection refused.*only tries a connection to port mcp"},
+		"its pod has ended":             {func(p proxied) { p.pod.Status.Conditions = nil }, "my-agent-facade", "/mcp", 409, "no longer ready"},
+		"a forged pod at the node's IP": {func(p proxied) { p.pod.Spec.HostNetwork = true }, "my-agent-facade", "/mcp", 409, "no longer ready"},
+		"no phase":                      {func(p proxied) { p.set(p.name, func(s *sandbox.SandboxClaimStatus) { s.Phase = "" }) }, "my-agent-facade", "/mcp", 409, "no sandbox yet"},
+		"not Bound": {func(p proxied) { p.becomes(p.name, sandbox.PhasePending, v1alpha1.ReasonUnschedulable, "0/3 nodes") },
+			"my-agent-facade", "/mcp", 409, `is Pending \(Unschedulable\): 0/3 nodes; acquire it and wait`},
+		"too many are open": {func(p proxied) {
+			for range maxProxied / 2 {
+				p.Proxy.open.Take(namespace)
+			}
+		}, "my-agent-facade", "/mcp", 429, "end some of them"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newProxied(t)
+			tt.change(p)
+			_, err := p.call(p.as(tt.account), tt.path)
+			var refused *apierrors.StatusError
+			require.ErrorAs(t, err, &refused)
+			assert.Equal(t, tt.code, refused.Status().Code)
+			assert.Regexp(t, tt.message, err.Error())
+		})
+	}
+}
+
+func TestProxy_AnOpenRequest_KeepsItsClaim_AndEndsWith(t *testing.T) {
+	for name, end := range map[string]func(proxied){
+		"the server": func(p proxied) { p.Waiters.Close() },
+		"the claim":  func(p proxied) { p.becomes(p.name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, ended := newProxied(t), make(chan error, 1)
+			go func() {
+				_, err := p.call(p.agent(), "/mcp/stream")
+				ended <- err
+			}()
+			timePassesUntil := func(done func() bool) {
+				require.Eventually(t, func() bool { p.clock.Step(proxyTouchInterval); return done() }, patience, time.Millisecond)
+			}
+			timePassesUntil(func() bool { return p.get(p.name).Status.LastUsedAt.After(began.Add(time.Hour)) })
+			assert.Empty(t, ended)
+			end(p)
+			timePassesUntil(func() bool { return len(ended) > 0 })
+		})
+	}
+}
+
+func TestProxy_AnOpenRequest_WithdrawsNoRelease(t *testing.T) {
+	p := newProxied(t)
+	claim := p.set(p.name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = &metav1.MicroTime{Time: began.Add(time.Hour)} })
+	go p.Proxy.keepInUse(p.agent(), claim, time.Hour)
+	for range 3 {
+		require.Eventually(t, p.clock.HasWaiters, patience, time.Millisecond)
+		p.clock.Step(proxyTouchInterval)
+	}
+	assert.NotNil(t, p.get(p.name).Status.ReleaseAt)
+}

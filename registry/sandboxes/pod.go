@@ -1,0 +1,25 @@
+package sandboxes
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// PodFinder returns a function that reads a Sandbox of the namespace of ctx, and its pod as the host cluster has it now.
+func (s *Storage) PodFinder(host corev1client.PodsGetter) func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) {
+	return func(ctx context.Context, name string) (*v1alpha1.Sandbox, *corev1.Pod, error) {
+		obj, err := s.Sandboxes.Get(ctx, name, &metav1.GetOptions{})
+		if err != nil {
+			return nil, nil, err
+		}
+		box := versioned(obj.(*sandbox.Sandbox))
+		pod, err := host.Pods(box.Namespace).Get(ctx, box.Status.PodName, metav1.GetOptions{})
+		return box, pod, err
+	}
+}
