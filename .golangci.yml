@@ -23,7 +23,7 @@ linters:
     - unused
     - usetesting
   settings:
-    # The design's arrows run one way: cmd, pkg/apiserver, registry, apis; pkg/controller, lifecycle and hostobjects, apis.
+    # The design's arrows run one way: cmd, pkg/apiserver, registry, apis; pkg/controller, lifecycle, hostobjects and explain, apis.
     depguard:
       rules:
         pure:
@@ -31,19 +31,20 @@ linters:
           files:
             - "**/pkg/lifecycle/**"
             - "**/pkg/hostobjects/**"
+            - "**/pkg/explain/**"
           deny:
             - pkg: k8s.io/client-go
-              desc: lifecycle and hostobjects are pure; whoever calls them reads and writes
+              desc: lifecycle, hostobjects and explain are pure; whoever calls them reads and writes
             - pkg: sigs.k8s.io/controller-runtime
-              desc: lifecycle and hostobjects are pure; whoever calls them reads and writes
+              desc: lifecycle, hostobjects and explain are pure; whoever calls them reads and writes
             - pkg: github.com/altairalabs/omnia-sandboxes/generated
-              desc: lifecycle and hostobjects take objects, not clients
+              desc: lifecycle, hostobjects and explain take objects, not clients
             - pkg: github.com/altairalabs/omnia-sandboxes/registry
-              desc: lifecycle and hostobjects stand below registry
+              desc: lifecycle, hostobjects and explain stand below registry
             - pkg: github.com/altairalabs/omnia-sandboxes/pkg/apiserver
-              desc: lifecycle and hostobjects stand below the server
+              desc: lifecycle, hostobjects and explain stand below the server
             - pkg: github.com/altairalabs/omnia-sandboxes/pkg/controller
-              desc: lifecycle and hostobjects stand below the controller
+              desc: lifecycle, hostobjects and explain stand below the controller
         apis:
           list-mode: lax
           files:
@@ -96,7 +97,7 @@ linters:
       forbid:
         - pattern: ^time\.(Now|Since|Until)$
           pkg: ^time$
-          msg: lifecycle and hostobjects read no clock; take the time as an argument
+          msg: lifecycle, hostobjects and explain read no clock; take the time as an argument
     modernize:
       disable:
         - newexpr # ptr.To is what everything around Kubernetes says.
@@ -115,7 +116,7 @@ linters:
       - zz_generated
     rules:
       # The clock is forbidden where decisions are pure, and nowhere else.
-      - path-except: ^pkg/(lifecycle|hostobjects)/
+      - path-except: ^pkg/(lifecycle|hostobjects|explain)/
         linters: [forbidigo]
 formatters:
   enable:

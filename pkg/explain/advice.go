@@ -1,0 +1,61 @@
+package explain
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// remedies say what to do, by the reason of a claim's Ready condition.
+var remedies = map[string]string{
+	"": "If this lasts, no replica of the server leads: see kubectl get lease,pods -n sandbox-system",
+
+	v1alpha1.ReasonCeilingReached: "Wait, end a sandbox by kubectl sandbox release, or raise spec.sandbox.maxConcurrent of {runtime}.",
+	v1alpha1.ReasonSessionLimit:   "Release another sandbox of this session, or raise spec.sandbox.maxPerSession of {runtime}.",
+	v1alpha1.ReasonInstanceLimit:  "Release another instance of this sandbox in the same session.",
+
+	v1alpha1.ReasonCreating:         "Wait: its pod is starting.",
+	v1alpha1.ReasonClearingPrevious: "Wait until its earlier pod has ended. If that lasts, check that the pod's node still answers.",
+	v1alpha1.ReasonNameTaken:        "Delete the object that is named above.",
+	v1alpha1.ReasonPodRefused:       "Change the quota or the policy that is named above: the pod is tried again by itself. Or correct {class}. {replace}",
+	v1alpha1.ReasonUnschedulable:    "Add a node that fits, or change the resources, nodeSelector or tolerations of {class}. {replace}",
+	v1alpha1.ReasonImagePullBackOff: "Check the image's name, and that the nodes may pull it. If it is wrong in {class}, correct it there. {replace}",
+	v1alpha1.ReasonCrashLoopBackOff: "Read what it printed: kubectl sandbox logs {claim}\n" +
+		"Correct the image, args or memory limit of {class}. An image that runs no server needs toolServer: {}. {replace}",
+	v1alpha1.ReasonPodNotReady: "If this lasts, read what it prints: kubectl sandbox logs {claim}\n" +
+		"Its program must keep running, and listen on all addresses at the port that {class} probes. {replace}",
+
+	v1alpha1.ReasonClassNotFound:        "Create {class} so that this namespace may use it, or correct the classRef that names it.",
+	v1alpha1.ReasonAgentRuntimeNotFound: "Create {runtime}.",
+	v1alpha1.ReasonSandboxesDisabled:    "Set spec.sandbox.enabled of {runtime} to true.",
+	v1alpha1.ReasonErrImageNeverPull:    "Load the image on the nodes, or change the imagePullPolicy of {class}.",
+	v1alpha1.ReasonQueueWaitExceeded:    "Raise the limit that is named above, or wait until fewer sandboxes are in use.",
+}
+
+func (f Facts) advice() string {
+	claim := f.Claim
+	if claim.DeletionTimestamp != nil || claim.Status.Phase == v1alpha1.PhaseBound || claim.Status.Phase == v1alpha1.PhaseCompleted {
+		return ""
+	}
+	advice := cmp.Or(remedies[f.reason()], "Fix the cause that is named above.")
+	if f.reason() == v1alpha1.ReasonClassNotFound && f.Class != nil && claim.Spec.ClassRef.Kind == v1alpha1.SandboxClassKind {
+		advice = "{class} exists by now."
+	}
+	if s := f.Sandbox; s != nil && s.Spec.ToolsImage != "" && strings.Contains(f.summary(), s.Spec.ToolsImage) {
+		advice = "The nodes lack the server's own image " + s.Spec.ToolsImage + ": load it on them, or install the server with images that they can pull."
+	}
+	switch {
+	case claim.Status.Phase != v1alpha1.PhaseFailed:
+	case v1alpha1.WrittenByAcquire(claim.Status.Conditions):
+		advice += "\nTo try again: kubectl sandbox retry {claim}"
+	default:
+		advice += "\nTo try again, delete the claim and create it again."
+	}
+	in := " -n " + claim.Namespace
+	replace := ""
+	if claim.Status.SandboxName != "" {
+		replace = "\nA changed class only reaches a new sandbox. To get one: kubectl delete sbx " + claim.Status.SandboxName + in
+	}
+	return strings.NewReplacer("{claim}", claim.Name+in, "{class}", f.class(), "{runtime}", "AgentRuntime "+claim.RuntimeName(), " {replace}", replace).Replace(advice)
+}

@@ -1,0 +1,144 @@
+// Package explain says in plain words what a claim waits for, and what a person can do about it. It is pure: it refuses to read the cluster or the
+// clock, and to decide how the words are laid out. They may quote a sandbox, so whoever shows them must escape them.
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+// maxWarnings is how many Warning Events are told.
+const maxWarnings = 3
+
+// Facts are what is known about a claim. Whatever does not exist, or could not be read, is nil.
+type Facts struct {
+	Claim    *v1alpha1.SandboxClaim
+	Sandbox  *v1alpha1.Sandbox
+	Class    *v1alpha1.SandboxClassSpec // the Sandbox's copy, or without a Sandbox the class as it is now
+	Runtime  *omniav1alpha1.AgentRuntime
+	Siblings []v1alpha1.SandboxClaim // all claims of the runtime
+	Events   []corev1.Event          // of the Sandbox's pod
+	Now      time.Time
+}
+
+// Explanation is what a person is told about a claim.
+type Explanation struct {
+	Summary string   `json:"summary"`
+	Details []Detail `json:"details"`
+	// Advice is what to do; empty if nothing needs to be done.
+	Advice string `json:"advice,omitempty"`
+}
+
+// Detail is a fact about one topic.
+type Detail struct {
+	Topic string `json:"topic"`
+	Text  string `json:"text"`
+}
+
+// Claim explains a claim.
+func Claim(f Facts) Explanation {
+	return Explanation{Summary: f.summary(), Details: f.details(), Advice: f.advice()}
+}
+
+// Progress is one line for whoever waits for the claim. While a pod merely starts, its last Event says more than the claim does.
+func Progress(f Facts) string {
+	starts := f.reason() == v1alpha1.ReasonCreating || f.reason() == v1alpha1.ReasonPodNotReady
+	if events := lifecycle.UsefulEvents(f.Events); starts && len(events) > 0 {
+		return fmt.Sprintf("%s: %s", f.Claim.Status.Phase, events[0].Message)
+	}
+	return f.summary()
+}
+
+func (f Facts) reason() string { return v1alpha1.ReadyCondition(f.Claim.Status.Conditions).Reason }
+
+func (f Facts) summary() string {
+	switch status := &f.Claim.Status; {
+	case f.Claim.DeletionTimestamp != nil:
+		return "Terminating: it waits for the finalizers " + strings.Join(f.Claim.Finalizers, ", ")
+	case status.Phase == "":
+		return "New: the server has not decided about it yet"
+	case lifecycle.WaitsForPlace(f.Claim) && f.Runtime != nil:
+		return fmt.Sprintf("Queued, number %d in line: AgentRuntime %s has as many sandboxes as its maxConcurrent of %d allows.%s",
+			lifecycle.PlaceInQueue(f.Claim, f.Siblings), f.Runtime.Name, f.Runtime.MaxConcurrent(), f.nextPlace())
+	default:
+		return fmt.Sprintf("%s (%s): %s", status.Phase, f.reason(), v1alpha1.ReadyCondition(status.Conditions).Message)
+	}
+}
+
+// nextPlace says when the first of the runtime's Bound claims ends; nothing if none will.
+func (f Facts) nextPlace() string {
+	var soonest time.Duration
+	for i := range f.Siblings {
+		_, left := lifecycle.Expire(&f.Siblings[i], f.Runtime, f.Now)
+		if f.Siblings[i].Status.Phase == v1alpha1.PhaseBound && left > 0 {
+			soonest = min(cmp.Or(soonest, left), left)
+		}
+	}
+	if soonest == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" The next one ends in %s, unless it is used again.", duration.HumanDuration(soonest))
+}
+
+func (f Facts) details() (out []Detail) {
+	add := func(topic, format string, args ...any) {
+		out = append(out, Detail{topic, fmt.Sprintf(format, args...)})
+	}
+	spec := &f.Claim.Spec
+	add("For", "AgentRuntime %s, session %s, handle %s", f.Claim.RuntimeName(), spec.SessionID, cmp.Or(spec.Handle, "<none>"))
+	add("Class", "%s", f.class())
+	if f.Class != nil {
+		add("Image", "%s", f.Class.Image)
+		add("May reach", "%s", f.egress())
+	}
+	if s := f.Sandbox; s != nil && s.Status.NodeName != "" {
+		add("Pod", "%s, on node %s", s.Status.PodName, s.Status.NodeName)
+	} else if s != nil {
+		add("Pod", "%s", s.Status.PodName)
+	}
+	if _, left := lifecycle.Expire(f.Claim, f.Runtime, f.Now); left > 0 && f.Runtime != nil {
+		add("Expires", "in %s", duration.HumanDuration(left))
+	}
+	for _, warning := range v1alpha1.Warnings(f.Claim.Status.Conditions) {
+		add("Warning", "%s: %s", warning.Type, warning.Message)
+	}
+	told := 0
+	for _, event := range lifecycle.UsefulEvents(f.Events) {
+		if event.Type == corev1.EventTypeWarning && told < maxWarnings {
+			add("Warning", "%s ago, %s: %s", duration.HumanDuration(f.Now.Sub(lifecycle.LastSeen(&event))), event.Reason, event.Message)
+			told++
+		}
+	}
+	return out
+}
+
+func (f Facts) class() string {
+	return fmt.Sprintf("%s %s", f.Claim.Spec.ClassRef.Kind, f.Claim.Spec.ClassRef.Name)
+}
+
+// egress lists what the class lets a sandbox reach.
+func (f Facts) egress() string {
+	var allowed []string
+	if egress := f.Class.Egress; egress != nil {
+		for _, service := range egress.AllowedServices {
+			text := fmt.Sprintf("Service %s/%s", cmp.Or(service.Namespace, f.Claim.Namespace), service.Name)
+			if len(service.Ports) > 0 {
+				text += fmt.Sprint(" at the ports ", service.Ports)
+			}
+			allowed = append(allowed, text)
+		}
+		if egress.DNS {
+			allowed = append(allowed, "the cluster's DNS")
+		}
+	}
+	return cmp.Or(strings.Join(allowed, ", "), "nothing, not even DNS")
+}

@@ -1,0 +1,116 @@
+package plugin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+const (
+	// touchInterval is how often a claim is touched while a person works in its sandbox.
+	touchInterval = 10 * time.Second
+	// cleanupTimeout bounds what is still done after an interrupt.
+	cleanupTimeout = 15 * time.Second
+)
+
+// kubectl runs a command of the person's own kubectl, with the global flags that the plugin was given.
+func (p *plugin) kubectl(cmd *cobra.Command, in io.Reader, verb string, args ...string) error {
+	program := cmp.Or(os.Getenv("KUBECTL_PATH"), "kubectl") // kubectl tells its plugins where it is
+	child := exec.CommandContext(cmd.Context(), program, slices.Concat([]string{verb}, given(cmd.InheritedFlags()), args)...)
+	child.Stdin, child.Stdout, child.Stderr = in, p.Out, p.ErrOut
+	child.Cancel, child.WaitDelay = func() error { return child.Process.Signal(syscall.SIGTERM) }, time.Second // so that it can restore the terminal
+	err := p.execute(child)
+	if errors.Is(err, exec.ErrNotFound) {
+		return fmt.Errorf("%w: this command needs kubectl, so put it on the PATH", err)
+	}
+	return err
+}
+
+// given are the flags of a set that stood on the command line.
+func given(flags *pflag.FlagSet) (args []string) {
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if !flag.Changed {
+			return
+		}
+		values := []string{flag.Value.String()}
+		if list, ok := flag.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			args = append(args, "--"+flag.Name+"="+value)
+		}
+	})
+	return args
+}
+
+// mayOnPods says which right is missing for a subresource of pods. kubectl's own refusal would not say why the plugin needs it.
+func (p *plugin) mayOnPods(ctx context.Context, verb, subresource string) error {
+	review := &authorizationv1.SelfSubjectAccessReview{}
+	review.Spec.ResourceAttributes = &authorizationv1.ResourceAttributes{Namespace: p.namespace, Verb: verb, Resource: "pods", Subresource: subresource}
+	if err := p.objects.Create(ctx, review); err != nil || review.Status.Allowed {
+		return err
+	}
+	return fmt.Errorf("this needs the verb %s on pods/%s in namespace %s, because a sandbox is a pod: ask for the ClusterRole edit there", verb, subresource, p.namespace)
+}
+
+// usePod finds a claim's pod, and keeps the claim from expiring while a person uses a subresource of the pod.
+func (p *plugin) usePod(ctx context.Context, name, subresource string, use func(pod string) error) error {
+	claim, pod, err := p.podOf(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := p.mayOnPods(ctx, "create", subresource); err != nil {
+		return err
+	}
+	if err := p.touch(ctx, claim); err != nil {
+		fmt.Fprintln(p.ErrOut, "Warning: the sandbox may end while you use it, because its claim cannot be touched:", err)
+	}
+	defer p.repeat(ctx, touchInterval, func(ctx context.Context) { _ = p.touch(ctx, claim) })() // the terminal is kubectl's by now
+	return use(pod)
+}
+
+// touch is not cancelled with ctx: the server could still carry it out, and so withdraw a release that follows.
+func (p *plugin) touch(ctx context.Context, claim *v1alpha1.SandboxClaim) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	_, err := p.actions.SandboxClaims(p.namespace).Touch(ctx, claim.Name, &v1alpha1.SandboxTouch{Spec: v1alpha1.SandboxTouchSpec{UID: claim.UID}}, metav1.CreateOptions{})
+	return err
+}
+
+// repeat does something after each interval, in the background. stop returns when it has ended.
+func (p *plugin) repeat(ctx context.Context, interval time.Duration, do func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for p.sleep(ctx, interval) == nil {
+			do(ctx)
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+func (p *plugin) sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-p.clock.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,106 @@
+package plugin
+
+import (
+	"errors"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// The commands of this file become kubectl's, with a claim's pod in place of the claim. Their flags are kubectl's, and are passed on.
+
+const inSandbox = "--container=" + v1alpha1.SandboxContainer
+
+// anyShell runs bash if the image has it.
+var anyShell = []string{"/bin/sh", "-c", "command -v bash >/dev/null && exec bash || exec /bin/sh"}
+
+func (p *plugin) shellCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "shell CLAIM [-- COMMAND]", Short: "Open a shell, or run a command, in a sandbox that exists",
+		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimNames),
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error { return p.shell(cmd, args[0], args[1:]) }),
+	}
+}
+
+func (p *plugin) shell(cmd *cobra.Command, claim string, command []string) error {
+	flags := []string{inSandbox, "--stdin"}
+	if terminalWidth(p.In) >= 0 && terminalWidth(p.Out) >= 0 {
+		flags = append(flags, "--tty")
+	}
+	if len(command) == 0 {
+		command = anyShell
+	}
+	return p.usePod(cmd.Context(), claim, "exec", func(pod string) error {
+		return p.kubectl(cmd, p.In, "exec", slices.Concat(flags, []string{pod, "--"}, command)...)
+	})
+}
+
+func (p *plugin) logsCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "logs CLAIM", Short: "Show what a sandbox's program printed",
+		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimNames),
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			_, pod, err := p.podOf(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if err := p.mayOnPods(cmd.Context(), "get", "log"); err != nil {
+				return err
+			}
+			return p.kubectl(cmd, nil, "logs", append([]string{inSandbox, pod}, given(cmd.LocalFlags())...)...)
+		}),
+	}
+	cmd.Flags().StringP("container", "c", v1alpha1.SandboxContainer, "The container: sandbox, or the init container prepare")
+	cmd.Flags().BoolP("follow", "f", false, "Go on showing what it prints")
+	cmd.Flags().BoolP("previous", "p", false, "Show what it printed before its last restart")
+	cmd.Flags().Duration("since", 0, "Show only what is newer than this, such as 5m")
+	cmd.Flags().Int("tail", -1, "Show only this many of the last lines")
+	cmd.Flags().Bool("timestamps", false, "Begin each line with its time")
+	return cmd
+}
+
+func (p *plugin) cpCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "cp FROM TO", Short: "Copy files and folders to or from a sandbox, whose image must have tar",
+		Example: "  kubectl sandbox cp main.py CLAIM:main.py\n  kubectl sandbox cp CLAIM:results ./results",
+		Args:    arguments(2, 2),
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			if isRemote(args[0]) == isRemote(args[1]) {
+				return errors.New("write one of the two as CLAIM:PATH, and the other as a path of this machine")
+			}
+			remote := slices.IndexFunc(args, isRemote)
+			claim, path, _ := strings.Cut(args[remote], ":")
+			return p.usePod(cmd.Context(), claim, "exec", func(pod string) error {
+				args[remote] = pod + ":" + path
+				return p.kubectl(cmd, nil, "cp", slices.Concat(given(cmd.LocalFlags()), []string{inSandbox, "--"}, args)...)
+			})
+		}),
+	}
+	cmd.Flags().Bool("no-preserve", false, "Do not keep the files' owners and permissions")
+	cmd.Flags().Int("retries", 0, "How often to go on with a copy from the sandbox that was cut off")
+	return cmd
+}
+
+func isRemote(path string) bool {
+	return strings.Index(path, ":") > 0 && filepath.VolumeName(path) == ""
+}
+
+func (p *plugin) portForwardCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "port-forward CLAIM [LOCAL_PORT:]PORT...", Short: "Forward ports of this machine to a sandbox",
+		Example: "  kubectl sandbox port-forward CLAIM 9000:mcp",
+		Args:    arguments(2, math.MaxInt), ValidArgsFunction: p.complete(p.claimNames),
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			return p.usePod(cmd.Context(), args[0], "portforward", func(pod string) error {
+				return p.kubectl(cmd, nil, "port-forward", slices.Concat(given(cmd.LocalFlags()), []string{pod}, args[1:])...)
+			})
+		}),
+	}
+	cmd.Flags().StringSlice("address", []string{"localhost"}, "Addresses of this machine to listen on")
+	return cmd
+}

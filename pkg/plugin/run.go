@@ -1,0 +1,111 @@
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/rand"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
+)
+
+type runOptions struct {
+	runtime string
+	keep    bool
+	timeout time.Duration
+}
+
+func (p *plugin) runCommand() *cobra.Command {
+	var o runOptions
+	cmd := &cobra.Command{
+		Use: "run [SANDBOX] [-- COMMAND]", Short: "Get a new sandbox, run a shell or a command in it, and release it",
+		Example: "  kubectl sandbox run\n  kubectl sandbox run -- echo hello\n  kubectl sandbox run --keep -- python3 <main.py",
+		Args:    arguments(0, 1),
+		ValidArgsFunction: p.complete(func(ctx context.Context) ([]string, error) {
+			runtime, err := p.runtime(ctx, o.runtime)
+			if err != nil {
+				return nil, err
+			}
+			return p.sandboxNames(ctx, runtime)
+		}),
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error { return p.run(cmd, args, o) }),
+	}
+	p.runtimeFlag(cmd, &o.runtime)
+	timeoutFlag(cmd, &o.timeout)
+	cmd.Flags().BoolVar(&o.keep, "keep", false, "Do not release the sandbox: it stays until nobody has used it for the runtime's idleTimeout")
+	return cmd
+}
+
+func timeoutFlag(cmd *cobra.Command, into *time.Duration) {
+	cmd.Flags().DurationVar(into, "timeout", 5*time.Minute, "How long to wait")
+}
+
+func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
+	ctx := cmd.Context()
+	named, command := splitAtDash(cmd, args)
+	runtime, err := p.runtime(ctx, o.runtime)
+	if err != nil {
+		return err
+	}
+	sandbox, err := p.sandbox(ctx, runtime, named)
+	if err != nil {
+		return err
+	}
+	if err := p.mayOnPods(ctx, "create", "exec"); err != nil { // before a sandbox is started in vain
+		return err
+	}
+	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: runtime, SessionID: "kubectl-" + rand.String(8), Handle: sandbox + "/default"}
+	claim, err := p.acquire(ctx, spec, o.timeout)
+	if err == nil {
+		err = p.shell(cmd, claim, command)
+	}
+	if o.keep {
+		if claim != "" {
+			fmt.Fprintf(p.ErrOut, "The sandbox stays. To use it again: kubectl sandbox shell %s -n %s\n", claim, p.namespace)
+		}
+		return err
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("%w\nThe claim is deleted. Next time, ask kubectl sandbox why while it waits", err)
+	}
+	// The session is released also if the acquire was given up, because its pod may still be starting.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	if failed := sandboxclient.New(p.actions, p.namespace).ReleaseSession(ctx, runtime, spec.SessionID); failed != nil && claim != "" {
+		fmt.Fprintf(p.ErrOut, "Warning: claim %s stays until it is idle, because it could not be released: %v\n", claim, failed)
+	}
+	return err
+}
+
+// acquire waits until a sandbox is Bound, shows meanwhile what it waits for, and returns the claim's name.
+func (p *plugin) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) (string, error) {
+	progress := p.newProgress()
+	var last explain.Facts
+	stop := p.repeat(ctx, progressInterval, func(ctx context.Context) {
+		claims, _ := p.claims(ctx, client.MatchingFields{"spec.sessionID": spec.SessionID}) // whoever may only acquire waits in silence
+		for i := range claims {
+			if claim := &claims[i]; claim.RuntimeName() == spec.AgentRuntime && claim.Spec.Handle == spec.Handle && claim.Status.Phase != v1alpha1.PhaseBound {
+				last, _ = p.podFacts(ctx, claim)
+				progress.show(explain.Progress(last))
+			}
+		}
+	})
+	helper := sandboxclient.New(p.actions, p.namespace)
+	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, p.clock // a terminal cannot dial a sandbox
+	sandbox, err := helper.Acquire(ctx, spec)
+	stop()
+	progress.show("")
+	if last.Claim != nil && ctx.Err() != nil { // a terminal showed only the beginning of the line
+		fmt.Fprintln(p.ErrOut, escaped("Gave up waiting. "+explain.Progress(last)))
+	}
+	if err != nil {
+		return "", err
+	}
+	return sandbox.Name, nil
+}

@@ -1,0 +1,49 @@
+package plugin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+)
+
+func (p *plugin) versionCommand() *cobra.Command {
+	var clientOnly bool
+	cmd := &cobra.Command{
+		Use: "version", Short: "Show the versions of this plugin and of the server", Args: arguments(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			fmt.Fprintln(p.Out, "Client Version:", version.Version)
+			if clientOnly {
+				return nil
+			}
+			return p.showServerVersion(cmd.Context())
+		},
+	}
+	cmd.Flags().BoolVar(&clientOnly, "client", false, "Do not ask the server")
+	return cmd
+}
+
+// showServerVersion reads it from the group's OpenAPI document, which everybody may read.
+func (p *plugin) showServerVersion(ctx context.Context) error {
+	if err := p.connect(); err != nil {
+		return err
+	}
+	text, err := p.discovery.RESTClient().Get().AbsPath("/openapi/v3/apis", v1alpha1.SchemeGroupVersion.String()).DoRaw(ctx)
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("the server is not installed, or has only just started: %s", checkServer)
+	}
+	var document struct{ Info struct{ Version string } }
+	if err == nil {
+		err = json.Unmarshal(text, &document)
+	}
+	if err != nil {
+		return fmt.Errorf("asking the server for its version: %w", err)
+	}
+	fmt.Fprintln(p.Out, "Server Version:", document.Info.Version)
+	return nil
+}

@@ -1,0 +1,104 @@
+package plugin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+func (p *plugin) whyCommand() *cobra.Command {
+	var format string
+	cmd := &cobra.Command{
+		Use: "why CLAIM", Short: "Explain what a claim waits for or why it failed, and what to do",
+		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimNames),
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			claim, err := p.claim(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			facts, err := p.facts(cmd.Context(), claim)
+			if err != nil {
+				fmt.Fprintln(p.ErrOut, "Warning: some facts are left out:", err)
+			}
+			text, err := render(explain.Claim(facts), format)
+			if err == nil {
+				fmt.Fprintln(p.Out, strings.TrimSpace(escaped(string(text))))
+			}
+			return err
+		}),
+	}
+	cmd.Flags().StringVarP(&format, "output", "o", "", "json or yaml, in place of text")
+	return cmd
+}
+
+func render(e explain.Explanation, format string) ([]byte, error) {
+	switch format {
+	case "json":
+		return json.MarshalIndent(e, "", "    ")
+	case "yaml":
+		return yaml.Marshal(e)
+	case "":
+		text := []byte(e.Summary + "\n\n")
+		for _, detail := range e.Details {
+			text = fmt.Appendf(text, "  %-11s%s\n", detail.Topic+":", detail.Text)
+		}
+		return fmt.Append(text, "\n", e.Advice), nil
+	}
+	return nil, fmt.Errorf("there is no output format %q: choose json or yaml", format)
+}
+
+// facts gathers what can be read about a claim. The error says what could not: a person may have the right to see claims, and little else.
+func (p *plugin) facts(ctx context.Context, claim *v1alpha1.SandboxClaim) (explain.Facts, error) {
+	f, ofPod := p.podFacts(ctx, claim)
+	var ofClass error
+	if f.Class == nil {
+		f.Class, ofClass = p.class(ctx, claim.Spec.ClassRef)
+	}
+	runtime := &omniav1alpha1.AgentRuntime{}
+	ofRuntime := p.get(ctx, claim.RuntimeName(), runtime)
+	if ofRuntime == nil && lifecycle.WaitsForPlace(claim) {
+		f.Siblings, ofRuntime = p.claims(ctx, client.MatchingFields{"spec.agentRuntimeRef.name": runtime.Name})
+	}
+	if ofRuntime == nil {
+		f.Runtime = runtime
+	}
+	return f, errors.Join(ofPod, ofClass, client.IgnoreNotFound(ofRuntime))
+}
+
+// podFacts gathers a claim's Sandbox, and the Events of its pod.
+func (p *plugin) podFacts(ctx context.Context, claim *v1alpha1.SandboxClaim) (explain.Facts, error) {
+	f := explain.Facts{Claim: claim, Now: p.clock.Now()}
+	s, err := p.sandboxOf(ctx, claim)
+	if s == nil {
+		return f, err
+	}
+	var events corev1.EventList
+	err = p.objects.List(ctx, &events, client.InNamespace(p.namespace), client.MatchingFields{"involvedObject.name": s.Status.PodName})
+	f.Sandbox, f.Class, f.Events = s, &s.Spec.Class, events.Items
+	return f, err
+}
+
+// class reads a class of either kind; nil if there is none.
+func (p *plugin) class(ctx context.Context, ref v1alpha1.ClassReference) (*v1alpha1.SandboxClassSpec, error) {
+	own, shared := &v1alpha1.SandboxClass{}, &v1alpha1.ClusterSandboxClass{}
+	object, spec := client.Object(own), &own.Spec
+	if ref.Kind == v1alpha1.ClusterSandboxClassKind {
+		object, spec = shared, &shared.Spec.SandboxClassSpec
+	}
+	if err := p.get(ctx, ref.Name, object); err != nil {
+		return nil, client.IgnoreNotFound(err)
+	}
+	return spec, nil
+}

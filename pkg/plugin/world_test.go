@@ -1,0 +1,138 @@
+package plugin
+
+import (
+	"context"
+	"io"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	fakediscovery "k8s.io/client-go/discovery/fake"
+	clienttesting "k8s.io/client-go/testing"
+	clocktesting "k8s.io/utils/clock/testing"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+)
+
+// world is the plugin in a namespace with the runtime my-agent, its sandbox shell, and the Bound claim a, whose pod is box-0. A test changes it before
+// it runs a command line. test/install runs the plugin against a real cluster.
+type world struct {
+	sandboxv1alpha1.SandboxClaimInterface
+	t        *testing.T
+	clock    *clocktesting.FakeClock
+	claim    *v1alpha1.SandboxClaim
+	runtime  *omniav1alpha1.AgentRuntime
+	registry *omniav1alpha1.ToolRegistry
+	others   []client.Object
+	served   *fakediscovery.FakeDiscovery
+
+	forbidden bool                    // whatever concerns pods
+	answers   map[string]func() error // of list, acquire, touch, release and kubectl
+	interrupt func()
+
+	mu  sync.Mutex
+	did []string
+}
+
+func named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "agents", Name: name} }
+
+func newWorld(t *testing.T) *world {
+	w := &world{t: t, clock: clocktesting.NewFakeClock(time.Now()), answers: map[string]func() error{}, claim: &v1alpha1.SandboxClaim{ObjectMeta: named("a")},
+		runtime: &omniav1alpha1.AgentRuntime{ObjectMeta: named("my-agent")}, registry: &omniav1alpha1.ToolRegistry{ObjectMeta: named("tools")}}
+	w.claim.UID = "uid"
+	w.claim.Spec = v1alpha1.SandboxClaimSpec{AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: "my-agent"}, SessionID: "s", Handle: "shell/first"}
+	w.claim.Status = v1alpha1.SandboxClaimStatus{Phase: v1alpha1.PhaseBound, SandboxName: "box", Conditions: []metav1.Condition{
+		{Type: v1alpha1.ConditionProvenanceVerified, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonWrittenByOperator}}}
+	w.runtime.Spec.Sandbox, w.runtime.Spec.ToolRegistryRef = &omniav1alpha1.AgentRuntimeSandbox{Enabled: true}, &omniav1alpha1.ToolRegistryReference{Name: "tools"}
+	w.registry.Spec.Sandboxes = []omniav1alpha1.RegistrySandbox{{Name: "shell"}}
+	w.others = []client.Object{&v1alpha1.Sandbox{ObjectMeta: named("box"),
+		Spec: v1alpha1.SandboxSpec{ClaimRef: &v1alpha1.ClaimReference{UID: "uid"}}, Status: v1alpha1.SandboxStatus{PodName: "box-0"}}}
+	w.served = &fakediscovery.FakeDiscovery{Fake: &clienttesting.Fake{Resources: []*metav1.APIResourceList{
+		{GroupVersion: omniav1alpha1.SchemeGroupVersion.String(), APIResources: []metav1.APIResource{{Kind: "AgentRuntime"}}},
+		{GroupVersion: v1alpha1.SchemeGroupVersion.String(), APIResources: []metav1.APIResource{{Kind: "SandboxClass"}}},
+	}}}
+	return w
+}
+
+// run runs a command line, and gives its exit code and all that it printed.
+func (w *world) run(line string) (int, string) {
+	objects := fake.NewClientBuilder().WithScheme(kinds()).WithObjects(append(w.others, w.claim, w.runtime, w.registry)...).
+		WithIndex(&corev1.Event{}, "involvedObject.name", func(client.Object) []string { return []string{"box-0"} }).
+		WithInterceptorFuncs(interceptor.Funcs{
+			Create: func(_ context.Context, _ client.WithWatch, review client.Object, _ ...client.CreateOption) error {
+				review.(*authorizationv1.SelfSubjectAccessReview).Status.Allowed = !w.forbidden
+				return nil
+			},
+			Delete: func(_ context.Context, _ client.WithWatch, o client.Object, _ ...client.DeleteOption) error {
+				return w.call("delete", o.GetName())
+			},
+			List: func(ctx context.Context, c client.WithWatch, into client.ObjectList, opts ...client.ListOption) error {
+				if answer := w.answers["list"]; answer != nil {
+					return answer()
+				}
+				return c.List(ctx, into, opts...)
+			},
+		}).Build()
+	var out strings.Builder
+	p := &plugin{IOStreams: genericiooptions.IOStreams{Out: &out, ErrOut: &out}, clock: w.clock, namespace: "agents", objects: objects, actions: w, discovery: w.served}
+	p.execute = func(cmd *exec.Cmd) error {
+		if cmd.Stdin != nil {
+			_, _ = io.Copy(&out, cmd.Stdin)
+		}
+		return w.call("kubectl", cmd.Args[1:]...)
+	}
+	ctx, cancel := context.WithCancel(w.t.Context())
+	defer cancel()
+	w.interrupt = cancel
+	code := p.main(ctx, strings.Fields(line))
+	return code, out.String()
+}
+
+func (w *world) call(what string, args ...string) error {
+	w.mu.Lock()
+	w.did = append(w.did, what+" "+strings.Join(args, " "))
+	w.mu.Unlock()
+	if answer := w.answers[what]; answer != nil {
+		return answer()
+	}
+	return nil
+}
+
+func (w *world) calls() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return strings.Join(w.did, "; ")
+}
+
+func (w *world) timePassesUntil(done func() bool) {
+	require.Eventually(w.t, func() bool { w.clock.Step(time.Second); return done() }, time.Minute, time.Millisecond)
+}
+
+func (w *world) SandboxClaims(string) sandboxv1alpha1.SandboxClaimInterface { return w }
+
+func (w *world) Acquire(_ context.Context, _ string, body *v1alpha1.SandboxAcquire, _ metav1.CreateOptions) (*v1alpha1.SandboxAcquire, error) {
+	body.Status = v1alpha1.SandboxAcquireStatus{ClaimName: "a", Phase: v1alpha1.PhaseBound}
+	return body, w.call("acquire", body.Spec.AgentRuntime, body.Spec.Handle)
+}
+
+func (w *world) Touch(_ context.Context, name string, body *v1alpha1.SandboxTouch, _ metav1.CreateOptions) (*v1alpha1.SandboxTouch, error) {
+	return body, w.call("touch", name)
+}
+
+func (w *world) Release(ctx context.Context, name string, body *v1alpha1.SandboxRelease, _ metav1.CreateOptions) (*v1alpha1.SandboxRelease, error) {
+	require.NoError(w.t, ctx.Err())
+	body.Status.Claims = []v1alpha1.ReleasedClaim{{Name: "a", ReleaseAt: &metav1.MicroTime{Time: w.clock.Now().Add(2 * time.Minute)}}}
+	return body, w.call("release", body.Spec.AgentRuntime+name)
+}
