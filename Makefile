@@ -10,7 +10,7 @@ MODULES := . hack test
 PACKAGES := $(patsubst %,./%/...,$(MODULES))
 # A tool of a modfile is built outside of the workspace, and linted is all of it.
 LINT = $$(GOWORK=off go tool -n -modfile=hack/tools/dev/go.mod golangci-lint)
-E2E_TIMEOUT := 20m
+E2E_TIMEOUT := 30m
 ISOLATION_TIMEOUT := 12m
 INTEGRATION_TIMEOUT := 25m
 PROPERTY_TIMEOUT := 60m
@@ -34,9 +34,9 @@ demo: ## Bring up a cluster and the server, and play an agent that gets a sandbo
 build: ## Build the server into bin/
 	CGO_ENABLED=0 GOWORK=off go build -trimpath -o bin/sandbox-apiserver ./cmd/sandbox-apiserver
 
-.PHONY: image
-image: ## Build the server's image into bin/sandbox-apiserver.tar (REFERENCE=name:tag)
-	go run ./hack/serverimage $(if $(REFERENCE),-reference $(REFERENCE))
+.PHONY: release
+release: ## Write images, manifests, chart and plugin into dist/ (VERSION=v0.2.0; REGISTRY=host/path; PLATFORMS=linux/amd64,...; DIST=folder)
+	GOWORK=off go -C hack/release run . -root="$(CURDIR)" -version="$(VERSION)" -registry="$(REGISTRY)" -platforms="$(PLATFORMS)" -dist="$(DIST)"
 
 .PHONY: cluster-up
 cluster-up: ## Bring up the local cluster (FAKE=n: that many fake nodes, REAL=false: no real one)
@@ -58,6 +58,7 @@ test: verify unit integration property e2e test-isolation test-abuse test-chaos 
 .PHONY: unit
 unit: ## Test the packages, each for itself
 	go test ./... ./hack/... ./test/bench/... ./test/framework/... ./test/images/... ./test/judge/... ./test/measure/... ./test/meter/... ./test/report/... ./test/soak/...
+	GOWORK=off go -C hack/release test -timeout 20m ./...
 
 FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxClass FuzzValidateSandboxClaim
 .PHONY: fuzz
@@ -127,7 +128,7 @@ verify-format:
 
 .PHONY: verify-tidy
 verify-tidy:
-	@for module in $(MODULES); do GOWORK=off go -C $$module mod tidy -diff || { echo "$$module/go.mod is not tidy: run go mod tidy there"; exit 1; }; done
+	@for module in $(MODULES) hack/release; do GOWORK=off go -C $$module mod tidy -diff || { echo "$$module/go.mod is not tidy: run go mod tidy there"; exit 1; }; done
 
 .PHONY: verify-generated
 verify-generated:
@@ -140,6 +141,7 @@ verify-docs:
 .PHONY: verify-lint
 verify-lint:
 	$(LINT) run $(PACKAGES)
+	lint=$(LINT) && cd hack/release && GOWORK=off $$lint run ./...
 
 .PHONY: verify-vulnerabilities
 verify-vulnerabilities:

@@ -1,20 +1,23 @@
 // Package image makes container images without a registry or a container builder: one static Go binary, a numeric
 // user, and a tarball that `ctr images import` and `docker load` read. The same binary gives the same bytes.
 //
-// It refuses to be a general builder: no base image, no second file, no root user.
+// It refuses to be a general builder: no base image, no second layer, no root user.
 package image
 
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -22,6 +25,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
 const (
@@ -44,12 +48,18 @@ type Spec struct {
 	Aliases []string
 	// Binary is the static executable on this machine. It is the image's entrypoint, under its own base name at "/".
 	Binary string
+	// Arch is the architecture of the image, as GOARCH names it. The default is this machine's. The system is always Linux.
+	Arch string
 	// Args are the default arguments.
 	Args []string
 	// Env are the environment variables, as NAME=value.
 	Env []string
 	// Folders are empty folders that belong to the image's user, as absolute paths.
 	Folders []string
+	// Files are further files, which everybody may read and execute: from the absolute path in the image to the file on this machine.
+	Files map[string]string
+	// Links are symbolic links: from the absolute path in the image to the target.
+	Links map[string]string
 	// Setuid makes the executable run as its owner, root, wherever that is let happen: for trying whether it is.
 	Setuid bool
 }
@@ -60,12 +70,13 @@ func Build(spec Spec) (v1.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	img, err := mutate.AppendLayers(empty.Image, layer)
+	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+	img, err := mutate.AppendLayers(base, layer)
 	if err != nil {
 		return nil, fmt.Errorf("adding the layer of %s: %w", spec.Reference, err)
 	}
 	config := &v1.ConfigFile{
-		Architecture: runtime.GOARCH,
+		Architecture: cmp.Or(spec.Arch, runtime.GOARCH),
 		OS:           "linux",
 		Created:      v1.Time{Time: epoch},
 		Config: v1.Config{
@@ -120,18 +131,32 @@ func WritePackage(ctx context.Context, dir, pkg, file string, spec Spec) (v1.Has
 	}
 	defer func() { _ = os.RemoveAll(tmp) }()
 	spec.Binary = filepath.Join(tmp, filepath.Base(filepath.Join(dir, pkg)))
-	if err := Compile(ctx, dir, pkg, spec.Binary); err != nil {
+	if err := CompileFor(ctx, Target{Arch: spec.Arch}, dir, pkg, spec.Binary); err != nil {
 		return v1.Hash{}, err
 	}
 	return Write(file, spec)
 }
 
-// Compile builds the Go main package pkg, a folder below dir, into the static executable out. The go.mod of its own module alone says of which
-// versions it is built, whatever the workspace would take.
+// Target says what a program is compiled for. The default is Linux on this machine's architecture.
+type Target struct {
+	OS, Arch string
+	// LinkerFlags are further flags of the linker.
+	LinkerFlags string
+}
+
+// Compile is CompileFor with the default Target.
 func Compile(ctx context.Context, dir, pkg, out string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w", "-o", out, ".")
+	return CompileFor(ctx, Target{}, dir, pkg, out)
+}
+
+// CompileFor builds the Go main package pkg, a folder below dir, into the static executable out. The go.mod of its own module alone says of which
+// versions it is built, whatever the workspace would take.
+func CompileFor(ctx context.Context, target Target, dir, pkg, out string) error {
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", "-s -w "+target.LinkerFlags, "-o", out, ".")
 	cmd.Dir = filepath.Join(dir, pkg)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOWORK=off")
+	cmd.Env = append(os.Environ(), "GOOS="+cmp.Or(target.OS, "linux"), "GOARCH="+cmp.Or(target.Arch, runtime.GOARCH),
+		// The caller's own settings would change the bytes.
+		"CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=-trimpath", "GOAMD64=v1", "GOARM64=v8.0")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("compiling %s: %w\n%s", pkg, err, output)
 	}
@@ -141,29 +166,60 @@ func Compile(ctx context.Context, dir, pkg, out string) error {
 // entrypoint is where the binary lies in the image.
 func entrypoint(binary string) string { return "/" + filepath.Base(binary) }
 
-// makeLayer makes the one layer: the executable, and the empty folders. Owners, times and modes are fixed, whatever they are on disk.
-func makeLayer(spec Spec) (v1.Layer, error) {
-	content, err := os.ReadFile(spec.Binary)
-	if err != nil {
-		return nil, fmt.Errorf("reading the binary of an image: %w", err)
-	}
-	var buf bytes.Buffer
-	w := tar.NewWriter(&buf)
-	mode := int64(0o755)
+// entry is a file, folder or link of a layer. Its name is an absolute path.
+type entry struct {
+	header tar.Header
+	source string // the file on this machine, for a regular file
+}
+
+// layerEntries lists what an image holds, in a fixed order. A container runtime creates the parent folders that are not listed.
+func layerEntries(spec Spec) []entry {
+	all := []entry{{tar.Header{Typeflag: tar.TypeReg, Name: entrypoint(spec.Binary), Mode: 0o755}, spec.Binary}}
 	if spec.Setuid {
-		mode |= setuidBit
-	}
-	if err := w.WriteHeader(&tar.Header{Name: entrypoint(spec.Binary)[1:], Mode: mode, Size: int64(len(content)), ModTime: epoch, Format: tar.FormatPAX}); err != nil {
-		return nil, err
-	}
-	if _, err := w.Write(content); err != nil {
-		return nil, err
+		all[0].header.Mode |= setuidBit
 	}
 	for _, folder := range spec.Folders {
-		if !path.IsAbs(folder) {
-			return nil, fmt.Errorf("folder %q of an image: give an absolute path", folder)
+		all = append(all, entry{header: tar.Header{Typeflag: tar.TypeDir, Name: path.Clean(folder) + "/", Mode: 0o755, Uid: userID, Gid: userID}})
+	}
+	for _, file := range slices.Sorted(maps.Keys(spec.Files)) {
+		all = append(all, entry{tar.Header{Typeflag: tar.TypeReg, Name: file, Mode: 0o755}, spec.Files[file]})
+	}
+	for _, link := range slices.Sorted(maps.Keys(spec.Links)) {
+		all = append(all, entry{header: tar.Header{Typeflag: tar.TypeSymlink, Name: link, Linkname: spec.Links[link], Mode: 0o777}})
+	}
+	return all
+}
+
+func (e entry) write(w *tar.Writer) (err error) {
+	header := e.header
+	if !path.IsAbs(header.Name) {
+		return fmt.Errorf("%q of an image: give an absolute path", header.Name)
+	}
+	var content []byte
+	if header.Typeflag == tar.TypeReg {
+		if content, err = os.ReadFile(e.source); err != nil {
+			return fmt.Errorf("reading %s of an image: %w", header.Name, err)
 		}
-		if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: path.Clean(folder)[1:] + "/", Mode: 0o755, Uid: userID, Gid: userID, ModTime: epoch, Format: tar.FormatPAX}); err != nil {
+	}
+	header.Name, header.Size, header.ModTime, header.Format = header.Name[1:], int64(len(content)), epoch, tar.FormatPAX
+	if err := w.WriteHeader(&header); err != nil {
+		return err
+	}
+	_, err = w.Write(content)
+	return err
+}
+
+// makeLayer makes the one layer. Owners, times and modes are fixed, whatever they are on disk.
+func makeLayer(spec Spec) (v1.Layer, error) {
+	var buf bytes.Buffer
+	w := tar.NewWriter(&buf)
+	written := map[string]bool{}
+	for _, e := range layerEntries(spec) {
+		if written[e.header.Name] {
+			return nil, fmt.Errorf("%q is in an image twice: give it once", e.header.Name)
+		}
+		written[e.header.Name] = true
+		if err := e.write(w); err != nil {
 			return nil, err
 		}
 	}
@@ -172,5 +228,5 @@ func makeLayer(spec Spec) (v1.Layer, error) {
 	}
 	return tarball.LayerFromOpener(func() (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(buf.Bytes())), nil
-	})
+	}, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 }

@@ -9,8 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func writeBinary(t *testing.T, mode os.FileMode, modified time.Time) string {
@@ -119,7 +122,21 @@ func TestBuild_FoldersOfTheUser_AndASetuidBinary(t *testing.T) {
 	}
 }
 
-// entries are the files of an image's only layer: name, mode and owner.
+func TestBuild_FilesAndLinks_InTheOrderOfTheirNames(t *testing.T) {
+	binary := writeBinary(t, 0o600, time.Now())
+	spec := Spec{Binary: binary, Files: map[string]string{"/bin/busybox": binary}, Links: map[string]string{"/bin/sh": "busybox", "/bin/cat": "/bin/busybox"}}
+	assert.Equal(t, []string{"server 755 0", "bin/busybox 755 0", "bin/cat 777 0 /bin/busybox", "bin/sh 777 0 busybox"}, entries(t, spec))
+
+	spec.Links["/bin/busybox"] = "busybox"
+	_, err := Build(spec)
+	assert.ErrorContains(t, err, `"/bin/busybox" is in an image twice`)
+
+	spec.Files["/bin/busybox"] += "-missing"
+	_, err = Build(spec)
+	assert.ErrorContains(t, err, "reading /bin/busybox of an image")
+}
+
+// entries are the files of an image's only layer: name, mode, owner and a link's target.
 func entries(t *testing.T, spec Spec) []string {
 	t.Helper()
 	img, err := Build(spec)
@@ -143,7 +160,7 @@ func entries(t *testing.T, spec Spec) []string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got = append(got, fmt.Sprintf("%s %o %d", header.Name, header.Mode, header.Uid))
+		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %o %d %s", header.Name, header.Mode, header.Uid, header.Linkname)))
 	}
 }
 

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"embed"
+	"io/fs"
+	"os"
+	"strings"
+)
+
+const chartName = "omnia-sandboxes"
+
+// chartSource describes no object, so it cannot drift from the overlays. Its templates read the release's manifests and set the fields that have values.
+//
+//go:embed all:chart
+var chartSource embed.FS
+
+// writeChart packs the chart's source together with the given files.
+func (r *release) writeChart(images map[string]string, files []file) error {
+	version := strings.TrimPrefix(r.version, "v")
+	marks := strings.NewReplacer("@VERSION@", version, "@SERVER_IMAGE@", images[server], "@TOOLS_IMAGE@", images[tools])
+	err := fs.WalkDir(chartSource, "chart", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := chartSource.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		files = append(files, file{strings.TrimPrefix(name, "chart/"), 0o644, []byte(marks.Replace(string(content)))})
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	packed, err := archive(chartName, files)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(r.output(chartName+"-"+version+".tgz"), packed, 0o644)
+}

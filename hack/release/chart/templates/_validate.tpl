@@ -1,0 +1,29 @@
+{{/* Refuses values that do not go together. values.schema.json checks each value by itself. */}}
+{{- define "omnia-sandboxes.validate" }}
+  {{- if eq .Release.Namespace "sandbox-system" }}
+    {{- fail "the chart creates and deletes the namespace sandbox-system, so Helm cannot keep the release there: use another, such as --namespace kube-system" }}
+  {{- end }}
+  {{- with .Values }}
+    {{- if .etcd.external }}
+      {{- if or .storage.className (ne .storage.size "5Gi") }}
+        {{- fail "storage is for the embedded etcd: leave it out with etcd.external=true" }}
+      {{- end }}
+    {{- else if gt (int .replicas) 1 }}
+      {{- fail "the embedded etcd allows only one replica: leave replicas out, or set etcd.external=true" }}
+    {{- else if or (ne .etcd.configMap "sandbox-etcd") (ne .etcd.clientSecret "sandbox-etcd-client") (ne (int .etcd.port) 2379) }}
+      {{- fail "etcd.configMap, etcd.clientSecret and etcd.port are for an external etcd: set etcd.external=true" }}
+    {{- end }}
+    {{- if and .hostNetwork (lt (int .securePort) 1024) }}
+      {{- fail "with hostNetwork only root may use a port below 1024: choose a higher securePort" }}
+    {{- end }}
+    {{- if and .hostNetwork (eq (int .securePort) 10250) }}
+      {{- fail "with hostNetwork the port 10250 belongs to the kubelet: choose another securePort" }}
+    {{- end }}
+    {{- range .extraArgs }}
+      {{- $flag := splitList "=" . | first }}
+      {{- with get (dict "--secure-port" "securePort" "--tools-image" "images.tools" "--etcd-servers" "etcd.external") $flag }}
+        {{- fail (printf "extraArgs must not have %s: use the value %s" $flag .) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,46 @@
+{{/* Sets .values in .spec, which is the spec of the server's StatefulSet or Deployment. */}}
+{{- define "omnia-sandboxes.workload" }}
+  {{- $pod := .spec.template.spec }}
+  {{- $server := first $pod.containers }}
+  {{- $_ := set .spec "replicas" (.values.replicas | default .spec.replicas) }}
+  {{- $_ = set $server "image" .values.images.server }}
+  {{- $_ = set .spec.template.metadata.annotations "sandbox.omnia/tools-image" .values.images.tools }}
+
+  {{- $port := int .values.securePort }}
+  {{- $args := list }}
+  {{- range $server.args }}
+    {{- $args = append $args (hasPrefix "--secure-port=" . | ternary (printf "--secure-port=%d" $port) .) }}
+  {{- end }}
+  {{- $_ = set $server "args" (concat $args .values.extraArgs) }}
+  {{- $_ = set (first $server.ports) "containerPort" $port }}
+  {{- if lt $port 1024 }}
+    {{- /* The server is not root. The restricted Pod Security Standard allows this sysctl. */}}
+    {{- $_ = set $pod.securityContext "sysctls" (list (dict "name" "net.ipv4.ip_unprivileged_port_start" "value" (toString $port))) }}
+  {{- end }}
+
+  {{- if .values.hostNetwork }}
+    {{- $_ = set $pod "hostNetwork" true }}
+    {{- $_ = set $pod "dnsPolicy" "ClusterFirstWithHostNet" }}
+    {{- with .spec.strategy }}
+      {{- /* Where every node has a replica, a further pod would wait for a free port for ever. */}}
+      {{- $_ = set . "rollingUpdate" (dict "maxSurge" 0 "maxUnavailable" 1) }}
+    {{- end }}
+  {{- end }}
+
+  {{- range .spec.volumeClaimTemplates }}
+    {{- $_ = set .spec.resources.requests "storage" $.values.storage.size }}
+    {{- if $.values.storage.className }}
+      {{- $_ = set .spec "storageClassName" $.values.storage.className }}
+    {{- end }}
+  {{- end }}
+  {{- range $server.env }}
+    {{- if eq .name "ETCD_SERVERS" }}
+      {{- $_ = set .valueFrom.configMapKeyRef "name" $.values.etcd.configMap }}
+    {{- end }}
+  {{- end }}
+  {{- range $pod.volumes }}
+    {{- if eq .name "etcd-client" }}
+      {{- $_ = set .secret "secretName" $.values.etcd.clientSecret }}
+    {{- end }}
+  {{- end }}
+{{- end }}

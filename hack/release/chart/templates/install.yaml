@@ -1,0 +1,21 @@
+{{- /* The objects of the release's install.yaml or install-ha.yaml, with the values set in them. */}}
+{{- include "omnia-sandboxes.validate" . }}
+{{- range .Files.Get (empty .Values.etcd.external | ternary "install.yaml" "install-ha.yaml") | splitList "\n---\n" }}
+  {{- $object := fromYaml . }}
+  {{- $id := printf "%s/%s" $object.kind $object.metadata.name }}
+  {{- if eq $id "StatefulSet/sandbox-apiserver" "Deployment/sandbox-apiserver" }}
+    {{- include "omnia-sandboxes.workload" (dict "spec" $object.spec "values" $.Values) }}
+  {{- else if eq $id "NetworkPolicy/sandbox-apiserver" }}
+    {{- $_ := set (index $object.spec.ingress 0 "ports" 0) "port" $.Values.securePort }}
+  {{- else if eq $id "NetworkPolicy/sandbox-apiserver-etcd" }}
+    {{- $_ := set (index $object.spec.egress 0 "ports" 0) "port" $.Values.etcd.port }}
+  {{- else if and (eq $id "Namespace/sandbox-system") $.Values.hostNetwork }}
+    {{- $_ := set $object.metadata.labels "pod-security.kubernetes.io/enforce" "privileged" }}
+  {{- else if and (eq $id "ResourceQuota/critical-pods") (ge (int $.Values.replicas) (int $object.spec.hard.pods)) }}
+    {{- fail (printf "the namespace's quota allows %s pods, and an upgrade needs one of them: set fewer replicas" $object.spec.hard.pods) }}
+  {{- end }}
+  {{- if or $.Values.acquireForServiceAccounts (ne $id "ClusterRoleBinding/omnia-sandboxes:acquire") }}
+---
+{{ toYaml $object }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,42 @@
+# With these defaults the chart installs exactly install.yaml.
+
+images:
+  server: "@SERVER_IMAGE@"
+  # The pods of sandboxes pull this image, in their own namespaces.
+  tools: "@TOOLS_IMAGE@"
+
+# Set this on a cluster without Omnia: it creates the CRDs of omnia-crds.yaml. The chart never updates or deletes them, and creates none if the
+# cluster has any CRD of Omnia. `helm template` cannot see the cluster, so with it this must stay false where Omnia is installed.
+crds: false
+
+# Every ServiceAccount may ask for the sandboxes of its own AgentRuntime. If false, bind the ClusterRole omnia-sandboxes:acquire yourself.
+acquireForServiceAccounts: true
+
+# The default is 1 with the embedded etcd, which allows no more, and 3 with an external one.
+replicas: null
+
+etcd:
+  # Use your etcd cluster instead of the embedded etcd, as install-ha.yaml does. Changing this later moves no data.
+  external: false
+  # The ConfigMap in sandbox-system whose key "servers" has the members' URLs, separated by commas.
+  configMap: sandbox-etcd
+  # The Secret in sandbox-system with ca.crt, tls.crt and tls.key.
+  clientSecret: sandbox-etcd-client
+  # The members' port, which the server's NetworkPolicy allows.
+  port: 2379
+
+# The volume of the embedded etcd. Kubernetes refuses to change these values after the installation.
+storage:
+  # If empty, the cluster's default StorageClass is used.
+  className: ""
+  size: 5Gi
+
+# The port at which the control plane reaches the server. Managed control planes often reach only 443 and 10250.
+securePort: 8443
+
+# For a control plane that cannot reach the pods' network. Each replica then needs a node on which securePort is free. The Pod Security level of
+# sandbox-system becomes "privileged", and most network plugins do not apply the server's NetworkPolicy.
+hostNetwork: false
+
+# Further flags of the server, such as --max-waiters=300.
+extraArgs: []

@@ -1,0 +1,206 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"sigs.k8s.io/kustomize/kyaml/kio"
+)
+
+const (
+	chartFile = "/omnia-sandboxes-0.2.0.tgz"
+
+	// Paths as fields returns them.
+	embedded        = "StatefulSet/sandbox-system/sandbox-apiserver.spec."
+	embeddedPod     = embedded + "template.spec."
+	ha              = "Deployment/sandbox-system/sandbox-apiserver.spec."
+	haPod           = ha + "template.spec."
+	toolsAnnotation = embedded + "template.metadata.annotations.sandbox.omnia/tools-image"
+	podSecurity     = "Namespace/sandbox-system.metadata.labels.pod-security.kubernetes.io/enforce"
+	networkPolicy   = "NetworkPolicy/sandbox-system/sandbox-apiserver"
+)
+
+var helmBinary = sync.OnceValues(exec.Command("go", "tool", "-n", "helm").Output)
+
+// helm runs Helm, which sees no cluster, on the chart in dist.
+func helm(t *testing.T, dist, args string) (string, error) {
+	t.Helper()
+	binary, err := helmBinary()
+	require.NoError(t, err, "building Helm: run `GOWORK=off go -C hack/release tool helm` to see why")
+	cmd := exec.CommandContext(t.Context(), strings.TrimSpace(string(binary)), append(strings.Fields(args), dist+chartFile)...)
+	cmd.Env = []string{"HOME=" + t.TempDir()}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func render(t *testing.T, dist, args string) string {
+	t.Helper()
+	out, err := helm(t, dist, "template "+args)
+	require.NoError(t, err, out)
+	return out
+}
+
+// objects returns the objects of a manifest by kind, namespace and name.
+func objects(t *testing.T, manifest string) map[string]object {
+	t.Helper()
+	nodes, err := kio.FromBytes([]byte(manifest))
+	require.NoError(t, err)
+	require.NotEmpty(t, nodes)
+	all := map[string]object{}
+	for _, node := range nodes {
+		id := strings.ReplaceAll(node.GetKind()+"/"+node.GetNamespace()+"/"+node.GetName(), "//", "/")
+		require.NotContains(t, all, id)
+		all[id], err = node.Map()
+		require.NoError(t, err)
+	}
+	return all
+}
+
+// fields returns every value of a manifest by its path. An item of a list is named by its name or its flag, or else by its index.
+func fields(t *testing.T, manifest string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	var add func(path string, value any)
+	add = func(path string, value any) {
+		switch value := value.(type) {
+		case object:
+			for key, field := range value {
+				add(path+"."+key, field)
+			}
+		case []any:
+			for i, item := range value {
+				named, _ := item.(object)
+				name, _ := named["name"].(string)
+				if strings.HasSuffix(path, ".args") {
+					name, item, _ = strings.Cut(fmt.Sprint(item), "=")
+				}
+				add(path+"."+cmp.Or(name, strconv.Itoa(i)), item)
+			}
+		default:
+			all[path] = fmt.Sprint(value)
+		}
+	}
+	for id, o := range objects(t, manifest) {
+		add(id, o)
+	}
+	return all
+}
+
+func TestChart_Defaults_EqualTheManifests(t *testing.T) {
+	for _, registry := range []string{"", "registry.example/omnia"} {
+		dist := packed(t, registry)
+		assert.Equal(t, objects(t, read(t, dist+"/install.yaml")), objects(t, render(t, dist, "--kube-version 1.34.1-vendor.1")))
+		assert.Equal(t, objects(t, read(t, dist+"/install-ha.yaml")), objects(t, render(t, dist, "--set etcd.external=true")))
+		out, err := helm(t, dist, "lint --strict")
+		assert.NoError(t, err, out)
+	}
+}
+
+func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
+	const sysctl = "net.ipv4.ip_unprivileged_port_start"
+	dist := packed(t, "")
+	for values, changed := range map[string]map[string]string{
+		"replicas=1":                         {},
+		"images.server=a:1,images.tools=b:2": {embeddedPod + "containers.server.image": "a:1", toolsAnnotation: "b:2"},
+		"extraArgs={--max-waiters=3}":        {embeddedPod + "containers.server.args.--max-waiters": "3"},
+		"storage.className=fast,storage.size=9Gi": {
+			embedded + "volumeClaimTemplates.0.spec.storageClassName":           "fast",
+			embedded + "volumeClaimTemplates.0.spec.resources.requests.storage": "9Gi",
+		},
+		"securePort=443": {
+			embeddedPod + "containers.server.args.--secure-port":         "443",
+			embeddedPod + "containers.server.ports.https.containerPort":  "443",
+			embeddedPod + "securityContext.sysctls." + sysctl + ".name":  sysctl,
+			embeddedPod + "securityContext.sysctls." + sysctl + ".value": "443",
+			networkPolicy + ".spec.ingress.0.ports.0.port":               "443",
+		},
+		"hostNetwork=true": {embeddedPod + "hostNetwork": "true", embeddedPod + "dnsPolicy": "ClusterFirstWithHostNet", podSecurity: "privileged"},
+		"etcd.external=true,hostNetwork=true": {
+			haPod + "hostNetwork": "true", haPod + "dnsPolicy": "ClusterFirstWithHostNet", podSecurity: "privileged",
+			ha + "strategy.rollingUpdate.maxSurge": "0", ha + "strategy.rollingUpdate.maxUnavailable": "1",
+		},
+		"etcd.external=true,replicas=5,etcd.configMap=a,etcd.clientSecret=b,etcd.port=4001": {
+			ha + "replicas": "5",
+			haPod + "containers.server.env.ETCD_SERVERS.valueFrom.configMapKeyRef.name": "a",
+			haPod + "volumes.etcd-client.secret.secretName":                             "b",
+			networkPolicy + "-etcd.spec.egress.0.ports.0.port":                          "4001",
+		},
+	} {
+		manifest := "/install.yaml"
+		if strings.HasPrefix(values, "etcd.external") {
+			manifest = "/install-ha.yaml"
+		}
+		want := fields(t, read(t, dist+manifest))
+		maps.Copy(want, changed)
+		assert.Equal(t, want, fields(t, render(t, dist, "--set "+values)), values)
+	}
+}
+
+func TestChart_AcquireForServiceAccountsOff_OnlyThatComponentIsMissing(t *testing.T) {
+	dist := packed(t, "")
+	for overlay, values := range map[string]string{"embedded": "", "ha": ",etcd.external=true"} {
+		want, err := kustomize("../../manifests/overlays/" + overlay)
+		require.NoError(t, err)
+		args := "--set images.server=sandbox-apiserver,images.tools=sandbox-tools" + values
+		assert.Contains(t, objects(t, render(t, dist, args)), "ClusterRoleBinding/omnia-sandboxes:acquire")
+		assert.Equal(t, objects(t, string(want)), objects(t, render(t, dist, args+",acquireForServiceAccounts=false")))
+	}
+}
+
+func TestChart_CRDs_OnlyWithoutOmniaAndNeverPartOfTheRelease(t *testing.T) {
+	dist := packed(t, "")
+	install := read(t, dist+"/install.yaml")
+	got := fields(t, render(t, dist, "--set crds=true"))
+	maps.DeleteFunc(got, func(path, _ string) bool { return strings.Contains(path, ".annotations.helm.sh/hook") })
+	assert.Equal(t, fields(t, install+"---\n"+read(t, dist+"/omnia-crds.yaml")), got)
+
+	for _, args := range []string{"--no-hooks", "--api-versions omnia.altairalabs.ai/v1alpha1", "--is-upgrade --api-versions omnia.altairalabs.ai/v1"} {
+		assert.Equal(t, objects(t, install), objects(t, render(t, dist, "--set crds=true --include-crds "+args)), args)
+	}
+	for _, crds := range []bool{false, true} {
+		out, err := helm(t, dist, fmt.Sprintf("install test --dry-run=client --set crds=%t", crds))
+		require.NoError(t, err, out)
+		assert.Equal(t, !crds, strings.Contains(out, "This cluster lacks Omnia's CRDs"))
+	}
+}
+
+// Helm and kubectl leave a field alone only if the manifest does not have it at all.
+func TestChart_Upgrade_SetsNeitherCertificateNorCABundle(t *testing.T) {
+	got := objects(t, render(t, packed(t, ""), "--is-upgrade"))
+	assert.Len(t, got["Secret/sandbox-system/sandbox-apiserver-cert"], 3, "only apiVersion, kind and metadata")
+	assert.NotContains(t, got["APIService/v1alpha1.sandbox.omnia"]["spec"], "caBundle")
+}
+
+func TestChart_SenselessValues_Refused(t *testing.T) {
+	dist := packed(t, "")
+	for args, want := range map[string]string{
+		"--namespace sandbox-system":                "such as --namespace kube-system",
+		"--kube-version 1.33.0":                     "requires kubeVersion: >=1.34",
+		"--set replicas=2":                          "the embedded etcd allows only one replica",
+		"--set replicas=0":                          "'/replicas': minimum",
+		"--set etcd.external=true,replicas=20":      "quota allows 20 pods",
+		"--set etcd.external=true,storage.size=9Gi": "storage is for the embedded etcd",
+		"--set etcd.clientSecret=mine":              "are for an external etcd",
+		"--set hostNetwork=true,securePort=443":     "choose a higher securePort",
+		"--set hostNetwork=true,securePort=10250":   "belongs to the kubelet",
+		"--set securePort=70000":                    "'/securePort': maximum",
+		"--set extraArgs={--secure-port=1}":         "use the value securePort",
+		"--set storage.size=5GB":                    "'/storage/size'",
+		"--set images.tools=":                       "'/images/tools'",
+		"--set hostnetwork=true":                    "'hostnetwork' not allowed",
+		"--set-string crds=false":                   "want boolean",
+	} {
+		out, err := helm(t, dist, "template "+args)
+		if assert.Error(t, err, args) {
+			assert.Contains(t, out, want, args)
+		}
+	}
+}
