@@ -21,7 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// limit bounds the whole demo; the first run builds Kubernetes.
+// limit bounds the whole demo; the first run may build Kubernetes.
 const limit = 45 * time.Minute
 
 func main() {

@@ -14,6 +14,8 @@ What to try next, in this folder. The cluster and the server go on.
 
    export KUBECONFIG=%[1]s PATH=%[2]s:$PATH
 
+   kubectl sandbox run                                           # a shell in a new sandbox
+   kubectl sandbox ls -A                                         # and then: kubectl sandbox why NAME -n NAMESPACE
    kubectl explain sandboxclaim.spec --api-version=sandbox.omnia/v1alpha1
    kubectl get sbclaim -n %[3]s --watch
    kubectl get sbx -n %[3]s --output wide

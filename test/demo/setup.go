@@ -21,7 +21,7 @@ func startCluster(ctx context.Context, s *story) (*framework.Cluster, error) {
 		args = append(args, fmt.Sprintf("--fake-nodes=%d", have.FakeNodes), fmt.Sprintf("--controller-qps=%d", have.ControllerQPS))
 	}
 	var cluster *framework.Cluster
-	err := s.ask("go "+strings.Join(args, " ")+"   (the first time, this builds Kubernetes)", func() (string, error) {
+	err := s.ask("go "+strings.Join(args, " ")+"   (the first time, this downloads or builds Kubernetes, and says how long that takes)", func() (string, error) {
 		if _, err := os.Stat("go.mod"); err != nil {
 			return "", errors.New("run the demo from the repository's root")
 		}
@@ -40,7 +40,7 @@ func startCluster(ctx context.Context, s *story) (*framework.Cluster, error) {
 }
 
 func loadImages(ctx context.Context, s *story, c *framework.Cluster) error {
-	return s.ask("build test/images/{sandbox,agent}, each one static binary, and load them on the node", func() (string, error) {
+	return s.ask("build test/images/{sandbox,agent} and load them on the node", func() (string, error) {
 		return framework.SandboxImage + "\n" + framework.AgentImage, c.LoadSampleImages(ctx)
 	})
 }

@@ -37,6 +37,7 @@ func show(ctx context.Context, out io.Writer) error {
 		{"An agent's pod gets a sandbox and works in it", playAgent},
 		{"A pool keeps sandboxes ready: the agent of the next conversation gets one at once", fillPool},
 		{"The same by hand, twice: one handle is one sandbox", acquireByHand},
+		{"A person gets a shell in an image that knows nothing of sandboxes", usePlugin},
 		{"What a person sees", look},
 		{"Somebody else's ServiceAccount asks for the same sandbox", refuseStranger},
 		{"What the sandbox can reach, and who can reach it", shutIn},

@@ -78,12 +78,12 @@ func attemptsAt(sandbox, outside string) ([]attempt, error) {
 	if err != nil {
 		return nil, err
 	}
-	tool := []string{"call", "-address", sandbox, "-tool", "shell", "-args", string(dial)}
+	tool := []string{"call", "-address", sandbox, "-tool", "run_command", "-args", string(dial)}
 	return []attempt{
 		{asked: "agent's pod -> its sandbox: dial " + sandbox, from: agentPod, command: []string{"dial", sandbox}, reaches: true, says: connected},
 		{asked: "stranger's pod -> the sandbox: dial " + sandbox, from: strangerPod, command: []string{"dial", sandbox}, says: "agent: dial"},
 		{asked: "agent's pod -> outside: dial " + outside, from: agentPod, command: []string{"dial", outside}, reaches: true, says: connected},
-		{asked: "sandbox -> outside, by its shell tool: dial " + outside, from: agentPod, command: tool, says: "dial: dial"},
+		{asked: "sandbox -> outside, by run_command: dial " + outside, from: agentPod, command: tool, says: "dial: dial"},
 	}, nil
 }
 

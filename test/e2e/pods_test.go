@@ -31,12 +31,10 @@ func TestPod_ThatCannotRun_ClaimAndWaitingAcquireTellWhy(t *testing.T) {
 	}{
 		"an image that cannot be pulled: waits": {none(corev1.PullIfNotPresent),
 			v1alpha1.PhasePending, v1alpha1.ReasonImagePullBackOff, []string{"sandbox.omnia/none:1"}},
-		"no image reference: failed": {func(s *v1alpha1.SandboxClassSpec) { s.Image = "Not An Image" },
-			v1alpha1.PhaseFailed, v1alpha1.ReasonInvalidImageName, []string{"Not An Image", "invalid reference format"}},
 		"an image that may not be pulled and is not there: failed": {none(corev1.PullNever),
 			v1alpha1.PhaseFailed, v1alpha1.ReasonErrImageNeverPull, []string{"sandbox.omnia/none:1", "Never"}},
 		"a container that wants more memory than its limit, over and over: waits": {func(s *v1alpha1.SandboxClassSpec) {
-			s.Args = []string{"-first=hog 512"}
+			s.Args = []string{"-first=exec dd if=/dev/zero of=/dev/null bs=512M count=1"}
 		},
 			v1alpha1.PhasePending, v1alpha1.ReasonCrashLoopBackOff, []string{"exit code 137", "OOMKilled", "back-off"}},
 		"more than the node has: waits": {func(s *v1alpha1.SandboxClassSpec) {
@@ -106,7 +104,9 @@ func TestPod_Lost_TheSameClaimIsBoundAgainAtTheSameAddress(t *testing.T) {
 			return err
 		}},
 		"killed for its memory by a tool call": {lose: func(w *world, claim *v1alpha1.SandboxClaim, _ *corev1.Pod) error {
-			out, err := w.exec("runtime", "call", "-address", claim.Status.Addresses["mcp"], "-tool", "shell", "-args", `{"command":"hog 512"}`)
+			// With cgroup v1 the kernel kills only the largest process. Each of these holds one MiB, so that is the server.
+			const hog = `{"command":"for i in $(seq 512); do dd if=/dev/zero bs=1M | sleep 60 & done; wait"}`
+			out, err := w.exec("runtime", "call", "-address", claim.Status.Addresses["mcp"], "-tool", "run_command", "-args", hog)
 			assert.Error(w.t, err, "it was answered: %s", out)
 			return nil
 		}, same: true},

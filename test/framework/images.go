@@ -3,11 +3,24 @@ package framework
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"path/filepath"
+	"strings"
 
+	"github.com/distribution/reference"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
+)
+
+const (
+	// ToolsImage is the image of the init container prepare. LoadToolImages builds and loads it.
+	ToolsImage = "sandbox.omnia/sandbox-tools:dev"
+	// BusyboxImage stands for any public image: it has a shell and nothing of ours. LoadBusyboxImage builds and loads it.
+	BusyboxImage = "sandbox.omnia/busybox:dev"
+
+	// imageBusybox is where images have busybox.
+	imageBusybox = "/busybox"
 )
 
 // Object is any Kubernetes object.
@@ -15,22 +28,90 @@ type Object = client.Object
 
 // LoadSampleImages builds the sample sandbox and the sample agent and loads both on the real node.
 func (c *Cluster) LoadSampleImages(ctx context.Context) error {
-	return c.loadImages(ctx, map[string]image.Spec{
-		"./test/images/sandbox": {Reference: SandboxImage},
+	busybox, links, err := c.busybox(ctx)
+	if err != nil {
+		return err
+	}
+	files := map[string]string{imageBusybox: busybox, "/bin/dial": filepath.Join(c.Root, "test/images/sandbox/dial")}
+	return c.LoadImages(ctx, map[string]image.Spec{
+		"./test/images/sandbox": {Reference: SandboxImage, Files: files, Links: links},
 		"./test/images/agent":   {Reference: AgentImage},
 	})
+}
+
+// LoadToolImages builds ToolsImage and BusyboxImage and loads both on the real node.
+func (c *Cluster) LoadToolImages(ctx context.Context) error {
+	if err := c.LoadBusyboxImage(ctx); err != nil {
+		return err
+	}
+	return c.LoadImages(ctx, map[string]image.Spec{"./cmd/sandbox-tools": {Reference: ToolsImage}})
+}
+
+// LoadBusyboxImage builds BusyboxImage and loads it on the real node.
+func (c *Cluster) LoadBusyboxImage(ctx context.Context) error {
+	return c.loadBusybox(ctx, BusyboxImage, nil)
+}
+
+// LoadCurlImage loads busybox with this machine's curl and its libraries, under a name as a pod would give it.
+func (c *Cluster) LoadCurlImage(ctx context.Context, name string) error {
+	const curl = "/usr/bin/curl"
+	full, err := reference.ParseNormalizedNamed(name)
+	if err != nil {
+		return err
+	}
+	libraries, err := exec.CommandContext(ctx, "ldd", curl).Output()
+	if err != nil {
+		return fmt.Errorf("listing the libraries of %s: %w", curl, err)
+	}
+	files := map[string]string{"/bin/curl": curl}
+	for word := range strings.FieldsSeq(string(libraries)) {
+		if filepath.IsAbs(word) {
+			files[word] = word
+		}
+	}
+	return c.loadBusybox(ctx, full.String(), files)
+}
+
+func (c *Cluster) loadBusybox(ctx context.Context, name string, files map[string]string) error {
+	busybox, links, err := c.busybox(ctx)
+	if err != nil {
+		return err
+	}
+	tarball := filepath.Join(c.Info.Dir, "images", "busybox.tar")
+	spec := image.Spec{Reference: name, Binary: busybox, Args: []string{"sh"}, Env: []string{"PATH=/bin"}, Files: files, Links: links}
+	if _, err := image.Write(tarball, spec); err != nil {
+		return fmt.Errorf("building image %s: %w", name, err)
+	}
+	return c.launcher(ctx, "load", tarball)
+}
+
+// busybox gives the path of a static busybox, and a link in /bin for each of its applets.
+func (c *Cluster) busybox(ctx context.Context) (string, map[string]string, error) {
+	busybox, err := c.DebianProgram(ctx, "busybox-static", "busybox")
+	if err != nil {
+		return "", nil, err
+	}
+	applets, err := exec.CommandContext(ctx, busybox, "--list").Output()
+	if err != nil {
+		return "", nil, fmt.Errorf("listing the applets of busybox: %w", err)
+	}
+	links := map[string]string{}
+	for applet := range strings.FieldsSeq(string(applets)) {
+		links["/bin/"+applet] = imageBusybox
+	}
+	return busybox, links, nil
 }
 
 // LoadAttackerImage builds the attacker and loads it on the real node, by its own name and others. Its program is setuid,
 // so that it is root wherever a process may gain privileges, and AttackerFolder belongs to its user.
 func (c *Cluster) LoadAttackerImage(ctx context.Context, aliases ...string) error {
-	return c.loadImages(ctx, map[string]image.Spec{
+	return c.LoadImages(ctx, map[string]image.Spec{
 		AttackerPackage: {Reference: AttackerImage, Aliases: aliases, Folders: []string{AttackerFolder}, Setuid: true},
 	})
 }
 
-// loadImages builds images of main packages of this repository, by the packages' folders, and loads them on the node.
-func (c *Cluster) loadImages(ctx context.Context, images map[string]image.Spec) error {
+// LoadImages builds images of main packages of this repository, by the packages' folders, and loads them on the node.
+func (c *Cluster) LoadImages(ctx context.Context, images map[string]image.Spec) error {
 	var tarballs []string
 	for folder, spec := range images {
 		tarball := filepath.Join(c.Info.Dir, "images", filepath.Base(folder)+".tar")

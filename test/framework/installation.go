@@ -7,7 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
 )
@@ -42,6 +45,26 @@ func (c *Cluster) InstallOverlay(ctx context.Context, overlay string, prepare fu
 		}
 		return prepare(ctx)
 	})
+}
+
+// Vacate waits for its turn, and removes all that any installation has left, Omnia's CRDs too: the cluster is as one that has never seen the project. It
+// does the same when the test ends.
+func (c *Cluster) Vacate(t testing.TB) {
+	t.Helper()
+	lock, err := c.lock(t.Context())
+	require.NoError(t, err)
+	vacate := func(ctx context.Context) error {
+		errs := []error{c.stopInstallation(ctx)}
+		for _, what := range [][]string{
+			{"--kustomize=manifests/overlays/local"}, {"--kustomize=manifests/omnia-crds"}, {"secrets", "--all-namespaces", "--selector=owner=helm,name=omnia-sandboxes"},
+		} {
+			_, err := c.Kubectl(ctx, append([]string{"delete", "--ignore-not-found"}, what...)...)
+			errs = append(errs, err)
+		}
+		return errors.Join(errs...)
+	}
+	t.Cleanup(func() { require.NoError(t, errors.Join(vacate(context.Background()), lock.Close())) })
+	require.NoError(t, vacate(t.Context()))
 }
 
 // UpdateOverlay is InstallOverlay over an earlier installation by the same overlay, if there is one: its data stay.
@@ -111,7 +134,7 @@ func (c *Cluster) serverWorkload(ctx context.Context) (string, error) {
 // Leave lets the installation be and gives others their turn: the next set of servers ends it.
 func (i *Installation) Leave() error { return i.lock.Close() }
 
-// Uninstall removes the installation in the order of docs/operations.md, and gives others their turn.
+// Uninstall removes the installation in the order of docs/upgrade.md, and gives others their turn.
 func (i *Installation) Uninstall(ctx context.Context) error {
 	return errors.Join(i.cluster.uninstall(ctx, i.overlay), i.lock.Close())
 }
@@ -172,5 +195,5 @@ func (c *Cluster) stopInstallation(ctx context.Context) error {
 
 // LoadServerImage builds the server's image and loads it on the real node.
 func (c *Cluster) LoadServerImage(ctx context.Context) error {
-	return c.loadImages(ctx, map[string]image.Spec{serverMain: {Reference: ServerImage}})
+	return c.LoadImages(ctx, map[string]image.Spec{serverMain: {Reference: ServerImage}})
 }

@@ -29,9 +29,10 @@ const (
 	builderName = "builder"
 
 	// The sandboxes that a field's ToolRegistry lists, by where they run.
-	onFake   = "fake"
-	onReal   = "real"
-	onNoNode = "nowhere"
+	onFake    = "fake"
+	onReal    = "real"
+	onNoNode  = "nowhere"
+	withTools = "tools" // on the real node
 
 	// buildersAtOnce is how many bare sandboxes are being created at once, as many as the controller works on: two hundred at once
 	// would time out in kube-apiserver, which allocates their Services' addresses one after the other.
@@ -94,6 +95,7 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 	}
 	for name, class := range map[string]*framework.ClassWrapper{
 		onFake: framework.MakeClass(onFake).OnFakeNodes(), onReal: framework.MakeClass(onReal).OnRealNodes(), onNoNode: nowhere,
+		withTools: framework.MakeClass(withTools).OnRealNodes().With(func(s *v1alpha1.SandboxClassSpec) { s.ToolServer = &v1alpha1.ToolServer{} }),
 	} {
 		registry.SandboxOf(name, v1alpha1.SandboxClassKind, name).MaxInstances(unlimited)
 		if f.image != "" {

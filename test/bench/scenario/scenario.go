@@ -38,6 +38,7 @@ func All() []Scenario {
 		{ID: "peer", About: "cold and warm sandboxes, their writes and memory beside kubernetes-sigs/agent-sandbox", own: true, full: true, play: playPeer},
 		{ID: "burst", About: "128 new claims at once, and how long a ready sandbox waits behind those that are still created", full: true, play: playBurst},
 		{ID: "pod", About: "what a Deployment around its pod would cost, and how soon an evicted sandbox is back", full: true, play: playPod},
+		{ID: "tools", About: "a new claim whose class has toolServer beside one without", own: true, full: true, play: playTools},
 		{ID: "queue", About: "a freed slot to the next waiter Bound with a hundred claims Queued", play: playQueue},
 		{ID: "standing", About: "many at once and Poisson loads; the serial ones, memory, idleness, start and failover with many claims standing", own: true, play: playStanding},
 		{ID: "default", About: "new claims in parallel at kube-controller-manager's default rate", own: true, full: true, play: playDefault},

@@ -29,14 +29,14 @@ type toolInput struct {
 }
 
 type toolOutput struct {
-	Output string `json:"output"`
+	Output string `json:"stdout"`
 }
 
 // toolServer answers every command line by run, and gives its host:port.
 func toolServer(t *testing.T, run func(line string) string) string {
 	t.Helper()
 	tools := mcp.NewServer(&mcp.Implementation{Name: "test", Version: "1"}, nil)
-	mcp.AddTool(tools, &mcp.Tool{Name: "shell"}, func(_ context.Context, _ *mcp.CallToolRequest, in toolInput) (*mcp.CallToolResult, toolOutput, error) {
+	mcp.AddTool(tools, &mcp.Tool{Name: "run_command"}, func(_ context.Context, _ *mcp.CallToolRequest, in toolInput) (*mcp.CallToolResult, toolOutput, error) {
 		return nil, toolOutput{Output: run(in.Command)}, nil
 	})
 	server := httptest.NewServer(mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return tools }, &mcp.StreamableHTTPOptions{Stateless: true}))

@@ -19,10 +19,10 @@ func connect(ctx context.Context, address string) (*mcp.ClientSession, error) {
 
 // shell runs a command line in the sandbox and gives what it printed.
 func shell(ctx context.Context, session *mcp.ClientSession, line string) (string, error) {
-	return callTool(ctx, session, "shell", map[string]any{"command": line})
+	return callTool(ctx, session, "run_command", map[string]any{"command": line})
 }
 
-// callTool calls a tool and gives its structured answer, or its text.
+// callTool calls a tool and gives what its command printed, or else its text.
 func callTool(ctx context.Context, session *mcp.ClientSession, tool string, arguments map[string]any) (string, error) {
 	result, err := session.CallTool(ctx, &mcp.CallToolParams{Name: tool, Arguments: arguments})
 	if err != nil {
@@ -38,8 +38,9 @@ func callTool(ctx context.Context, session *mcp.ClientSession, tool string, argu
 		return "", errors.New(text.String())
 	}
 	if fields, ok := result.StructuredContent.(map[string]any); ok {
-		if output, ok := fields["output"].(string); ok {
-			return output, nil
+		if stdout, ok := fields["stdout"].(string); ok {
+			stderr, _ := fields["stderr"].(string)
+			return stdout + stderr, nil
 		}
 	}
 	return text.String(), nil
@@ -48,7 +49,7 @@ func callTool(ctx context.Context, session *mcp.ClientSession, tool string, argu
 func call(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("call", flag.ContinueOnError)
 	address := flags.String("address", "", "host:port of the sandbox's MCP port")
-	tool := flags.String("tool", "shell", "the tool to call")
+	tool := flags.String("tool", "run_command", "the tool to call")
 	encoded := flags.String("args", "{}", "the tool's arguments, as JSON")
 	if err := flags.Parse(args); err != nil {
 		return err

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+)
+
+// usePlugin builds kubectl sandbox beside the cluster's kubectl, and does what the README begins with.
+func usePlugin(ctx context.Context, s *story, c *framework.Cluster) error {
+	if err := errors.Join(image.Compile(ctx, c.Root, "./cmd/kubectl-sandbox", c.Info.Bin("kubectl-sandbox")), c.LoadToolImages(ctx)); err != nil {
+		return err
+	}
+	for _, line := range []string{"sandbox init --image " + framework.BusyboxImage + " --apply", "sandbox run -- echo hello"} {
+		err := s.ask("kubectl "+line, func() (string, error) {
+			cmd := exec.CommandContext(ctx, c.Info.Bin("kubectl"), strings.Fields(line)...)
+			cmd.Env = append(os.Environ(), "KUBECONFIG="+c.Info.Kubeconfig(), "PATH="+c.Info.Bin(""))
+			out, err := cmd.CombinedOutput()
+			if err != nil {
+				return "", fmt.Errorf("%w\n%s", err, out)
+			}
+			return string(out), nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,141 @@
+package install
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+)
+
+// person has a terminal with kubectl, helm and the plugin, in a folder that has the releases v0.0.1 and v0.0.2. Nothing else of the repository is used.
+type person struct {
+	*world
+	dir, kubeconfig string
+}
+
+func TestRelease(t *testing.T) {
+	p := person{world: &world{Cluster: framework.Get(t), t: t}, dir: t.TempDir()}
+	p.kubeconfig = p.Info.Kubeconfig()
+	p.Vacate(t)
+	require.NoError(t, p.LoadBusyboxImage(t.Context()))
+	p.does(`for version in v0.0.1 v0.0.2; do
+		make -C "$ROOT" release VERSION=$version PLATFORMS=linux/$ARCH DIST="$PWD/$version"
+		go -C "$ROOT" run ./hack/cluster load "$PWD/$version"/images/*.tar
+	done
+	tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz
+	ln -s "$(GOWORK=off go -C "$ROOT/hack/release" tool -n helm)" helm`)
+
+	t.Run("by install.yaml", func(t *testing.T) {
+		p := p.installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
+		var streams sync.WaitGroup // they only wait
+		streams.Go(func() { t.Run("streams", func(t *testing.T) { p.in(t).streams() }) })
+		for name, test := range map[string]func(person){"commands": person.works, "why": person.asksWhy, "the example": person.runsExample} {
+			t.Run(name, func(t *testing.T) { test(p.in(t).inits()) })
+		}
+		streams.Wait()
+		p.upgrades("kubectl apply --server-side -f v0.0.2/install.yaml")
+		p.removes("kubectl delete apiservice v1alpha1.sandbox.omnia; kubectl delete -f v0.0.2/install.yaml --ignore-not-found")
+	})
+	t.Run("by the chart", func(t *testing.T) {
+		p := p.installs(t, "helm install omnia-sandboxes v0.0.1/omnia-sandboxes-0.0.1.tgz -n kube-system --set crds=true")
+		p.upgrades("helm upgrade omnia-sandboxes v0.0.2/omnia-sandboxes-0.0.2.tgz -n kube-system --reset-then-reuse-values")
+		p.removes("helm uninstall omnia-sandboxes -n kube-system --wait")
+	})
+}
+
+// in is the same person in a new namespace.
+func (p person) in(t *testing.T) person {
+	p.world = &world{Cluster: p.Cluster, t: t, namespace: p.Namespace(t)}
+	return p
+}
+
+// as is somebody who has nothing but these ClusterRoles in the namespace.
+func (p person) as(name string, roles ...string) person {
+	p.ServiceAccount(p.t, p.namespace, name)
+	for _, role := range roles {
+		p.does("kubectl create rolebinding -n $NS $1-$2 --serviceaccount=$NS:$1 --clusterrole=$2", name, role)
+	}
+	p.kubeconfig = filepath.Join(p.t.TempDir(), "kubeconfig")
+	require.NoError(p.t, p.WriteKubeconfig(p.t.Context(), p.kubeconfig, p.namespace, name))
+	return p
+}
+
+// tries runs a script, and gives all that it printed.
+func (p person) tries(ctx context.Context, script string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "bash", append([]string{"-ec", script, "bash"}, args...)...)
+	cmd.Dir, cmd.WaitDelay = p.dir, framework.Shortly
+	cmd.Env = append(os.Environ(), "PATH="+p.dir+":"+p.Info.Bin("")+":"+os.Getenv("PATH"), "KUBECONFIG="+p.kubeconfig,
+		"KUBECACHEDIR="+filepath.Join(p.dir, "cache"), "NS="+p.namespace, "ROOT="+p.Root, "ARCH="+runtime.GOARCH)
+	out, err := cmd.CombinedOutput()
+	return strings.TrimSpace(string(out)), err
+}
+
+func (p person) does(script string, args ...string) string {
+	p.t.Helper()
+	out, err := p.tries(p.t.Context(), script, args...)
+	require.NoError(p.t, err, "%s\n%s", script, out)
+	return out
+}
+
+// sees runs a script until it prints a text.
+func (p person) sees(text, script string, args ...string) string {
+	p.t.Helper()
+	return framework.Eventually(p.t, framework.PodTimeout, script+" prints "+text, func(ctx context.Context) (string, error) {
+		return p.tries(ctx, script, args...)
+	}, func(out string) bool { return strings.Contains(out, text) })
+}
+
+func (p person) inits() person {
+	p.t.Helper()
+	p.does("kubectl sandbox init -n $NS --image $1 --apply", framework.BusyboxImage)
+	return p
+}
+
+// keeps gets a sandbox that has a file, and gives its claim's name.
+func (p person) keeps() string {
+	p.t.Helper()
+	_, hint, _ := strings.Cut(p.does("kubectl sandbox run -n $NS --keep -- sh -c 'echo kept >file'"), "kubectl sandbox shell ")
+	return strings.Fields(hint)[0]
+}
+
+// installs does what the README says, without a wait of its own.
+func (p person) installs(t *testing.T, command string) person {
+	p = p.in(t)
+	t.Cleanup(func() {
+		if t.Failed() {
+			p.showServer()
+		}
+	})
+	began := time.Now()
+	p.does(command)
+	assert.Regexp(t, "(?m)^hello$", p.inits().does("kubectl sandbox run -n $NS -- echo hello"))
+	t.Logf("hello after %s", time.Since(began).Round(time.Second))
+	return p
+}
+
+func (p person) upgrades(command string) {
+	claim := p.keeps()
+	p.does(command + "; kubectl rollout status -n sandbox-system statefulset/sandbox-apiserver --timeout=3m")
+	p.sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
+	p.sees(claim, "kubectl sandbox ls -n $NS")
+	const pod = `kubectl get sbx -n $NS --field-selector spec.claimRef.name=$1 -o 'jsonpath={..status.podName} {..spec.toolsImage}'`
+	assert.Regexp(p.t, `sandbox-tools:v0\.0\.2$`, p.does(pod, p.keeps()), "a new sandbox")
+	assert.Regexp(p.t, `-0 \S+sandbox-tools:v0\.0\.1$`, p.does(pod, claim), "one that ran has its first pod")
+	assert.Equal(p.t, "kept", p.does("kubectl sandbox shell -n $NS $1 -- cat file", claim))
+}
+
+func (p person) removes(command string) {
+	p.does("for kind in sbp sbclaim sbx; do kubectl delete $kind --all --all-namespaces; done; " + command + "; kubectl delete -f v0.0.2/omnia-crds.yaml")
+	p.nothingLeft()
+	assert.Empty(p.t, p.does("kubectl get -f v0.0.2/install.yaml --ignore-not-found -o name"))
+}
