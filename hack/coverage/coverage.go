@@ -1,6 +1,7 @@
-// Package coverage holds docs/specification-coverage.md and docs/security.md to what exists: each sentence and each promise
+// Package coverage checks specification-coverage.md and security-tests.md in docs/contributing: each sentence and each promise
 // there names a test, is for later, or is superseded by a departure that the page lists; and every test and declaration that
 // it names is in its package. It refuses to run a test, and to judge whether a test proves its sentence.
+// Its tests also check the links and the length of the documentation.
 package coverage
 
 import (

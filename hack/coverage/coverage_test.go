@@ -12,7 +12,7 @@ import (
 
 // TestPages holds the pages to the tree. What it says is what to do.
 func TestPages(t *testing.T) {
-	for _, name := range []string{"docs/specification-coverage.md", "docs/security.md"} {
+	for _, name := range []string{"docs/contributing/specification-coverage.md", "docs/contributing/security-tests.md"} {
 		page, err := os.ReadFile("../../" + name)
 		require.NoError(t, err)
 		for _, fault := range Faults(string(page), os.DirFS("../..")) {

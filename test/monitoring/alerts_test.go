@@ -94,7 +94,7 @@ func (a alert) says(t *testing.T, labels map[string]string, value float64) {
 			pages++
 		}
 	}
-	assert.NotZero(t, pages, `it points to a page and a section: docs/operations.md, "Storage"`)
+	assert.NotZero(t, pages, `it points to a page and a section: docs/operations.md, "Flags"`)
 }
 
 var (

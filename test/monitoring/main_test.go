@@ -1,7 +1,8 @@
 // Package monitoring holds what Prometheus and Grafana are given, manifests/components/alerts and components/dashboard, to
 // what exists: Prometheus' own parser reads each expression, a real server and a real kube-apiserver tell each metric and
 // each label in it, and Prometheus' own engine says of each alert when it fires. It holds the table of metrics in
-// docs/operations.md to the same servers. It refuses to judge whether a threshold is a good one.
+// docs/monitoring.md to the same servers. A real Prometheus scrapes the server, loads the rules and answers each panel's queries.
+// The package refuses to run Grafana, and to judge whether a threshold is a good one.
 package monitoring
 
 import (
@@ -40,7 +41,7 @@ func TestServers_TellWhatAlertsDashboardAndDocsSpeakOf(t *testing.T) {
 	table := documented(t)
 
 	// Some of it is told a moment later: of what the controllers do, and of what is counted now and then.
-	last := framework.Eventually(t, framework.BoundTimeout, "all that the manifests and docs/operations.md speak of is told", func(ctx context.Context) (observed, error) {
+	last := framework.Eventually(t, framework.BoundTimeout, "all that the manifests and docs/monitoring.md speak of is told", func(ctx context.Context) (observed, error) {
 		k := told{}
 		for _, path := range []string{serverPath, controllersPath} {
 			if err := k.read(ctx, path, servers.List[0].Direct(c.Config), path); err != nil {
@@ -55,7 +56,7 @@ func TestServers_TellWhatAlertsDashboardAndDocsSpeakOf(t *testing.T) {
 		}
 		faults := faultsOf(k, where, answers)
 		if differs := cmp.Diff(table, k.ours()); differs != "" {
-			faults = append(faults, "the table of metrics in docs/operations.md (-) is to have each that is told (+), with its labels, and no other: "+differs)
+			faults = append(faults, "the table of metrics in docs/monitoring.md (-) is to have each that is told (+), with its labels, and no other: "+differs)
 		}
 		return observed{Faults: faults, told: k}, nil
 	}, func(o observed) bool { return len(o.Faults) == 0 })
@@ -91,7 +92,7 @@ func faultsOf(k told, where []string, answers []answer) (faults []string) {
 }
 
 // haveHistory lets a server do something of each kind that it counts: a sandbox that is acquired, touched and released, a
-// call that does not wait, a refusal, a claim that fails, and a pool that cannot be filled.
+// call that does not wait, a refusal, a claim that fails, a proxy request to it, and a pool that cannot be filled.
 func haveHistory(t *testing.T, c *framework.Cluster) {
 	t.Helper()
 	namespace := c.Namespace(t)
@@ -120,17 +121,20 @@ func haveHistory(t *testing.T, c *framework.Cluster) {
 
 	c.Create(t, framework.MakeClaim("lost", namespace, runtimeName, "no-such-class").Obj())
 	c.Claim(t, namespace, "lost", framework.Failed)
+	err = c.Sandbox.SandboxV1alpha1().RESTClient().Get().Namespace(namespace).Resource("sandboxclaims").Name("lost").
+		SubResource("proxy").Suffix("mcp").Do(t.Context()).Error()
+	require.ErrorContains(t, err, v1alpha1.ReasonClassNotFound)
 
 	c.Create(t, framework.MakePool(namespace, runtimeName, "no-such", 1))
 }
 
-// documented are the metrics of the table in docs/operations.md, with their labels.
+// documented are the metrics of the table in docs/monitoring.md, with their labels.
 func documented(t *testing.T) map[string]sets.Set[string] {
 	t.Helper()
-	page, err := os.ReadFile(root + "docs/operations.md")
+	page, err := os.ReadFile(root + "docs/monitoring.md")
 	require.NoError(t, err)
 	_, table, found := strings.Cut(string(page), "| Metric | Counts |\n")
-	require.True(t, found, "docs/operations.md has a table that begins with | Metric | Counts |")
+	require.True(t, found, "docs/monitoring.md has a table that begins with | Metric | Counts |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	all := map[string]sets.Set[string]{}
 	for line := range strings.Lines(table) {

@@ -10,12 +10,12 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/stretchr/testify/require"
-	"sigs.k8s.io/yaml"
 )
 
 const (
 	root          = "../../"
 	rulesFile     = root + "manifests/components/alerts/prometheusrule.yaml"
+	monitorFile   = root + "manifests/components/servicemonitor/servicemonitor.yaml"
 	dashboardFile = root + "manifests/components/dashboard/sandbox-omnia.json"
 )
 
@@ -59,10 +59,8 @@ func (a alert) minutes(t *testing.T) int {
 // alerts reads the rules.
 func alerts(t *testing.T) []alert {
 	t.Helper()
-	text, err := os.ReadFile(rulesFile)
-	require.NoError(t, err)
 	var rule prometheusRule
-	require.NoError(t, yaml.UnmarshalStrict(text, &rule))
+	readManifest(t, rulesFile, &rule)
 	require.Equal(t, "monitoring.coreos.com/v1 PrometheusRule", rule.APIVersion+" "+rule.Kind)
 	var all []alert
 	for _, group := range rule.Spec.Groups {
@@ -110,8 +108,13 @@ func board(t *testing.T) dashboard {
 	return d
 }
 
+// step is the interval of scraping that Grafana assumes by default, and so the shortest step of its queries.
+const step = 15 * time.Second
+
 // withInterval is an expression with what Grafana puts into it: at least four times the interval of scraping.
-func withInterval(expr string) string { return strings.ReplaceAll(expr, "$__rate_interval", "5m") }
+func withInterval(expr string) string {
+	return strings.ReplaceAll(expr, "$__rate_interval", model.Duration(4*step).String())
+}
 
 // expressions are all of the two manifests, by where they stand.
 func expressions(t *testing.T) (where []string, questions []question) {

@@ -22,7 +22,7 @@ spec:
             description: >-
               kube-apiserver does not reach the sandbox server. Sandboxes run on; nobody acquires, touches or releases one,
               and no namespace of the cluster can be deleted. The APIService's Available condition says why:
-              docs/operations.md, "When the APIService is unavailable".
+              docs/availability.md, "When the APIService is unavailable".
         - alert: SandboxServerAbsent
           expr: absent(up{job="sandbox-apiserver", metrics_path="/metrics"} == 1)
           for: 5m
@@ -33,7 +33,7 @@ spec:
             description: >-
               Either none runs, or Prometheus may not read their metrics. If the APIService is available, it is the latter:
               give Prometheus' ServiceAccount omnia-sandboxes:metrics-reader. If not, look at the pods in sandbox-system:
-              docs/operations.md, "When the APIService is unavailable".
+              docs/availability.md, "When the APIService is unavailable".
         - alert: SandboxServerDown
           expr: up{job="sandbox-apiserver", metrics_path="/metrics"} == 0
           for: 10m
@@ -43,7 +43,7 @@ spec:
             summary: The sandbox server {{ $labels.pod }} does not answer
             description: >-
               One replica less serves, and fewer may fail before nobody serves. Its events and the end of its log say why:
-              docs/operations.md, "More than one replica".
+              docs/availability.md, "More than one replica".
         - alert: SandboxServerRestarts
           expr: changes(process_start_time_seconds{job="sandbox-apiserver", metrics_path="/metrics"}[1h]) > 2
           labels:
@@ -52,7 +52,8 @@ spec:
             summary: The sandbox server {{ $labels.pod }} started {{ $value }} times in an hour
             description: >-
               It ends where its storage, its serving certificate or its memory does. The last line of the earlier container's
-              log (kubectl logs --previous) says which: docs/operations.md, "Storage" and "Certificates".
+              log (kubectl logs --previous) says which: docs/storage.md, "Embedded or external etcd" and
+              docs/certificates.md, "Issued by the server".
         - alert: SandboxServingCertificateEnds
           expr: min by (pod) (sandbox_omnia_serving_certificate_expiration_timestamp_seconds) - time() < 14 * 86400
           for: 1h
@@ -62,7 +63,7 @@ spec:
             summary: The serving certificate of {{ $labels.pod }} ends in {{ $value | humanizeDuration }}
             description: >-
               The server renews it 30 days before its end, and did not. Its log says why: mostly it may not write the Secret
-              or the APIService: docs/operations.md, "Certificates".
+              or the APIService: docs/certificates.md, "Issued by the server".
         - alert: SandboxStoreUnconfirmed
           expr: time() - min by (pod) (sandbox_omnia_store_confirmed_timestamp_seconds) > 300
           for: 5m
@@ -72,10 +73,11 @@ spec:
             summary: '{{ $labels.pod }} has not found its store confirmed for {{ $value | humanizeDuration }}'
             description: >-
               etcd or the host's ConfigMap of the store does not answer. While it is so, no sandbox of a claim that is gone is
-              removed, and a lost store would go unnoticed. The server's log says which: docs/operations.md, "A lost store".
+              removed, and a lost store would go unnoticed. The server's log says which: docs/storage.md, "A lost store".
+        # What proxy answers is the sandbox's doing.
         - alert: SandboxRequestsFail
           expr: |-
-            sum by (resource, subresource) (rate(apiserver_request_total{job="sandbox-apiserver", group="sandbox.omnia", code=~"5.."}[5m]))
+            sum by (resource, subresource) (rate(apiserver_request_total{job="sandbox-apiserver", group="sandbox.omnia", subresource!="proxy", code=~"5.."}[5m]))
             / sum by (resource, subresource) (rate(apiserver_request_total{job="sandbox-apiserver", group="sandbox.omnia"}[5m]))
             > 0.05
           for: 10m
@@ -85,7 +87,8 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the requests for {{ $labels.resource }}/{{ $labels.subresource }} fail"
             description: >-
               The server answers with 500 and more. Mostly its storage does not answer, or an admission policy or a webhook
-              fails: the server's log names the error. docs/operations.md, "Storage" and "Metrics, logs, audit".
+              fails: the server's log names the error. docs/storage.md, "Embedded or external etcd" and
+              docs/monitoring.md, "Logs and audit".
 
     - name: sandbox-omnia.acquire
       rules:
@@ -101,7 +104,7 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the acquires fail"
             description: >-
               These are errors, not refusals: the storage, the host's API server, or an admission policy. The server's log has
-              the error of each: docs/operations.md, "Metrics, logs, audit".
+              the error of each: docs/monitoring.md, "Logs and audit".
         - alert: SandboxAcquiresSlow
           expr: histogram_quantile(0.9, sum by (le) (rate(sandbox_omnia_acquire_duration_seconds_bucket{outcome="bound"}[10m]))) > 10
           for: 15m
@@ -112,7 +115,7 @@ spec:
             description: >-
               Agents wait for their tools. If claims take as long to become Bound, pods are slow to be placed, pulled or ready;
               if claims are Queued, runtimes are at their ceilings. What the claims wait for stands in their Ready condition:
-              docs/lifecycle.md, "When a pod does not do as it should".
+              docs/messages.md, "Pending claims".
         - alert: SandboxAcquiresUnbound
           expr: |-
             sum(rate(sandbox_omnia_acquire_duration_seconds_count{outcome="unbound"}[10m]))
@@ -125,8 +128,8 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the acquires end without a sandbox"
             description: >-
               More than half of the callers are told to ask again: their claims are Queued or Pending for longer than a call
-              waits. kubectl get sbclaim -A says what for: docs/lifecycle.md, "What leaves no room" and "When a pod does not do
-              as it should".
+              waits. kubectl get sbclaim -A says what for: docs/lifecycle.md, "Limits" and
+              docs/messages.md, "Pending claims".
         - alert: SandboxWaitersNearLimit
           # 170 is the default of --max-waiters. One namespace gets half of them.
           expr: max by (pod) (sandbox_omnia_waiting_acquires) > 0.4 * 170
@@ -150,7 +153,7 @@ spec:
             summary: One in ten claims takes longer than {{ $value | humanizeDuration }} to become Bound
             description: >-
               From a claim's creation, its time in the queue included. If the queue is empty, it is the pods: no room on the
-              nodes, slow pulls, readiness that comes late: docs/lifecycle.md, "When a pod does not do as it should".
+              nodes, slow pulls, readiness that comes late: docs/messages.md, "Pending claims".
         - alert: SandboxQueueOld
           expr: max(sandbox_omnia_queue_oldest_age_seconds) > 600
           for: 5m
@@ -160,7 +163,7 @@ spec:
             summary: A claim has been Queued for {{ $value | humanizeDuration }}
             description: >-
               Its runtime is at maxConcurrent, or its session at a limit; the claim's Ready condition says which. Raise the
-              runtime's maxConcurrent, or see why its Bound claims are not released: docs/lifecycle.md, "What leaves no room".
+              runtime's maxConcurrent, or see why its Bound claims are not released: docs/lifecycle.md, "Limits".
         - alert: SandboxQueueDeep
           expr: sum(sandbox_omnia_queue_depth) > 100
           for: 15m
@@ -170,7 +173,7 @@ spec:
             summary: "{{ $value }} claims are Queued"
             description: >-
               More sandboxes are asked for than the runtimes' maxConcurrent allows, for a quarter of an hour:
-              docs/lifecycle.md, "What leaves no room".
+              docs/lifecycle.md, "Limits".
         - alert: SandboxQueueWaitExceeded
           expr: sum(increase(sandbox_omnia_claims_ended_total{cause="QueueWaitExceeded"}[30m])) > 3
           labels:
@@ -179,7 +182,7 @@ spec:
             summary: "{{ $value | humanize }} claims failed in half an hour because they were Queued for too long"
             description: >-
               Agents got no sandbox at all. Raise the runtimes' maxConcurrent, or see why Bound claims are not released:
-              docs/lifecycle.md, "What leaves no room".
+              docs/lifecycle.md, "Limits".
         - alert: SandboxesNeverReady
           expr: sum(increase(sandbox_omnia_claims_ended_total{cause="SandboxNeverReady"}[30m])) > 3
           labels:
@@ -189,7 +192,7 @@ spec:
             description: >-
               Their pods were not placed, did not start, or did not report ready. The claims' Ready condition quotes the
               scheduler, the kubelet or whoever refused the pod:
-              docs/lifecycle.md, "When a pod does not do as it should".
+              docs/messages.md, "Pending claims".
         - alert: SandboxClaimsFailed
           expr: sum by (reason) (sandbox_omnia_claims{phase="Failed"}) > 10
           for: 10m
@@ -210,7 +213,7 @@ spec:
             summary: "{{ $value | humanize }} sandboxes of the last six hours ended because nobody used them, more than were released"
             description: >-
               Agents do not release what they no longer need, so that it counts against their ceiling for the idle timeout:
-              docs/lifecycle.md, "In use, released, reaped".
+              docs/lifecycle.md, "Use, release and expiry".
         - alert: SandboxCallersGiveUp
           expr: sum by (cause) (increase(sandbox_omnia_withdrawals_total{cause=~"hung_up|lease_expired"}[30m])) > 20
           labels:
@@ -219,7 +222,7 @@ spec:
             summary: "{{ $value | humanize }} claims of half an hour were withdrawn: {{ $labels.cause }}"
             description: >-
               Whoever waited for them hung up or never asked again. Callers whose own deadline is shorter than the queue is
-              long look like this, and so do agents that crash: docs/lifecycle.md, "Who waits".
+              long look like this, and so do agents that crash: docs/lifecycle.md, "When a caller stops waiting".
 
     - name: sandbox-omnia.pools
       rules:
@@ -232,7 +235,7 @@ spec:
             summary: "{{ $value }} SandboxPools have no sandbox ready"
             description: >-
               New conversations wait until a sandbox has started for them. kubectl get sbp -A shows the pools with READY 0, and the
-              reason; with -o wide, the message says what to do: docs/lifecycle.md, "Sandboxes that stand ready".
+              reason; with -o wide, the message says what to do: docs/pools.md, "Reasons".
 
     - name: sandbox-omnia.isolation
       rules:
@@ -245,7 +248,7 @@ spec:
             summary: "{{ $value }} sandboxes may reach, or be reached by, more than their class allows"
             description: >-
               Another NetworkPolicy selects their pods, and policies only ever add. The claims' IsolationWeakened condition
-              names it: narrow its podSelector, or allow in the class what it allows. docs/security.md, "What it reaches".
+              names it: narrow its podSelector, or allow in the class what it allows. docs/security.md, "What a sandbox reaches".
         - alert: SandboxEgressUnresolved
           expr: sum(sandbox_omnia_claims_egress_unresolved) > 0
           for: 15m
@@ -270,7 +273,7 @@ spec:
             description: >-
               Bound sandboxes are found, touched and released; no new one comes, and none is reaped. Who holds the Lease
               sandbox-system/sandbox-apiserver, and does its log say why its controllers ended?
-              docs/operations.md, "More than one replica".
+              docs/availability.md, "More than one replica".
         - alert: SandboxControllersWithTwoLeaders
           expr: count(sandbox_omnia_queue_depth) > 1
           for: 2m
@@ -280,7 +283,7 @@ spec:
             summary: "{{ $value }} sandbox servers run the controllers"
             description: >-
               Only the holder of the Lease should. Delete the pods that are not its holder, which costs nobody a sandbox:
-              docs/operations.md, "More than one replica".
+              docs/availability.md, "More than one replica".
         - alert: SandboxReconcilesFail
           expr: |-
             sum by (controller) (rate(controller_runtime_reconcile_total{job="sandbox-apiserver", result="error"}[10m]))
@@ -293,7 +296,8 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the reconciles of {{ $labels.controller }} fail"
             description: >-
               They are tried again with a growing delay, so claims move late or not at all. The leader's log names the errors;
-              mostly a permission is missing or a webhook refuses: docs/operations.md, "Permissions" and "Metrics, logs, audit".
+              mostly a permission is missing or a webhook refuses: docs/operations.md, "Permissions" and
+              docs/monitoring.md, "Logs and audit".
         - alert: SandboxReconcileStuck
           # A reconcile is cut off after a minute.
           expr: max by (controller) (workqueue_longest_running_processor_seconds{job="sandbox-apiserver", metrics_path="/metrics/controllers"}) > 120
@@ -304,7 +308,7 @@ spec:
             summary: A reconcile of {{ $labels.controller }} has run for {{ $value | humanizeDuration }}
             description: >-
               It should have been cut off. Take a profile of goroutines from /debug/pprof of the leader, then delete its pod:
-              another replica takes over. docs/operations.md, "More than one replica".
+              another replica takes over. docs/availability.md, "More than one replica".
         - alert: SandboxWorkqueueDeep
           expr: sum by (controller) (workqueue_depth{job="sandbox-apiserver", metrics_path="/metrics/controllers"}) > 100
           for: 15m
@@ -327,8 +331,8 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the sandbox servers' requests to {{ $labels.host }} fail"
             description: >-
               The host's API server does not answer, or has no room for them. Bound sandboxes run on; new ones wait. If it is
-              the loopback's address, it is the server itself: docs/operations.md, "When the APIService is unavailable" and
-              "Priority and Fairness".
+              the loopback's address, it is the server itself: docs/availability.md, "When the APIService is unavailable" and
+              docs/operations.md, "Priority and Fairness".
 
     - name: sandbox-omnia.storage
       rules:
@@ -344,7 +348,7 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the {{ $labels.operation }} requests to etcd fail"
             description: >-
               Acquires, touches and releases fail with them. Is etcd there, is its quota used up, does its certificate still
-              hold? docs/operations.md, "Storage".
+              hold? docs/storage.md, "Embedded or external etcd".
         - alert: SandboxEtcdSlow
           expr: histogram_quantile(0.99, sum by (operation, le) (rate(etcd_request_duration_seconds_bucket{job="sandbox-apiserver"}[5m]))) > 0.5
           for: 10m
@@ -354,7 +358,7 @@ spec:
             summary: One in a hundred {{ $labels.operation }} requests to etcd takes longer than {{ $value | humanizeDuration }}
             description: >-
               Each acquire of a new claim waits for a write that is on disk. Mostly the disk is slow, or shared with something
-              busy; with an etcd cluster, look at the network between its members as well: docs/operations.md, "Storage".
+              busy; with an etcd cluster, look at the network between its members as well: docs/storage.md, "Embedded or external etcd".
         - alert: SandboxStorageNearQuota
           # 2147483648 is the default of --embedded-etcd-quota-bytes, and of etcd's own quota.
           expr: max by (pod, storage_cluster_id) (apiserver_storage_size_bytes{job="sandbox-apiserver"}) > 0.8 * 2147483648
@@ -366,7 +370,7 @@ spec:
             description: >-
               At its quota every write is refused, deletions as well. Delete claims and classes that nobody needs, or raise
               --embedded-etcd-quota-bytes and the volume with it; an etcd cluster's database also needs to be defragmented:
-              docs/operations.md, "Storage".
+              docs/storage.md, "Embedded or external etcd".
         - alert: SandboxWatchersTerminated
           expr: sum by (resource) (increase(apiserver_terminated_watchers_total{job="sandbox-apiserver", group="sandbox.omnia"}[15m])) > 10
           labels:
@@ -375,4 +379,4 @@ spec:
             summary: "{{ $value | humanize }} watches of {{ $labels.resource }} were ended because they did not keep up"
             description: >-
               Whoever watches gets its events late and lists again, which costs the server more still. A server without
-              processor time looks like this, and so does a client that does not read: docs/operations.md, "Metrics, logs, audit".
+              processor time looks like this, and so does a client that does not read: docs/monitoring.md, "Metrics".

@@ -1,0 +1,88 @@
+package coverage
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// maxWords is the limit of a user's page, as wc -w counts.
+const maxWords = 1500
+
+var (
+	repository = os.DirFS("../..")
+	// relativeLink has a file and an anchor, of which either may be empty. A URL has a colon.
+	relativeLink = regexp.MustCompile(`\]\(([^\s:#)]*)(?:#([^\s)]+))?\)`)
+	heading      = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	punctuation  = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+func TestUsersPages_KeepTheWordLimit(t *testing.T) {
+	for name, page := range pages(t, "README.md", "docs/*.md") {
+		if name != "docs/reference.md" {
+			assert.LessOrEqual(t, len(strings.Fields(page)), maxWords, "%s has too many words: split it, or move details to docs/contributing", name)
+		}
+	}
+}
+
+func TestPages_RelativeLinksResolve(t *testing.T) {
+	for name, page := range pages(t, "README.md", "docs/*.md", "docs/*/*.md") {
+		assert.Empty(t, brokenLinks(repository, name, page), "%s links to a file or heading that does not exist: correct the link", name)
+	}
+}
+
+func TestBrokenLinks(t *testing.T) {
+	const page = "# Here\n[a](#here) [b](../b.md#use-release) [c](https://example.com/#x) [d](..) [e](b.md) [f](#use-release) [g](../b.md#here)"
+	tree := fstest.MapFS{"docs/a.md": {Data: []byte(page)}, "b.md": {Data: []byte("## Use, `release`\n")}}
+	assert.Equal(t, []string{"b.md", "#use-release", "../b.md#here"}, brokenLinks(tree, "docs/a.md", page))
+}
+
+// pages reads the files that match, by their names.
+func pages(t *testing.T, patterns ...string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	for _, pattern := range patterns {
+		files, err := fs.Glob(repository, pattern)
+		require.NoError(t, err)
+		require.NotEmpty(t, files, pattern)
+		for _, name := range files {
+			page, err := fs.ReadFile(repository, name)
+			require.NoError(t, err)
+			all[name] = string(page)
+		}
+	}
+	return all
+}
+
+func brokenLinks(root fs.FS, name, page string) (broken []string) {
+	for _, link := range relativeLink.FindAllStringSubmatch(page, -1) {
+		file := name
+		if link[1] != "" {
+			file = path.Join(path.Dir(name), link[1])
+		}
+		if !resolves(root, file, link[2]) {
+			broken = append(broken, strings.Trim(link[0], "]()"))
+		}
+	}
+	return broken
+}
+
+// resolves makes anchors of headings as GitHub does.
+func resolves(root fs.FS, file, anchor string) bool {
+	if anchor == "" {
+		_, err := fs.Stat(root, file)
+		return err == nil
+	}
+	page, err := fs.ReadFile(root, file)
+	return err == nil && slices.ContainsFunc(heading.FindAllStringSubmatch(string(page), -1), func(found []string) bool {
+		return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(found[1]), ""), " ", "-") == anchor
+	})
+}
