@@ -63,7 +63,7 @@ func (c *Config) New() (*Server, error) {
 	}
 	claims, err := sandboxclaim.NewStorage(sandboxclaim.Config{
 		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: reader,
-		Classes: sandboxclass.Finder(classes, clusterClasses, c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()),
+		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()}.Find,
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Pods),
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // auditClaim is the audit annotation that names the claims of a request, because its URL may have - instead.
@@ -38,8 +39,9 @@ type AcquireREST struct {
 	clock      clock.Clock
 }
 
-// ClassFinder reads the class that a claim of this namespace refers to; nil if there is none.
-type ClassFinder func(ctx context.Context, namespace string, ref v1alpha1.ClassReference) (*v1alpha1.SandboxClassSpec, error)
+// ClassFinder reads the class that a claim of this namespace refers to, fromCache or fromStore; nil if there is none. The conditions are true while
+// the class is as it was read.
+type ClassFinder func(ctx context.Context, namespace string, ref v1alpha1.ClassReference, version string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error)
 
 var _ rest.NamedCreater = &AcquireREST{}
 

@@ -3,13 +3,11 @@ package sandboxclaim
 import (
 	"context"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // FreeSandboxes has the free Sandboxes (registry/sandboxes.Free).
@@ -35,22 +33,6 @@ const (
 	resultTaken    = "taken"
 )
 
-// takeFree creates the claim without first asking etcd whether it exists, if this replica knows of none and has a free Sandbox. That saves one of three
-// round trips, and the create finds out anyway. It gives nil unless the claim is Bound now: whatever else happened, the steps that follow see it.
-func (a *acquisition) takeFree(ctx context.Context) *sandbox.SandboxClaim {
-	if a.mustExist || a.dryRun {
-		return nil
-	}
-	_, err := a.claims.store.Get(asClaims(ctx), a.name, &metav1.GetOptions{ResourceVersion: fromCache})
-	if !apierrors.IsNotFound(err) || !a.free.Any(a.owner.Namespace, a.key.runtime, a.sandbox.Name) {
-		return nil
-	}
-	if claim, err := a.create(ctx, lifecycle.AcquireFacts{}); err == nil && claim.Status.Phase == sandbox.PhaseBound {
-		return claim
-	}
-	return nil
-}
-
 // search finds free Sandboxes for a new claim.
 type search struct {
 	*acquisition
@@ -63,29 +45,26 @@ func (a *acquisition) searchFree(fresh *sandbox.SandboxClaim) *search {
 	return &search{acquisition: a, claim: versionedClaim(fresh)}
 }
 
-// next gives a free Sandbox that is exactly what the claim would get; nil if there is none. The class is read from etcd, so that a class that was changed
-// before the call is not missed.
-func (s *search) next(ctx context.Context) (*v1alpha1.Sandbox, error) {
+// next gives a free Sandbox that is exactly what the claim would get; nil if there is none. The transaction that binds it must have the conditions,
+// which say that the class is still as it was read: so the cache will do, and yet a class that was changed before the call is not missed.
+func (s *search) next(ctx context.Context, version string) (*v1alpha1.Sandbox, []txn.Condition, error) {
 	name := lifecycle.SandboxOf(s.claim.Spec.Handle)
 	switch {
 	case s.dryRun:
-		return nil, nil
+		return nil, nil, nil
 	case s.tried == maxTaken:
 		s.result = resultTaken
-		return nil, nil
+		return nil, nil, nil
 	case !s.free.Any(s.claim.Namespace, s.key.runtime, name):
 		s.result = resultEmpty
-		return nil, nil
-	}
-	class, err := s.classes(ctx, s.claim.Namespace, s.claim.Spec.ClassRef)
-	if err != nil {
-		return nil, err
+		return nil, nil, nil
 	}
 	s.tried, s.result = s.tried+1, resultOutdated
+	class, unchanged, err := s.classes(ctx, s.claim.Namespace, s.claim.Spec.ClassRef, version)
 	if class == nil {
-		return nil, nil
+		return nil, nil, err
 	}
-	return s.free.Take(s.claim.Namespace, lifecycle.SpecFor(s.claim, class)), nil
+	return s.free.Take(s.claim.Namespace, lifecycle.SpecFor(s.claim, class)), unchanged, nil
 }
 
 // count counts the result, once the claim is created.

@@ -88,6 +88,9 @@ func TestAcquire_AFreeSandbox_ThatDoesNotFit_StaysFree(t *testing.T) {
 		"the class has changed": func(w *world) {
 			w.classes[shell] = "example.test/shell:2"
 		},
+		"the class has changed, and the cache does not know yet": func(w *world) {
+			w.classes[shell], w.cachedImage = "example.test/shell:2", image
+		},
 		"the class is gone":                      func(w *world) { clear(w.classes) },
 		"the ToolRegistry names another class":   func(w *world) { w.registry.Spec.Sandboxes[0].ClassRef.Name = "browser" },
 		"the class of another kind has its name": func(w *world) { w.registry.Spec.Sandboxes[0].ClassRef.Kind = "SandboxClass" },
@@ -158,7 +161,7 @@ func TestAcquire_TheFreeSandboxIsTaken_TheNextIsBound(t *testing.T) {
 }
 
 func (w *world) wanted() *v1alpha1.SandboxSpec {
-	class, err := w.class(w.t.Context(), namespace, v1alpha1.ClassReference{Name: shell.Name, Kind: v1alpha1.ClusterSandboxClassKind})
+	class, _, err := w.class(w.t.Context(), namespace, v1alpha1.ClassReference{Name: shell.Name, Kind: v1alpha1.ClusterSandboxClassKind}, fromStore)
 	require.NoError(w.t, err)
 	return &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: "my-agent"}, Sandbox: "shell",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -72,6 +73,8 @@ type world struct {
 	reads reads
 	// classes are the images of the classes that exist.
 	classes map[sandbox.ClassReference]string
+	// cachedImage is the image of all classes in a cache that lags behind; empty if it does not.
+	cachedImage string
 	// broken is the error of reading the ToolRegistry; nil if there is none.
 	broken error
 	// allowed are the verbs and resources that RBAC allows everybody.
@@ -205,13 +208,17 @@ func (w *world) ServiceAccount(_ context.Context, r *omniav1alpha1.AgentRuntime)
 }
 
 // class is a ClassFinder.
-func (w *world) class(_ context.Context, _ string, ref v1alpha1.ClassReference) (*v1alpha1.SandboxClassSpec, error) {
-	if image := w.classes[sandbox.ClassReference{Name: ref.Name, Kind: sandbox.ClassKind(ref.Kind)}]; image != "" {
-		class := &v1alpha1.SandboxClassSpec{Image: image}
-		v1alpha1.SetDefaults_SandboxClassSpec(class) // as a stored class has them
-		return class, nil
+func (w *world) class(_ context.Context, _ string, ref v1alpha1.ClassReference, version string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
+	image, unchanged := w.classes[sandbox.ClassReference{Name: ref.Name, Kind: sandbox.ClassKind(ref.Kind)}], []txn.Condition(nil)
+	if version == fromCache && w.cachedImage != "" {
+		image, unchanged = w.cachedImage, []txn.Condition{clientv3.Compare(clientv3.ModRevision("a class that has changed"), "=", 1)}
 	}
-	return nil, nil
+	if image == "" {
+		return nil, nil, nil
+	}
+	class := &v1alpha1.SandboxClassSpec{Image: image}
+	v1alpha1.SetDefaults_SandboxClassSpec(class) // as a stored class has them
+	return class, unchanged, nil
 }
 
 // authorize answers as RBAC would.

@@ -38,11 +38,11 @@ func (a *acquisition) createWithinLimits(ctx context.Context, fresh *sandbox.San
 			}
 			return nil, sessionFull(limit, fresh, limits)
 		}
-		free, err := search.next(ctx)
+		free, unchanged, err := search.next(ctx, version)
 		if err != nil {
 			return nil, err
 		}
-		claim, err := a.createOnce(ctx, fresh.DeepCopy(), free, revision)
+		claim, err := a.createOnce(ctx, fresh.DeepCopy(), free, unlessJoined(revision, unchanged...))
 		switch {
 		case err == nil:
 			search.count(ctx, claim, free != nil)
@@ -59,8 +59,8 @@ func (a *acquisition) createWithinLimits(ctx context.Context, fresh *sandbox.San
 	}
 }
 
-// createOnce creates the claim, unless its session got another since this revision. If there is a free Sandbox, the same transaction binds it.
-func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, free *v1alpha1.Sandbox, revision int64) (_ *sandbox.SandboxClaim, err error) {
+// createOnce creates the claim under the conditions of join. If there is a free Sandbox, the same transaction binds it.
+func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, free *v1alpha1.Sandbox, join txn.Join) (_ *sandbox.SandboxClaim, err error) {
 	from := origin{replaces: a.replaces, sandbox: free}
 	if free == nil {
 		if err := a.waiters.backlog.admit(fresh.Namespace, a.key.runtime, a.owner); err != nil {
@@ -70,8 +70,7 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 		a.lease = (*sandbox.WaitLease)(&lease)
 		from.wait = a.lease
 	}
-	join := func(claim *sandbox.SandboxClaim) txn.Join {
-		join := unlessJoined(revision)
+	joined := func(claim *sandbox.SandboxClaim) txn.Join {
 		if free != nil {
 			join.Also = func(ctx context.Context) error {
 				return a.free.Bind(ctx, free, sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID})
@@ -81,7 +80,7 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 	}
 	ctx, span := spans.Start(ctx, spans.CreateClaim)
 	defer func() { span.End(err) }()
-	return a.claims.create(ctx, fresh, from, join, a.options)
+	return a.claims.create(ctx, fresh, from, joined, a.options)
 }
 
 // countSession counts the other claims of the session, and gives the revision of etcd in which it counted them.

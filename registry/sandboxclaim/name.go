@@ -25,10 +25,10 @@ func ClaimName(runtime, session, handle string) string {
 }
 
 // unlessJoined makes the create of a claim fail if another claim of its session was created after this revision of etcd, in which the session's
-// claims were counted.
-func unlessJoined(revision int64) txn.Join {
-	return txn.Join{Only: func(key string) []clientv3.Cmp {
+// claims were counted, or if one of the further conditions is not true.
+func unlessJoined(revision int64, further ...txn.Condition) txn.Join {
+	return txn.Join{Only: func(key string) []txn.Condition {
 		session := key[:len(key)-handleDigits]
-		return []clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(session), "<", revision+1).WithPrefix()}
+		return append([]txn.Condition{clientv3.Compare(clientv3.CreateRevision(session), "<", revision+1).WithPrefix()}, further...)
 	}}
 }

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/utils/ptr"
 
@@ -19,7 +19,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -33,6 +32,8 @@ type acquisition struct {
 	dryRun  bool
 	waits   bool // the call waits while the claim is not Bound
 
+	looked    bool                  // it has looked for the claim before
+	watched   *sandbox.SandboxClaim // the claim as the watch has just shown it, so that it need not be read; nil if it must be
 	created   types.UID             // the claim that this call created last
 	seen      types.UID             // the claim that it found last
 	replaces  types.UID             // the failed claim that it deleted, to create a new one in its place
@@ -44,9 +45,6 @@ type acquisition struct {
 
 // run acquires, and cleans up if the caller hangs up meanwhile.
 func (a *acquisition) run(ctx context.Context) (*sandbox.SandboxClaim, error) {
-	if claim := a.takeFree(ctx); claim != nil {
-		return claim, nil
-	}
 	claim, err := a.stepUntilAnswered(ctx)
 	if ctx.Err() != nil {
 		a.withdraw(ctx)
@@ -85,7 +83,8 @@ func (a *acquisition) stepUntilAnswered(ctx context.Context) (*sandbox.SandboxCl
 			again = a.clock.After(sessionRecheck)
 		}
 		select {
-		case <-waiter.wake:
+		case changed := <-waiter.wake:
+			a.watched = later(claim, changed)
 		case <-again:
 		case <-timer.C():
 			return a.answerUnbound(claim)
@@ -95,6 +94,17 @@ func (a *acquisition) stepUntilAnswered(ctx context.Context) (*sandbox.SandboxCl
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// later gives the later of two states of a claim; nil if they are not of the same claim.
+func later(read, watched *sandbox.SandboxClaim) *sandbox.SandboxClaim {
+	if read == nil || watched == nil || read.UID != watched.UID {
+		return nil
+	}
+	if order, err := resourceversion.CompareResourceVersion(watched.ResourceVersion, read.ResourceVersion); err == nil && order <= 0 {
+		return read
+	}
+	return watched
 }
 
 // sessionRecheck is after how long to check again whether the session of a Queued claim is full. That can change without an event of the claim.
@@ -171,7 +181,7 @@ func changedSince(err error) bool {
 // find reads the handle's claim; nil if there is none.
 func (a *acquisition) find(ctx context.Context) (*sandbox.SandboxClaim, error) {
 	ctx, span := spans.Start(ctx, spans.FindClaim)
-	claim, err := a.claims.get(ctx, a.name)
+	claim, err := a.read(ctx)
 	if apierrors.IsNotFound(err) {
 		span.End(nil)
 		return nil, nil
@@ -181,6 +191,21 @@ func (a *acquisition) find(ctx context.Context) (*sandbox.SandboxClaim, error) {
 	}
 	span.End(err)
 	return claim, err
+}
+
+// read asks etcd only where that is needed. At first it believes a cache that has no such claim, because the create finds out anyway.
+func (a *acquisition) read(ctx context.Context) (*sandbox.SandboxClaim, error) {
+	watched, first := a.watched, !a.looked
+	a.watched, a.looked = nil, true
+	if watched != nil {
+		return watched, nil
+	}
+	if first && !a.mustExist && !a.dryRun {
+		if _, err := a.claims.store.Get(asClaims(ctx), a.name, &metav1.GetOptions{ResourceVersion: fromCache}); apierrors.IsNotFound(err) {
+			return nil, err
+		}
+	}
+	return a.claims.get(ctx, a.name)
 }
 
 // facts gathers what lifecycle.NextStep needs.
@@ -220,7 +245,7 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 	switch reason := v1alpha1.ReadyCondition(claim.Status.Conditions).Reason; {
 	case reason == v1alpha1.ReasonClassNotFound:
 		var class *v1alpha1.SandboxClassSpec
-		class, err = a.classes(ctx, claim.Namespace, lifecycle.ClassOf(a.sandbox))
+		class, _, err = a.classes(ctx, claim.Namespace, lifecycle.ClassOf(a.sandbox), fromStore)
 		facts.ClassExists = class != nil
 	case heldBySession(claim):
 		facts.Full, err = a.stillFull(ctx, claim)
@@ -255,6 +280,11 @@ func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) 
 		fresh.Annotations = map[string]string{v1alpha1.AnnotationTraceparent: traceparent}
 	}
 	claim, err := a.createWithinLimits(ctx, fresh)
+	if err != nil && !changedSince(err) {
+		if _, missing := a.claims.get(ctx, a.name); missing == nil { // what refuses a new claim does not hold for one that exists
+			return nil, changedMeanwhile(a.name)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -282,84 +312,6 @@ func (a *acquisition) newClaim(namespace string) *sandbox.SandboxClaim {
 			MaxInstances:    ptr.To(a.sandbox.Instances()),
 		},
 	}
-}
-
-// refuse gives the error for a step that refuses.
-func (a *acquisition) refuse(ctx context.Context, why lifecycle.AcquireStep, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) error {
-	switch why {
-	case lifecycle.RefuseUnknown:
-		return apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), a.name)
-	case lifecycle.RefuseOtherKey:
-		return a.otherKey(ctx, claim)
-	case lifecycle.RefuseOtherClass:
-		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, fmt.Errorf(
-			"the claim was created by hand with %s %s, but the ToolRegistry names %s %s: delete the claim", claim.Spec.ClassRef.Kind, claim.Spec.ClassRef.Name, facts.Class.Kind, facts.Class.Name))
-	case lifecycle.RefuseDeleted:
-		return ended(a.name, "it is being deleted")
-	case lifecycle.RefuseVanished:
-		return ended(a.name, "it was deleted twice while this call waited for it")
-	case lifecycle.RefuseFailed:
-		return sandboxFailed(claim)
-	default:
-		return ended(a.name, "there is no claim of this handle")
-	}
-}
-
-// otherKey refuses a claim that belongs to another runtime, session or handle. Only a caller who may get claims, or who acts for its runtime, learns
-// that it exists.
-func (a *acquisition) otherKey(ctx context.Context, claim *sandbox.SandboxClaim) error {
-	if a.named && runtimeOf(claim) != a.key.runtime {
-		if may, err := a.callers.mayGetClaims(ctx, claim.Namespace, claim.Name); err != nil || !may {
-			return apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), claim.Name)
-		}
-	}
-	return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name,
-		errors.New("this claim belongs to another AgentRuntime, session or handle: put - in the URL instead of its name"))
-}
-
-func sandboxFailed(claim *sandbox.SandboxClaim) error {
-	ready := v1alpha1.ReadyCondition(claim.Status.Conditions)
-	remedy := "delete the claim and acquire again once the cause is fixed"
-	if !v1alpha1.WrittenByAcquire(claim.Status.Conditions) {
-		remedy = "delete it and create it again"
-	}
-	return refusal.New(v1alpha1.StatusReasonSandboxFailed, claim.Name, "sandbox %s failed (%s): %s; %s", claim.Name, ready.Reason, ready.Message, remedy)
-}
-
-func ended(name, why string) error {
-	return refusal.New(v1alpha1.StatusReasonSandboxEnded, name, "sandbox %s has ended: %s; acquire without mustExist to create it again", name, why)
-}
-
-// acquireOperation is the operation in the error of stillBeingDeleted. It distinguishes the error from a timeout of etcd.
-const acquireOperation = "acquire"
-
-// stillBeingDeleted tells a caller to ask again, because the handle's earlier claim is not gone yet. It names the finalizers that others must remove.
-func stillBeingDeleted(claim *sandbox.SandboxClaim) error {
-	err := apierrors.NewServerTimeout(sandbox.Resource("sandboxclaims"), acquireOperation, retryAfterSeconds)
-	err.ErrStatus.Message = fmt.Sprintf("the earlier claim %s is still being deleted: ask again", claim.Name)
-	if others := othersFinalizers(claim); len(others) > 0 {
-		err.ErrStatus.Message = fmt.Sprintf("the earlier claim %s is being deleted, and still has the finalizers %s: try again when whoever set them has removed them",
-			claim.Name, strings.Join(others, ", "))
-	}
-	return err
-}
-
-func isStillBeingDeleted(err error) bool {
-	var answer apierrors.APIStatus
-	return apierrors.IsServerTimeout(err) && errors.As(err, &answer) && answer.Status().Details.Name == acquireOperation
-}
-
-// othersFinalizers are the finalizers that neither this server nor Kubernetes removes by itself.
-func othersFinalizers(claim *sandbox.SandboxClaim) []string {
-	var out []string
-	for _, finalizer := range claim.Finalizers {
-		switch finalizer {
-		case v1alpha1.FinalizerForeground, v1alpha1.FinalizerOrphan, metav1.FinalizerDeleteDependents, metav1.FinalizerOrphanDependents:
-		default:
-			out = append(out, finalizer)
-		}
-	}
-	return out
 }
 
 // versionedClaim converts a claim for pkg/lifecycle.

@@ -14,8 +14,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/watching"
 )
 
-// Waiters wakes the acquires that wait for a claim when the claim changes, whichever replica changed it. It stores no objects: an event is only a
-// hint to read the claim again, so it does no harm if one comes early, late or twice.
+// Waiters wakes the acquires that wait for a claim when the claim changes, whichever replica changed it. It stores no objects, and it does no
+// harm if an event comes early, late or twice.
 type Waiters struct {
 	reflector *cache.Reflector
 	places    *fairshare.Limit[string] // by namespace
@@ -32,7 +32,7 @@ type Waiters struct {
 
 // waiter is one acquire that waits.
 type waiter struct {
-	wake chan struct{} // has room for one event: more would say the same
+	wake chan *sandbox.SandboxClaim // holds the latest state of the claim, or nil if it must be read
 	key  types.NamespacedName
 }
 
@@ -63,7 +63,7 @@ func (w *Waiters) join(key types.NamespacedName) *waiter {
 	if w.closed || !w.places.Take(key.Namespace) {
 		return nil
 	}
-	one := &waiter{wake: make(chan struct{}, 1), key: key}
+	one := &waiter{wake: make(chan *sandbox.SandboxClaim, 1), key: key}
 	if w.waiting[key] == nil {
 		w.waiting[key] = map[*waiter]struct{}{}
 	}
@@ -99,11 +99,11 @@ func (w *Waiters) Close() {
 	}
 }
 
-func (w *Waiters) wakeOne(key types.NamespacedName) {
+func (w *Waiters) wakeOne(key types.NamespacedName, claim *sandbox.SandboxClaim) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for one := range w.waiting[key] {
-		one.hint()
+		one.tell(claim)
 	}
 }
 
@@ -113,16 +113,18 @@ func (w *Waiters) wakeAll() {
 	w.synced = true
 	for _, ones := range w.waiting {
 		for one := range ones {
-			one.hint()
+			one.tell(nil)
 		}
 	}
 }
 
-func (one *waiter) hint() {
+// tell replaces what the waiter has not taken yet. Its callers hold the lock, so the channel has room.
+func (one *waiter) tell(claim *sandbox.SandboxClaim) {
 	select {
-	case one.wake <- struct{}{}:
+	case <-one.wake:
 	default:
 	}
+	one.wake <- claim
 }
 
 // wakeUps is the reflector's store. It stores no claims: it counts the backlog, and wakes the waiters.
@@ -136,7 +138,11 @@ func (s *wakeUps) event(obj any, exists bool) error {
 		return fmt.Errorf("waking waiters: got a %T", obj)
 	}
 	s.backlog.set(claim, exists)
-	(*Waiters)(s).wakeOne(types.NamespacedName{Namespace: claim.Namespace, Name: claim.Name})
+	key := types.NamespacedName{Namespace: claim.Namespace, Name: claim.Name}
+	if !exists {
+		claim = nil
+	}
+	(*Waiters)(s).wakeOne(key, claim)
 	return nil
 }
 

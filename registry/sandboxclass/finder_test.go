@@ -75,7 +75,7 @@ func TestFinder_FindsAClassOfExactlyTheKindAndNamespace(t *testing.T) {
 		require.NoError(t, namespaces.Add(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"team": team}}}))
 	}
 
-	find := sandboxclass.Finder(namespaced, clusterWide, corev1listers.NewNamespaceLister(namespaces))
+	find := sandboxclass.Finder{Namespaced: namespaced, ClusterWide: clusterWide, Namespaces: corev1listers.NewNamespaceLister(namespaces)}.Find
 	for name, tt := range map[string]struct {
 		namespace string
 		ref       v1alpha1.ClassReference
@@ -90,7 +90,7 @@ func TestFinder_FindsAClassOfExactlyTheKindAndNamespace(t *testing.T) {
 		"the cluster's, and no Namespace yet: not found":  {"new", v1alpha1.ClassReference{Name: "of-a", Kind: v1alpha1.ClusterSandboxClassKind}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found, err := find(inNamespace(t, tt.namespace), tt.namespace, tt.ref)
+			found, _, err := find(inNamespace(t, tt.namespace), tt.namespace, tt.ref, "")
 			require.NoError(t, err)
 			require.Equal(t, tt.want, found != nil)
 			if tt.want {

@@ -16,11 +16,13 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 type REST struct {
 	*genericregistry.Store
-	kind kind
+	kind   kind
+	reader *txn.Reader
 }
 
 var (
@@ -55,31 +57,39 @@ func newREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, kind kind
 	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter}); err != nil {
 		return nil, fmt.Errorf("building the storage of %s: %w", kind.resource, err)
 	}
-	return &REST{Store: store, kind: kind}, nil
+	reader, err := txn.NewReader(store, getter)
+	if err != nil {
+		return nil, err
+	}
+	return &REST{Store: store, kind: kind, reader: reader}, nil
 }
 
-// Finder gives a function that reads the class that a claim of this namespace refers to; nil if there is none. A ClusterSandboxClass exists only in the
+// Finder finds the classes of claims.
+type Finder struct {
+	Namespaced, ClusterWide *REST
+	Namespaces              corev1listers.NamespaceLister
+}
+
+// Find reads the class that a claim of this namespace refers to, as txn.Reader does; nil if there is none. A ClusterSandboxClass exists only in the
 // namespaces that its namespaceSelector selects.
-func Finder(namespaced, clusterWide *REST, namespaces corev1listers.NamespaceLister) func(context.Context, string, v1alpha1.ClassReference) (*v1alpha1.SandboxClassSpec, error) {
-	return func(ctx context.Context, namespace string, ref v1alpha1.ClassReference) (*v1alpha1.SandboxClassSpec, error) {
-		classes, in := namespaced, namespace
-		if ref.Kind == v1alpha1.ClusterSandboxClassKind {
-			classes, in = clusterWide, metav1.NamespaceNone
-		}
-		class, err := classes.Get(request.WithNamespace(ctx, in), ref.Name, &metav1.GetOptions{})
-		if err != nil {
-			return nil, ignoreNotFound(err)
-		}
-		_, spec := parts(class)
-		if selected, err := selects(spec.NamespaceSelector, namespaces, namespace); err != nil || !selected {
-			return nil, err
-		}
-		out := &v1alpha1.SandboxClassSpec{}
-		if err := v1alpha1.Convert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(&spec.SandboxClassSpec, out, nil); err != nil {
-			return nil, fmt.Errorf("converting class %s: %w", ref.Name, err)
-		}
-		return out, nil
+func (f Finder) Find(ctx context.Context, namespace string, ref v1alpha1.ClassReference, version string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
+	classes, in := f.Namespaced, namespace
+	if ref.Kind == v1alpha1.ClusterSandboxClassKind {
+		classes, in = f.ClusterWide, metav1.NamespaceNone
 	}
+	class, unchanged, err := classes.reader.Read(request.WithNamespace(ctx, in), ref.Name, version)
+	if class == nil {
+		return nil, nil, err
+	}
+	_, spec := parts(class)
+	if selected, err := selects(spec.NamespaceSelector, f.Namespaces, namespace); err != nil || !selected {
+		return nil, nil, err
+	}
+	out := &v1alpha1.SandboxClassSpec{}
+	if err := v1alpha1.Convert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(&spec.SandboxClassSpec, out, nil); err != nil {
+		return nil, nil, fmt.Errorf("converting class %s: %w", ref.Name, err)
+	}
+	return out, unchanged, nil
 }
 
 func selects(selector *metav1.LabelSelector, namespaces corev1listers.NamespaceLister, namespace string) (bool, error) {

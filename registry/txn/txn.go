@@ -30,12 +30,15 @@ var (
 	errNoSecond     = errors.New("the second write changed nothing, so that the first was not sent")
 )
 
+// Condition is a condition of a transaction.
+type Condition = clientv3.Cmp
+
 // Join says what else is in the transaction of a write.
 type Join struct {
 	// Also makes the second write through its registry, with the context that it is given. It may be nil.
 	Also func(context.Context) error
 	// Only gives further conditions. It gets the etcd key of the first write, and may be nil.
-	Only func(key string) []clientv3.Cmp
+	Only func(key string) []Condition
 
 	failed error // why an object was not created, if etcd has not failed
 }
@@ -57,7 +60,7 @@ type put struct {
 // firstPut is the put of the first write, which waits for that of the second.
 type firstPut struct {
 	put
-	only   []clientv3.Cmp
+	only   []Condition
 	answer *kubernetes.PutResponse // nil until etcd has answered
 }
 

@@ -1,0 +1,94 @@
+package sandboxclaim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+)
+
+// refuse gives the error for a step that refuses.
+func (a *acquisition) refuse(ctx context.Context, why lifecycle.AcquireStep, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) error {
+	switch why {
+	case lifecycle.RefuseUnknown:
+		return apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), a.name)
+	case lifecycle.RefuseOtherKey:
+		return a.otherKey(ctx, claim)
+	case lifecycle.RefuseOtherClass:
+		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, fmt.Errorf(
+			"the claim was created by hand with %s %s, but the ToolRegistry names %s %s: delete the claim", claim.Spec.ClassRef.Kind, claim.Spec.ClassRef.Name, facts.Class.Kind, facts.Class.Name))
+	case lifecycle.RefuseDeleted:
+		return ended(a.name, "it is being deleted")
+	case lifecycle.RefuseVanished:
+		return ended(a.name, "it was deleted twice while this call waited for it")
+	case lifecycle.RefuseFailed:
+		return sandboxFailed(claim)
+	default:
+		return ended(a.name, "there is no claim of this handle")
+	}
+}
+
+// otherKey refuses a claim that belongs to another runtime, session or handle. Only a caller who may get claims, or who acts for its runtime, learns
+// that it exists.
+func (a *acquisition) otherKey(ctx context.Context, claim *sandbox.SandboxClaim) error {
+	if a.named && runtimeOf(claim) != a.key.runtime {
+		if may, err := a.callers.mayGetClaims(ctx, claim.Namespace, claim.Name); err != nil || !may {
+			return apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), claim.Name)
+		}
+	}
+	return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name,
+		errors.New("this claim belongs to another AgentRuntime, session or handle: put - in the URL instead of its name"))
+}
+
+func sandboxFailed(claim *sandbox.SandboxClaim) error {
+	ready := v1alpha1.ReadyCondition(claim.Status.Conditions)
+	remedy := "delete the claim and acquire again once the cause is fixed"
+	if !v1alpha1.WrittenByAcquire(claim.Status.Conditions) {
+		remedy = "delete it and create it again"
+	}
+	return refusal.New(v1alpha1.StatusReasonSandboxFailed, claim.Name, "sandbox %s failed (%s): %s; %s", claim.Name, ready.Reason, ready.Message, remedy)
+}
+
+func ended(name, why string) error {
+	return refusal.New(v1alpha1.StatusReasonSandboxEnded, name, "sandbox %s has ended: %s; acquire without mustExist to create it again", name, why)
+}
+
+// acquireOperation is the operation in the error of stillBeingDeleted. It distinguishes the error from a timeout of etcd.
+const acquireOperation = "acquire"
+
+// stillBeingDeleted tells a caller to ask again, because the handle's earlier claim is not gone yet. It names the finalizers that others must remove.
+func stillBeingDeleted(claim *sandbox.SandboxClaim) error {
+	err := apierrors.NewServerTimeout(sandbox.Resource("sandboxclaims"), acquireOperation, retryAfterSeconds)
+	err.ErrStatus.Message = fmt.Sprintf("the earlier claim %s is still being deleted: ask again", claim.Name)
+	if others := othersFinalizers(claim); len(others) > 0 {
+		err.ErrStatus.Message = fmt.Sprintf("the earlier claim %s is being deleted, and still has the finalizers %s: try again when whoever set them has removed them",
+			claim.Name, strings.Join(others, ", "))
+	}
+	return err
+}
+
+func isStillBeingDeleted(err error) bool {
+	var answer apierrors.APIStatus
+	return apierrors.IsServerTimeout(err) && errors.As(err, &answer) && answer.Status().Details.Name == acquireOperation
+}
+
+// othersFinalizers are the finalizers that neither this server nor Kubernetes removes by itself.
+func othersFinalizers(claim *sandbox.SandboxClaim) []string {
+	var out []string
+	for _, finalizer := range claim.Finalizers {
+		switch finalizer {
+		case v1alpha1.FinalizerForeground, v1alpha1.FinalizerOrphan, metav1.FinalizerDeleteDependents, metav1.FinalizerOrphanDependents:
+		default:
+			out = append(out, finalizer)
+		}
+	}
+	return out
+}
