@@ -9,6 +9,7 @@ cd "$root"
 export GOBIN="$root/bin/codegen"
 export GOWORK=off # each module by itself, as whoever imports it gets it
 
+go -C hack mod download k8s.io/code-generator # a module that is not downloaded has no folder
 codegen=$(go -C hack list -m -f '{{.Dir}}' k8s.io/code-generator)
 # shellcheck disable=SC1091
 source "$codegen/kube_codegen.sh"
