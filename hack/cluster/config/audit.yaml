@@ -9,3 +9,6 @@ rules:
     namespaces: [sandbox-system]
   - level: Metadata
     users: ["system:serviceaccount:sandbox-system:sandbox-apiserver"]
+  # The controller that the benchmark compares it with, so that both pay for the log.
+  - level: Metadata
+    users: ["system:serviceaccount:agent-sandbox-system:agent-sandbox-controller"]
