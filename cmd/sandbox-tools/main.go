@@ -1,4 +1,5 @@
 // Command sandbox-tools gives any image commands and files over MCP: `prepare` copies it into a pod, and `serve` runs there.
+// It also does all work on a workspace volume, with `prepare`, `check`, `remove` and `promote`.
 // It refuses to need anything of the image, or to know Kubernetes.
 package main
 
@@ -10,11 +11,15 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
-const usage = "usage: sandbox-tools prepare [--install=DIR] | serve [--addr=:PORT] [--workdir=DIR] | --version"
+const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR]
+       sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]
+       sandbox-tools check|remove|promote --volume=DIR --task=JSON
+       sandbox-tools --version`
 
 func main() {
 	if len(os.Args) < 2 {
@@ -23,10 +28,8 @@ func main() {
 	flags := flag.NewFlagSet(os.Args[1], flag.ExitOnError)
 	var run func() error
 	switch flags.Name() {
-	case "prepare":
-		folder := flags.String("install", "/.omnia", "folder to copy this program to")
-		log := flags.String("termination-log", "/dev/termination-log", "file to write the cause of a failure to")
-		run = func() error { return toolserver.Prepare(*folder, *log) }
+	case task.CommandPrepare, task.CommandCheck, task.CommandRemove, task.CommandPromote:
+		run = taskCommand(flags)
 	case "serve":
 		addr := flags.String("addr", ":8080", "address to serve /mcp and /healthz on")
 		workdir := flags.String("workdir", os.TempDir(), "folder where commands and relative paths start")

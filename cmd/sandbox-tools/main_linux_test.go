@@ -40,6 +40,8 @@ func TestProgram(t *testing.T) {
 	t.Run("command lines", p.commandLines)
 	t.Run("prepare, also while the copy runs: one working copy", p.prepares)
 	t.Run("prepare fails: a termination message", p.failsToPrepare)
+	t.Run("tasks: an answer, and the details as the only output", p.answersTasks)
+	t.Run("SIGTERM during a task: no answer", p.diesWithoutAnswer)
 	t.Run("PID 1: reaps orphans and keeps exit codes", p.reaps)
 	t.Run("SIGTERM: answers the running call and ends", p.terminates)
 	t.Run("floods of output: memory is bounded", p.boundsMemory)
@@ -89,7 +91,8 @@ func (p program) commandLines(t *testing.T) {
 	for line, want := range map[string]struct {
 		says string
 		code int
-	}{"--version": {version.Version, 0}, "--help": {usage, 0}, "": {usage, 2}, "dance": {usage, 2}, "serve now": {usage, 2}, "serve --port=1": {"-addr", 2}} {
+	}{"--version": {version.Version, 0}, "--help": {usage, 0}, "": {usage, 2}, "dance": {usage, 2}, "serve now": {usage, 2}, "serve --port=1": {"-addr", 2},
+		"prepare": {usage, 2}, "promote --volume=/": {usage, 2}, "prepare --install=/ --task={}": {usage, 2}, "check --install=/": {"-task", 2}} {
 		out, code := p.run(strings.Fields(line)...)
 		assert.Contains(t, out, want.says, line)
 		assert.Equal(t, want.code, code, line)
@@ -97,10 +100,11 @@ func (p program) commandLines(t *testing.T) {
 }
 
 func (p program) prepares(t *testing.T) {
-	folder := t.TempDir()
+	folder, log := t.TempDir(), filepath.Join(t.TempDir(), "log")
 	for range 2 {
-		out, code := p.run("prepare", "--install="+folder, "--termination-log="+folder+"/log")
+		out, code := p.run("prepare", "--install="+folder, "--termination-log="+log)
 		require.Zero(t, code, out)
+		assert.Equal(t, "{}", contentOf(t, log))
 		_, url := program(folder+"/sandbox-tools").serve(t, nil)
 		assert.Equal(t, "ok\n", answer(http.Get(url+"/healthz")))
 	}

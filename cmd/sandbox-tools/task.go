@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"os"
+	"runtime/debug"
+	"syscall"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/files"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
+)
+
+const (
+	// A workspace pod has 512 MiB and 15 minutes. The rest of that time is for placing the files and for answering.
+	workspacePodMemory = 384 << 20
+	workspacePodTime   = 12 * time.Minute
+	// prepare runs within the limits of a class, which may be 64 MiB.
+	prepareMemory = 32 << 20
+)
+
+// taskCommand declares the flags of a command that answers by its termination message, and returns what runs it.
+func taskCommand(flags *flag.FlagSet) func() error {
+	volume := flags.String("volume", "", "folder at which the workspace volume is mounted")
+	taskJSON := flags.String("task", "", "what to do on the volume, as JSON")
+	log := flags.String("termination-log", "/dev/termination-log", "file to write the answer to")
+	var install string
+	if flags.Name() == task.CommandPrepare {
+		flags.StringVar(&install, "install", "", "folder to copy this program to")
+	}
+	return func() error {
+		if (*volume == "") != (*taskJSON == "") || *volume == "" && install == "" {
+			exit(2, usage)
+		}
+		if install != "" {
+			if err := toolserver.Prepare(install, *log); err != nil {
+				return err
+			}
+		}
+		var answer task.Answer
+		var details task.Details
+		if *volume != "" {
+			answer, details = runTask(flags.Name(), *volume, *taskJSON)
+		}
+		return report(answer, details, *log)
+	}
+}
+
+// runTask handles no signal. SIGTERM ends the process without an answer, as any kill does, and the task can be run again.
+func runTask(command, volume, taskJSON string) (task.Answer, task.Details) {
+	syscall.Umask(0) // A directory then has its mode even if the process is killed right after creating it.
+	if command == task.CommandPrepare {
+		debug.SetMemoryLimit(prepareMemory)
+		return files.Run(context.Background(), command, volume, []byte(taskJSON))
+	}
+	debug.SetMemoryLimit(workspacePodMemory)
+	ctx, cancel := context.WithTimeout(context.Background(), workspacePodTime)
+	defer cancel()
+	return files.Run(ctx, command, volume, []byte(taskJSON))
+}
+
+// report writes the details first, so that they are in the log whenever there is an answer.
+func report(answer task.Answer, details task.Details, terminationLog string) error {
+	message, err := json.Marshal(answer)
+	err = errors.Join(err, json.NewEncoder(os.Stdout).Encode(details), os.WriteFile(terminationLog, message, 0o644))
+	if err == nil && answer.Reason != "" {
+		// Nothing goes to stderr. A container's log merges the two streams in any order, and the details must be its first line.
+		os.Exit(1)
+	}
+	return err
+}

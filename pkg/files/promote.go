@@ -1,0 +1,274 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"path"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+)
+
+// What lies in a promotion's own directory.
+const (
+	newDir       = "new"      // the content that is still to be placed
+	wasDir       = "was"      // what the project held, for an undo
+	manifestFile = "manifest" // the work directory's next manifest
+	planFile     = "plan"     // if it exists, the promotion is committed
+	doneFile     = "done"     // the final result
+	partialFile  = "partial"  // the plan or the result, while it is written
+)
+
+var (
+	errLocked      = refuse(task.ReasonFileError, "another promotion into the project is still running: wait for it to end")
+	errAbandoned   = refuse(task.ReasonAbandoned, "the promotion was given up before it changed the project: ask for it again")
+	errTooSlow     = refuse(task.ReasonTooLarge, "comparing and copying took too long, and nothing was changed: exclude large directories")
+	errPlanChanged = refuse(task.ReasonPlanChanged, "files have changed since the preview, so nothing was promoted: preview again")
+)
+
+type promotion struct {
+	task.Promote
+	volume volume
+	home   dir // its own directory
+}
+
+func promote(ctx context.Context, v volume, t task.Promote) result {
+	p := &promotion{Promote: t, volume: v, home: noDir}
+	if err := p.validate(); err != nil {
+		return failure(err)
+	}
+	run := p.runLocked
+	if t.Preview {
+		run = p.preview
+	}
+	r, err := run(ctx)
+	if err != nil {
+		r = failure(explainDeadline(err))
+		r.Answer.Again = is(err, errLocked, context.Canceled) || !t.Preview && p.mayBeCommitted()
+	}
+	return r
+}
+
+func explainDeadline(err error) error {
+	if is(err, context.DeadlineExceeded) {
+		return errTooSlow
+	}
+	return err
+}
+
+func (p *promotion) validate() error {
+	isID := func(id string) bool { return directlyIn(task.Promotions+"/"+id, task.Promotions) }
+	switch {
+	case !isProject(p.Project) || p.Content != "" && !validPath(p.Content):
+		return invalidTask("%q in %q cannot be a project", p.Project, p.Content)
+	case !isID(p.ID) && !p.Preview:
+		return invalidTask("%q cannot be the ID of a promotion", p.ID)
+	case p.FinishOnly, p.Undo == "" && isWorkDirectory(p.Directory), p.Directory == "" && isID(p.Undo):
+		return nil
+	}
+	return invalidTask("it must name either the directory of a sandbox or a session, or a promotion to undo")
+}
+
+// mayBeCommitted is false only if there is certainly no plan.
+func (p *promotion) mayBeCommitted() bool {
+	home, err := p.volume.open(p.Content, path.Join(task.Promotions, p.ID))
+	if err != nil {
+		return !isAbsent(err)
+	}
+	defer home.close()
+	found, err := home.has(planFile)
+	return found || err != nil
+}
+
+func (p *promotion) preview(ctx context.Context) (result, error) {
+	if p.FinishOnly {
+		return result{}, errAbandoned
+	}
+	planned, _, err := p.makePlan(ctx, noDir, 0)
+	if err != nil {
+		return result{}, err
+	}
+	return planned.report(), nil
+}
+
+// runLocked returns the final result as it is stored, or the error that kept it from storing one.
+func (p *promotion) runLocked(ctx context.Context) (result, error) {
+	promotions, err := p.volume.ensure(p.Content, task.Promotions)
+	if err != nil {
+		return result{}, err
+	}
+	defer promotions.close()
+	if p.home, err = promotions.ensure(p.ID); err != nil {
+		return result{}, volumeNotWritable(err)
+	}
+	defer p.home.close()
+	lock, lockErr := promotions.lock("."+checksum(p.Project)+".lock", unix.LOCK_NB)
+	if lockErr == nil {
+		defer release(lock)
+	} else if is(lockErr, unix.EWOULDBLOCK) {
+		lockErr = errLocked
+	}
+	if r, err := readResult(p.home); !isMissing(err) { // A final result holds whoever has the lock by now.
+		return r, err
+	} else if lockErr != nil {
+		return result{}, lockErr
+	}
+
+	planned, err := readPlan(p.home)
+	resumed := !isMissing(err)
+	if !resumed {
+		if planned, err = p.commit(ctx); err != nil && !is(err, context.Canceled) && !p.mayBeCommitted() {
+			return p.giveUp(context.WithoutCancel(ctx), planned, err)
+		}
+	}
+	if err != nil {
+		return result{}, err
+	}
+	return p.finish(context.WithoutCancel(ctx), planned, resumed)
+}
+
+// commit stages the changes and stores their plan. If it refuses a plan, it returns that too.
+func (p *promotion) commit(ctx context.Context) (*plan, error) {
+	if p.FinishOnly {
+		return nil, errAbandoned
+	}
+	if err := p.discardStaged(ctx); err != nil {
+		return nil, err
+	}
+	dirs := cursor{root: p.home}
+	defer dirs.close()
+	if _, err := dirs.ensure(wasDir); err != nil {
+		return nil, err
+	}
+	staged, err := dirs.ensure(newDir)
+	if err != nil {
+		return nil, err
+	}
+	created, err := staged.self()
+	if err != nil {
+		return nil, err
+	}
+	planned, base, err := p.makePlan(ctx, staged, created.ctime)
+	if err != nil {
+		return nil, err
+	}
+	if p.Expect != "" && p.Expect != planned.Digest {
+		return planned, errPlanChanged
+	}
+	if err := planned.refuseConflicts(); err != nil && !p.KeepBoth {
+		return planned, err
+	}
+	if err := cmp.Or(p.stageManifest(planned, base), ctx.Err()); err != nil {
+		return nil, err
+	}
+	return planned, p.publish(planFile, planned, planned.steps)
+}
+
+func (p *promotion) stageManifest(planned *plan, base *manifest) error {
+	if planned.Directory == "" {
+		return nil
+	}
+	// If the directory was being removed while it was read, the files that it lacked were not removed by the agent.
+	if current, err := p.isBaseCurrent(planned); !current {
+		return cmp.Or(err, p.directoryGone())
+	}
+	return writeManifest(p.home, manifestFile, p.Project, base.encode)
+}
+
+// isBaseCurrent reports whether the work directory is still there, with the manifest that the plan was made from.
+func (p *promotion) isBaseCurrent(planned *plan) (bool, error) {
+	d, err := p.volume.open(p.Content, planned.Directory)
+	if err != nil {
+		return false, ignore(err, unix.ENOENT, unix.ENOTDIR)
+	}
+	d.close()
+	manifests, err := p.volume.ensure(p.Content, manifestsOf(planned.Directory))
+	if err != nil {
+		return false, err
+	}
+	defer manifests.close()
+	header, err := readManifestHeader(manifests, path.Base(planned.Directory))
+	return err == nil && header.Revision == planned.BaseRevision, err
+}
+
+// finish does all that follows the commit point.
+func (p *promotion) finish(ctx context.Context, planned *plan, resumed bool) (result, error) {
+	if resumed { // The earlier run may have been killed before the plan's name was durable.
+		if err := p.home.flush("."); err != nil {
+			return result{}, err
+		}
+	}
+	if err := p.place(ctx, planned, resumed); err != nil {
+		return result{}, projectNotWritable(err)
+	}
+	if err := p.rebase(planned); err != nil {
+		return result{}, err
+	}
+	return p.conclude(planned.report())
+}
+
+// rebase installs the next manifest, unless an earlier run has done that or somebody has written a newer one.
+func (p *promotion) rebase(planned *plan) error {
+	if staged, err := p.home.has(manifestFile); !staged {
+		return err
+	}
+	if current, err := p.isBaseCurrent(planned); !current {
+		return err
+	}
+	manifests, err := p.volume.open(p.Content, manifestsOf(planned.Directory))
+	if err != nil {
+		return err
+	}
+	defer manifests.close()
+	return p.home.rename(manifestFile, manifests, path.Base(planned.Directory))
+}
+
+// giveUp ends a promotion that is not committed. The staged files go first, which makes room for the result on a full volume.
+func (p *promotion) giveUp(ctx context.Context, refused *plan, cause error) (r result, err error) {
+	if refused != nil {
+		r = refused.report()
+	}
+	r.fail(explainDeadline(cause))
+	if err := p.discardStaged(ctx); err != nil {
+		return result{}, err
+	}
+	return p.conclude(r)
+}
+
+func (p *promotion) discardStaged(ctx context.Context) error {
+	return cmp.Or(p.home.removeAll(ctx, newDir), p.home.rmdir(wasDir), p.home.unlink(manifestFile), p.home.unlink(partialFile))
+}
+
+func (p *promotion) conclude(r result) (result, error) {
+	r.fit()
+	return r, p.publish(doneFile, r, nil)
+}
+
+func readResult(home dir) (r result, err error) {
+	err = readLines[step](home, doneFile, &r, nil)
+	return r, err
+}
+
+// publish writes a file that gets its name only when it is durable, together with all that was written before it.
+func (p *promotion) publish(name string, header any, steps []*step) error {
+	err := writeLines(p.home, partialFile, header, func(lines *json.Encoder) error {
+		for _, s := range steps {
+			if err := lines.Encode(s); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return cmp.Or(err, p.home.unlink(partialFile))
+	}
+	if err := p.home.flushVolume(); err != nil {
+		return err
+	}
+	if err := p.home.rename(partialFile, p.home, name); err != nil {
+		return err
+	}
+	return p.home.flush(".")
+}

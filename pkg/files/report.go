@@ -1,0 +1,75 @@
+package files
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+)
+
+// digest identifies what the steps do to which content. Times, slots, skipped paths and the promotion's number have no part in it.
+func (p *plan) digest() string {
+	hash := sha256.New()
+	for _, s := range p.steps {
+		fmt.Fprintln(hash, len(s.Path), s.Path, s.Conflict != "", s.Before.Kind, s.Before.executable(), s.Before.Size, s.Before.Sum,
+			s.After.Kind, s.After.executable(), s.After.Sum)
+	}
+	return hex.EncodeToString(hash.Sum(nil))
+}
+
+// report counts and lists the steps: before they are placed as they are planned, and afterwards as they turned out.
+func (p *plan) report() result {
+	r := result{Answer: task.Answer{Digest: p.Digest, Skipped: p.SkippedCount}}
+	var conflicts, changes []task.Change
+	for _, s := range p.steps {
+		if s.applied {
+			r.Applied = append(r.Applied, s.Slot)
+		}
+		r.Answer.Bytes += s.After.Size
+		list := func(to *[]task.Change, count *int32, action string) {
+			if *count++; len(*to) < task.MaxChanges {
+				*to = append(*to, task.Change{Path: printable(s.Path), Action: action, Note: s.note()})
+			}
+		}
+		switch {
+		case s.Conflict != "":
+			list(&conflicts, &r.Answer.Conflicts, task.ActionConflict)
+		case s.Before.isLeaf() && s.After.isLeaf():
+			list(&changes, &r.Answer.Changed, task.ActionChanged)
+		case s.After.isLeaf():
+			list(&changes, &r.Answer.Added, task.ActionAdded)
+		case s.Before.isLeaf():
+			list(&changes, &r.Answer.Removed, task.ActionRemoved)
+		}
+	}
+	r.Details.Changes = slices.Concat(conflicts, changes, p.Skipped)
+	return r
+}
+
+func (s *step) note() string {
+	if s.beside != "" {
+		return s.Conflict + "; the promoted version is " + printable(s.beside)
+	}
+	return s.Conflict
+}
+
+// refuseConflicts returns nil if the plan has no conflict.
+func (p *plan) refuseConflicts() error {
+	const named = 10
+	var names []string
+	for _, s := range p.steps {
+		if s.Conflict != "" {
+			names = append(names, quote(s.Path))
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	} else if len(names) > named {
+		names = append(names[:named], fmt.Sprintf("and %d more", len(names)-named))
+	}
+	return refuse(task.ReasonConflicts, "nothing was changed, because the project has other changes to %s: "+
+		"set conflicts to KeepBoth to keep both versions, or exclude these paths", strings.Join(names, ", "))
+}

@@ -1,0 +1,73 @@
+package task
+
+// Why a task was not done.
+const (
+	ReasonMountNotFound     = "MountNotFound"
+	ReasonInvalidMount      = "InvalidMount"
+	ReasonVolumeNotWritable = "VolumeNotWritable"
+	ReasonVolumeFull        = "VolumeFull"
+	ReasonTooLarge          = "TooLarge"
+	ReasonConflicts         = "Conflicts"
+	ReasonPlanChanged       = "PlanChanged"
+	// ReasonProjectNotWritable says that a link is on the project's path, or that one of its directories may not be written.
+	ReasonProjectNotWritable = "ProjectNotWritable"
+	// ReasonFilesGone says that the directory to promote, or what an undo needs, is no longer on the volume.
+	ReasonFilesGone = "FilesGone"
+	ReasonAbandoned = "Abandoned"
+	// ReasonFileError is any other error of the file system.
+	ReasonFileError = "FileError"
+)
+
+const (
+	// MaxAnswer is how many bytes of a termination message the kubelet keeps.
+	MaxAnswer = 4096
+	// MaxDetails is how many bytes of a container's log the server reads.
+	MaxDetails = 256 << 10
+	// MaxChanges is how many changes Details lists.
+	MaxChanges = 256
+)
+
+// Answer is how a task ended. As JSON it is at most MaxAnswer bytes long.
+type Answer struct {
+	// Reason is empty if the task was done. Message then is empty too, and otherwise tells a user what happened and what to do.
+	Reason  string `json:"reason,omitempty"`
+	Message string `json:"message,omitempty"`
+	// Again says that a promotion has not ended and must be run again: it is past its commit point, or another run holds the lock.
+	Again bool `json:"again,omitempty"`
+	// Faulty are the indexes of the paths in which Check found a link, or which Remove could not remove. If a task has a Reason and
+	// no Faulty paths, nothing is known about any of its paths.
+	Faulty []int `json:"faulty,omitempty"`
+
+	// Digest identifies the changes of a promotion, and the figures count them. Directories are not counted.
+	Digest    string `json:"digest,omitempty"`
+	Added     int32  `json:"added,omitempty"`
+	Changed   int32  `json:"changed,omitempty"`
+	Removed   int32  `json:"removed,omitempty"`
+	Skipped   int32  `json:"skipped,omitempty"`
+	Conflicts int32  `json:"conflicts,omitempty"`
+	Bytes     int64  `json:"bytes,omitempty"`
+}
+
+// Details is what has no room in an Answer. It is the first line of the container's log, as JSON of less than MaxDetails bytes.
+type Details struct {
+	// Changes are those of a promotion, conflicts first.
+	Changes []Change `json:"changes,omitempty"`
+	// Directories are those that Check and Remove leave in Sandboxes, Sessions and Promotions, as many as there is room for.
+	Directories []string `json:"directories,omitempty"`
+}
+
+// Change is what a promotion does to one path.
+type Change struct {
+	Path   string `json:"path"`
+	Action string `json:"action"`
+	Note   string `json:"note,omitempty"`
+}
+
+// The actions of a Change.
+const (
+	ActionAdded    = "Added"
+	ActionChanged  = "Changed"
+	ActionRemoved  = "Removed"
+	ActionSkipped  = "Skipped"
+	ActionConflict = "Conflict"
+)

@@ -1,0 +1,83 @@
+// Package task holds what the server asks of sandbox-tools on a workspace volume, and what that answers. A task travels as JSON in
+// the flag --task of a container, and the answer as its termination message. The package touches no file, so that the server, which
+// imports it, contains no code that could.
+package task
+
+import "path"
+
+// The commands of sandbox-tools that take a task.
+const (
+	CommandPrepare = "prepare"
+	CommandCheck   = "check"
+	CommandRemove  = "remove"
+	CommandPromote = "promote"
+)
+
+// The directories of a workspace's content that belong to the server. Nothing outside them is ever removed.
+const (
+	Sandboxes  = "sandboxes"
+	Sessions   = "sessions"
+	Promotions = Sandboxes + "/.promotions"
+)
+
+// ManifestOf returns where the manifest lies of the project that was copied into a sandbox's or a session's directory.
+func ManifestOf(directory string) string {
+	return path.Join(path.Dir(directory), ".base", path.Base(directory))
+}
+
+// Limits bound what is copied, compared and promoted.
+type Limits struct {
+	// Files and Bytes are the size of the largest project.
+	Files int64 `json:"files"`
+	Bytes int64 `json:"bytes"`
+	// Changes is how many files one promotion may change.
+	Changes int64 `json:"changes"`
+}
+
+// Prepare makes a directory ready to be mounted.
+type Prepare struct {
+	// Content is where the workspace's content lies on the volume, and empty for its root. All other paths are relative to it.
+	Content string `json:"content,omitempty"`
+	Path    string `json:"path"`
+	// MustExist refuses a missing directory, which is otherwise created.
+	MustExist bool `json:"mustExist,omitempty"`
+	// CopyFrom is the project that a new directory begins as a copy of.
+	CopyFrom string `json:"copyFrom,omitempty"`
+	Limits   Limits `json:"limits,omitzero"`
+}
+
+// Check finds out which of the paths lead through a link, or through anything else that is no directory.
+type Check struct {
+	Content string   `json:"content,omitempty"`
+	Paths   []string `json:"paths"`
+}
+
+// Remove removes directories that lie directly in Sandboxes, Sessions or Promotions, each with its manifest.
+type Remove struct {
+	Content string   `json:"content,omitempty"`
+	Paths   []string `json:"paths"`
+}
+
+// Promote brings what was changed in a directory into a project, or takes an earlier promotion back.
+type Promote struct {
+	Content string `json:"content,omitempty"`
+	Project string `json:"project"`
+	// ID names the promotion's own directory in Promotions. A second run with the same ID goes on where the first one stopped.
+	ID string `json:"id"`
+	// Number ends the name of a file that is put beside a conflicting one.
+	Number int64 `json:"number,omitempty"`
+	// Directory holds the work to promote, and Undo is the ID of the promotion to take back. One of them is set.
+	Directory string `json:"directory,omitempty"`
+	Undo      string `json:"undo,omitempty"`
+	// Preview only tells what would change, and writes nothing.
+	Preview bool `json:"preview,omitempty"`
+	// Expect is the digest of a preview. Any other changes are refused.
+	Expect string `json:"expect,omitempty"`
+	// KeepBoth puts the directory's file beside a conflicting one. Without it a conflict refuses the whole promotion.
+	KeepBoth bool `json:"keepBoth,omitempty"`
+	// Exclude leaves out paths, and names without a slash at any depth.
+	Exclude []string `json:"exclude,omitempty"`
+	// FinishOnly begins nothing: a promotion that is past its commit point is finished, and any other ends as Abandoned.
+	FinishOnly bool   `json:"finishOnly,omitempty"`
+	Limits     Limits `json:"limits"`
+}
