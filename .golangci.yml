@@ -23,7 +23,7 @@ linters:
     - unused
     - usetesting
   settings:
-    # The design's arrows run one way: cmd, pkg/apiserver, registry, apis; pkg/controller, lifecycle, hostobjects and explain, apis.
+    # The design's arrows run one way: cmd, pkg/apiserver, registry, apis; pkg/controller, lifecycle, mounts, hostobjects and explain, apis.
     depguard:
       rules:
         pure:
@@ -32,19 +32,20 @@ linters:
             - "**/pkg/lifecycle/**"
             - "**/pkg/hostobjects/**"
             - "**/pkg/explain/**"
+            - "**/pkg/mounts/**"
           deny:
             - pkg: k8s.io/client-go
-              desc: lifecycle, hostobjects and explain are pure; whoever calls them reads and writes
+              desc: lifecycle, mounts, hostobjects and explain are pure; whoever calls them reads and writes
             - pkg: sigs.k8s.io/controller-runtime
-              desc: lifecycle, hostobjects and explain are pure; whoever calls them reads and writes
+              desc: lifecycle, mounts, hostobjects and explain are pure; whoever calls them reads and writes
             - pkg: github.com/altairalabs/omnia-sandboxes/generated
-              desc: lifecycle, hostobjects and explain take objects, not clients
+              desc: lifecycle, mounts, hostobjects and explain take objects, not clients
             - pkg: github.com/altairalabs/omnia-sandboxes/registry
-              desc: lifecycle, hostobjects and explain stand below registry
+              desc: lifecycle, mounts, hostobjects and explain stand below registry
             - pkg: github.com/altairalabs/omnia-sandboxes/pkg/apiserver
-              desc: lifecycle, hostobjects and explain stand below the server
+              desc: lifecycle, mounts, hostobjects and explain stand below the server
             - pkg: github.com/altairalabs/omnia-sandboxes/pkg/controller
-              desc: lifecycle, hostobjects and explain stand below the controller
+              desc: lifecycle, mounts, hostobjects and explain stand below the controller
         apis:
           list-mode: lax
           files:
@@ -97,7 +98,7 @@ linters:
       forbid:
         - pattern: ^time\.(Now|Since|Until)$
           pkg: ^time$
-          msg: lifecycle, hostobjects and explain read no clock; take the time as an argument
+          msg: lifecycle, mounts, hostobjects and explain read no clock; take the time as an argument
     modernize:
       disable:
         - newexpr # ptr.To is what everything around Kubernetes says.
@@ -116,7 +117,7 @@ linters:
       - zz_generated
     rules:
       # The clock is forbidden where decisions are pure, and nowhere else.
-      - path-except: ^pkg/(lifecycle|hostobjects|explain)/
+      - path-except: ^pkg/(lifecycle|hostobjects|explain|mounts)/
         linters: [forbidigo]
 formatters:
   enable:

@@ -60,10 +60,14 @@ unit: ## Test the packages, each for itself
 	go test ./... ./hack/... ./test/bench/... ./test/framework/... ./test/images/... ./test/judge/... ./test/measure/... ./test/meter/... ./test/report/... ./test/soak/...
 	GOWORK=off go -C hack/release test -timeout 20m ./...
 
-FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxClass FuzzValidateSandboxClaim
+FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxSync FuzzValidateSandboxClass FuzzValidateSandboxClaim
 .PHONY: fuzz
 fuzz: ## Send random bodies to what decodes and validates them, each kind for FUZZ_TIME=10m
 	for target in $(FUZZ_TARGETS); do go test ./apis/sandbox/validation -run='^$$' -fuzz="^$$target\$$" -fuzztime=$(or $(FUZZ_TIME),10m) || exit 1; done
+
+.PHONY: test-files
+test-files: ## Kill copies, promotions and undos between system calls, and count what was lost (KILLS=5000; SEED=n to replay)
+	go test -count=1 -timeout 60m -v ./pkg/files -run='^TestKills' -kills=$(or $(KILLS),5000) $(if $(SEED),-seed=$(SEED))
 
 .PHONY: integration
 integration: test-cluster ## Test the server behind a real aggregator, with fake nodes

@@ -28,7 +28,9 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SandboxPool{}, &SandboxPoolList{},
 		&SandboxClass{}, &SandboxClassList{},
 		&ClusterSandboxClass{}, &ClusterSandboxClassList{},
-		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxProxyOptions{},
+		&WorkspaceDirectory{}, &WorkspaceDirectoryList{},
+		&ProjectVersion{}, &ProjectVersionList{},
+		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxProxyOptions{},
 	)
 	return nil
 }

@@ -39,6 +39,7 @@ type SandboxAcquireStatus struct {
 	ClaimUID          types.UID
 	Phase             Phase
 	Addresses         map[string]string
+	Mount             *SandboxMount
 	Created           bool
 	Reason            string
 	Message           string

@@ -29,6 +29,7 @@ type SandboxSpec struct {
 	ClassRef        ClassReference
 	Class           SandboxClassSpec
 	ToolsImage      string
+	Workspace       *SandboxWorkspace
 	ClaimRef        *ClaimReference
 }
 

@@ -53,6 +53,18 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.FilesystemApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("HTTPGet"):
 		return &sandboxv1alpha1.HTTPGetApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("PreviousMount"):
+		return &sandboxv1alpha1.PreviousMountApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ProjectChange"):
+		return &sandboxv1alpha1.ProjectChangeApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ProjectVersion"):
+		return &sandboxv1alpha1.ProjectVersionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ProjectVersionSpec"):
+		return &sandboxv1alpha1.ProjectVersionSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ProjectVersionStatus"):
+		return &sandboxv1alpha1.ProjectVersionStatusApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("PromotionOptions"):
+		return &sandboxv1alpha1.PromotionOptionsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Readiness"):
 		return &sandboxv1alpha1.ReadinessApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("RequestedBy"):
@@ -81,16 +93,30 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxStatus"):
 		return &sandboxv1alpha1.SandboxStatusApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxWorkspace"):
+		return &sandboxv1alpha1.SandboxWorkspaceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ScratchVolume"):
 		return &sandboxv1alpha1.ScratchVolumeApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SessionMissing"):
+		return &sandboxv1alpha1.SessionMissingApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ToolServer"):
 		return &sandboxv1alpha1.ToolServerApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("VersionReference"):
+		return &sandboxv1alpha1.VersionReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("View"):
 		return &sandboxv1alpha1.ViewApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("WaitLease"):
 		return &sandboxv1alpha1.WaitLeaseApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("WorkspaceDirectory"):
+		return &sandboxv1alpha1.WorkspaceDirectoryApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("WorkspaceDirectorySpec"):
+		return &sandboxv1alpha1.WorkspaceDirectorySpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("WorkspaceDirectoryStatus"):
+		return &sandboxv1alpha1.WorkspaceDirectoryStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("WorkspaceMount"):
 		return &sandboxv1alpha1.WorkspaceMountApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("WorkspaceVolume"):
+		return &sandboxv1alpha1.WorkspaceVolumeApplyConfiguration{}
 
 	}
 	return nil

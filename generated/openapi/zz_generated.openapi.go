@@ -42,6 +42,13 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.EnvVar{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_EnvVar(ref),
 		v1alpha1.Filesystem{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Filesystem(ref),
 		v1alpha1.HTTPGet{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref),
+		v1alpha1.PreviousMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviousMount(ref),
+		v1alpha1.ProjectChange{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectChange(ref),
+		v1alpha1.ProjectVersion{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersion(ref),
+		v1alpha1.ProjectVersionList{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionList(ref),
+		v1alpha1.ProjectVersionSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref),
+		v1alpha1.ProjectVersionStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref),
+		v1alpha1.PromotionOptions{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref),
 		v1alpha1.Readiness{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Readiness(ref),
 		v1alpha1.ReleasedClaim{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReleasedClaim(ref),
 		v1alpha1.RequestedBy{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestedBy(ref),
@@ -68,14 +75,25 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxReleaseStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseStatus(ref),
 		v1alpha1.SandboxSpec{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref),
 		v1alpha1.SandboxStatus{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref),
+		v1alpha1.SandboxSync{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSync(ref),
+		v1alpha1.SandboxSyncSpec{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref),
+		v1alpha1.SandboxSyncStatus{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref),
 		v1alpha1.SandboxTouch{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouch(ref),
 		v1alpha1.SandboxTouchSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref),
 		v1alpha1.SandboxTouchStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref),
+		v1alpha1.SandboxWorkspace{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref),
 		v1alpha1.ScratchVolume{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref),
+		v1alpha1.SessionMissing{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionMissing(ref),
 		v1alpha1.ToolServer{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref),
+		v1alpha1.VersionReference{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_VersionReference(ref),
 		v1alpha1.View{}.OpenAPIModelName():                             schema_omnia_sandboxes_apis_sandbox_v1alpha1_View(ref),
 		v1alpha1.WaitLease{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_WaitLease(ref),
+		v1alpha1.WorkspaceDirectory{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectory(ref),
+		v1alpha1.WorkspaceDirectoryList{}.OpenAPIModelName():           schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectoryList(ref),
+		v1alpha1.WorkspaceDirectorySpec{}.OpenAPIModelName():           schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectorySpec(ref),
+		v1alpha1.WorkspaceDirectoryStatus{}.OpenAPIModelName():         schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectoryStatus(ref),
 		v1alpha1.WorkspaceMount{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceMount(ref),
+		v1alpha1.WorkspaceVolume{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceVolume(ref),
 		v1.ContainerResourceMetricSource{}.OpenAPIModelName():          schema_k8sio_api_autoscaling_v1_ContainerResourceMetricSource(ref),
 		v1.ContainerResourceMetricStatus{}.OpenAPIModelName():          schema_k8sio_api_autoscaling_v1_ContainerResourceMetricStatus(ref),
 		v1.CrossVersionObjectReference{}.OpenAPIModelName():            schema_k8sio_api_autoscaling_v1_CrossVersionObjectReference(ref),
@@ -1307,6 +1325,491 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref common.ReferenceCa
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviousMount(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "PreviousMount is what a handle mounted before.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"mount": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mount is the mount.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxMount{}.OpenAPIModelName()),
+						},
+					},
+					"declaredBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "declaredBy is the user who declared it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"mount"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxMount{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectChange(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ProjectChange is what a promotion does to one path.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"path": {
+						SchemaProps: spec.SchemaProps{
+							Description: "path is relative to the project.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"action": {
+						SchemaProps: spec.SchemaProps{
+							Description: "action is Added, Changed, Removed, Skipped or Conflict.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"note": {
+						SchemaProps: spec.SchemaProps{
+							Description: "note says why it is skipped, or what the conflict is.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"path", "action"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersion(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ProjectVersion is one promotion of a sandbox's work into a project, or the preview of one. The server alone writes it. While it exists, a completed promotion can be undone, and a failed one retried.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. Its name ends with its number.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec says what is promoted. It is immutable.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ProjectVersionSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is what the server reports.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ProjectVersionStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ProjectVersionSpec{}.OpenAPIModelName(), v1alpha1.ProjectVersionStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ProjectVersionList is a list of ProjectVersions.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the ProjectVersions.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ProjectVersion{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ProjectVersion{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ProjectVersionSpec says what is promoted.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"project": {
+						SchemaProps: spec.SchemaProps{
+							Description: "project is the project's directory, relative to the workspace's content.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"number": {
+						SchemaProps: spec.SchemaProps{
+							Description: "number counts the project's versions from 1. A preview has none.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"cause": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cause is Asked, Idle, Released, Undo or Retry.\n\nPossible enum values:\n - `\"Asked\"` means that somebody called sync.\n - `\"Idle\"` means that the claim was about to end because nobody used it.\n - `\"Released\"` means that the claim was about to end because its conversation had.\n - `\"Retry\"` means that a version that failed or was refused is tried again.\n - `\"Undo\"` means that an earlier version is taken back.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Asked", "Idle", "Released", "Retry", "Undo"},
+						},
+					},
+					"volume": {
+						SchemaProps: spec.SchemaProps{
+							Description: "volume is where the project is stored.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.WorkspaceVolume{}.OpenAPIModelName()),
+						},
+					},
+					"claimRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimRef names the claim whose work is promoted; unset for an undo.",
+							Ref:         ref(v1alpha1.ClaimReference{}.OpenAPIModelName()),
+						},
+					},
+					"directory": {
+						SchemaProps: spec.SchemaProps{
+							Description: "directory holds that work. It is relative to the workspace's content.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"due": {
+						SchemaProps: spec.SchemaProps{
+							Description: "due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"of": {
+						SchemaProps: spec.SchemaProps{
+							Description: "of names the version that is taken back or tried again.",
+							Ref:         ref(v1alpha1.VersionReference{}.OpenAPIModelName()),
+						},
+					},
+					"requestedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "requestedBy is copied from the claim. It is not a credential.",
+							Ref:         ref(v1alpha1.RequestedBy{}.OpenAPIModelName()),
+						},
+					},
+					"caller": {
+						SchemaProps: spec.SchemaProps{
+							Description: "caller is the authenticated user who called sync, undo or retry.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"preview": {
+						SchemaProps: spec.SchemaProps{
+							Description: "preview only tells what would change. Its ProjectVersion is deleted after an hour.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"expect": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expect is a preview's digest. If the changes are any others by now, the promotion is refused with PlanChanged.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"conflicts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` leaves the project's file, and puts the other beside it as <name>.conflict-<number>.\n - `\"Refuse\"` changes nothing at all.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"KeepBoth", "Refuse"},
+						},
+					},
+					"exclude": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "exclude leaves out up to 32 paths. A name without a slash, such as node_modules, is left out at any depth. A retry without it leaves out what its version did.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"project", "cause", "volume"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName(), v1alpha1.VersionReference{}.OpenAPIModelName(), v1alpha1.WorkspaceVolume{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ProjectVersionStatus is what the server reports of a promotion.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project, or that a preview lists them.\n - `\"Failed\"` means that an error stopped it. The project is untouched.\n - `\"Refused\"` means that the changes are not acceptable. The project is untouched.\n - `\"Running\"` means that its pod was started.\n - `\"Waiting\"` means that its turn has not come, or that its pod cannot start; the message says which.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Completed", "Failed", "Refused", "Running", "Waiting"},
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason says in one word why it is in that phase.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says it to a person, and what to do.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"queuedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "queuedAt is when it was asked for.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"endedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endedAt is when it became Completed, Refused or Failed.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"digest": {
+						SchemaProps: spec.SchemaProps{
+							Description: "digest identifies the changes. Pass a preview's as expect.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"added": {
+						SchemaProps: spec.SchemaProps{
+							Description: "added is how many files are new.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"changed": {
+						SchemaProps: spec.SchemaProps{
+							Description: "changed is how many files are replaced.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"removed": {
+						SchemaProps: spec.SchemaProps{
+							Description: "removed is how many files are taken away.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"skipped": {
+						SchemaProps: spec.SchemaProps{
+							Description: "skipped is how many paths are not promoted, such as pipes and links that lead outside.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"conflicts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "conflicts is how many files were changed on both sides.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"bytes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bytes is the size of the new and replaced files.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"changes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "changes lists up to 256 paths, conflicts first. It is empty if the log of the promotion's pod could not be read.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ProjectChange{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Complete, which is true once the phase is Completed.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ProjectChange{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "PromotionOptions say how a promotion is made.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"preview": {
+						SchemaProps: spec.SchemaProps{
+							Description: "preview only tells what would change. Its ProjectVersion is deleted after an hour.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"expect": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expect is a preview's digest. If the changes are any others by now, the promotion is refused with PlanChanged.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"conflicts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` leaves the project's file, and puts the other beside it as <name>.conflict-<number>.\n - `\"Refuse\"` changes nothing at all.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"KeepBoth", "Refuse"},
+						},
+					},
+					"exclude": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "exclude leaves out up to 32 paths. A name without a slash, such as node_modules, is left out at any depth. A retry without it leaves out what its version did.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Readiness(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -1549,7 +2052,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 					},
 					"declaration": {
 						SchemaProps: spec.SchemaProps{
-							Description: "declaration says what a new sandbox mounts. Not served yet: refused with NotYetSupported.",
+							Description: "declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header X-Omnia-Delegation names.",
 							Ref:         ref(v1alpha1.Declaration{}.OpenAPIModelName()),
 						},
 					},
@@ -1618,6 +2121,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							},
 						},
 					},
+					"mount": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mount is what the claim mounts; unset for scratch. Acquire such a handle with mustExist from now on.",
+							Ref:         ref(v1alpha1.SandboxMount{}.OpenAPIModelName()),
+						},
+					},
 					"created": {
 						SchemaProps: spec.SchemaProps{
 							Description: "created is true when this call created the claim.",
@@ -1651,6 +2160,8 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 				Required: []string{"created"},
 			},
 		},
+		Dependencies: []string{
+			v1alpha1.SandboxMount{}.OpenAPIModelName()},
 	}
 }
 
@@ -1972,14 +2483,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					},
 					"volumeSubPath": {
 						SchemaProps: spec.SchemaProps{
-							Description: "volumeSubPath is the directory of the claim's /workspace on the workspace volume.",
+							Description: "volumeSubPath is the directory of the claim's /workspace on the workspace volume. It is a report: a scratch directory changes when the Sandbox is replaced.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"lastSyncedVersion": {
 						SchemaProps: spec.SchemaProps{
-							Description: "lastSyncedVersion is the project version that this claim's work was last promoted to.",
+							Description: "lastSyncedVersion names the ProjectVersion that this claim's work was last promoted to.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2859,6 +3370,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 							Format:      "",
 						},
 					},
+					"workspace": {
+						SchemaProps: spec.SchemaProps{
+							Description: "workspace is the directory that it mounts; unset if the class has no filesystem.workspace.",
+							Ref:         ref(v1alpha1.SandboxWorkspace{}.OpenAPIModelName()),
+						},
+					},
 					"claimRef": {
 						SchemaProps: spec.SchemaProps{
 							Description: "claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other claim gets a used sandbox.",
@@ -2870,7 +3387,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName()},
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName()},
 	}
 }
 
@@ -2951,6 +3468,282 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 		},
 		Dependencies: []string{
 			metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSync(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSync starts a promotion and waits for its end. It is the body and the answer of sandboxclaims/{name}/sync, projectversions/{name}/undo and projectversions/{name}/retry.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is what is asked for.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSyncSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the answer; ignored in a request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSyncStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxSyncSpec{}.OpenAPIModelName(), v1alpha1.SandboxSyncStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSyncSpec is what a sync, an undo or a retry asks for.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"preview": {
+						SchemaProps: spec.SchemaProps{
+							Description: "preview only tells what would change. Its ProjectVersion is deleted after an hour.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"expect": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expect is a preview's digest. If the changes are any others by now, the promotion is refused with PlanChanged.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"conflicts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` leaves the project's file, and puts the other beside it as <name>.conflict-<number>.\n - `\"Refuse\"` changes nothing at all.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"KeepBoth", "Refuse"},
+						},
+					},
+					"exclude": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "exclude leaves out up to 32 paths. A name without a slash, such as node_modules, is left out at any depth. A retry without it leaves out what its version did.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"version": {
+						SchemaProps: spec.SchemaProps{
+							Description: "version starts nothing, but goes on waiting for the ProjectVersion that an earlier call answered with.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid must be the UID of the claim or the ProjectVersion that the URL names, if it is set.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"waitSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "waitSeconds is how long this call may wait: at most 25, which is the default.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSyncStatus is the answer of a sync, an undo or a retry. Its phase says whether the work is in the project.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"version": {
+						SchemaProps: spec.SchemaProps{
+							Description: "version is the ProjectVersion's name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project, or that a preview lists them.\n - `\"Failed\"` means that an error stopped it. The project is untouched.\n - `\"Refused\"` means that the changes are not acceptable. The project is untouched.\n - `\"Running\"` means that its pod was started.\n - `\"Waiting\"` means that its turn has not come, or that its pod cannot start; the message says which.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Completed", "Failed", "Refused", "Running", "Waiting"},
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason says in one word why it is in that phase.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says it to a person, and what to do.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"queuedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "queuedAt is when it was asked for.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"endedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endedAt is when it became Completed, Refused or Failed.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"digest": {
+						SchemaProps: spec.SchemaProps{
+							Description: "digest identifies the changes. Pass a preview's as expect.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"added": {
+						SchemaProps: spec.SchemaProps{
+							Description: "added is how many files are new.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"changed": {
+						SchemaProps: spec.SchemaProps{
+							Description: "changed is how many files are replaced.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"removed": {
+						SchemaProps: spec.SchemaProps{
+							Description: "removed is how many files are taken away.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"skipped": {
+						SchemaProps: spec.SchemaProps{
+							Description: "skipped is how many paths are not promoted, such as pipes and links that lead outside.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"conflicts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "conflicts is how many files were changed on both sides.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"bytes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bytes is the size of the new and replaced files.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"changes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "changes lists up to 256 paths, conflicts first. It is empty if the log of the promotion's pod could not be read.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ProjectChange{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Complete, which is true once the phase is Completed.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"retryAfterSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "retryAfterSeconds is when to ask again, with spec.version. It is set until the promotion has ended.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ProjectChange{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -3059,6 +3852,92 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxWorkspace is the directory that a Sandbox mounts.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"claimName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimName names the PersistentVolumeClaim.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"content": {
+						SchemaProps: spec.SchemaProps{
+							Description: "content is the directory of the workspace's content on the volume; empty if that is its root.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"shared": {
+						SchemaProps: spec.SchemaProps{
+							Description: "shared says that pods on several nodes can write the volume at once (ReadWriteMany).",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"role": {
+						SchemaProps: spec.SchemaProps{
+							Description: "role is scratch, session, or a configured mount role.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"path": {
+						SchemaProps: spec.SchemaProps{
+							Description: "path is the directory, relative to the workspace's content. Empty means sandboxes/<name of the Sandbox>, which ends with it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"readOnly": {
+						SchemaProps: spec.SchemaProps{
+							Description: "readOnly says that the class gives the role ReadOnly access.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"mustExist": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mustExist refuses a missing directory, which is otherwise created.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"copyFrom": {
+						SchemaProps: spec.SchemaProps{
+							Description: "copyFrom is the project that a new directory begins as a copy of.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"maxFiles": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxFiles is how many files that project may have.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"maxBytes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxBytes is how large it may be.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+				},
+				Required: []string{"claimName", "role"},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -3104,6 +3983,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref common.Refer
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionMissing(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SessionMissing counts the answers of session-api that it does not know a session.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"count": {
+						SchemaProps: spec.SchemaProps{
+							Description: "count is how many there were in a row.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"lastTime": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastTime is when the last one came.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"count", "lastTime"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -3119,6 +4028,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 						},
 					},
 				},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_VersionReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "VersionReference names a ProjectVersion of the same namespace.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is its name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid is its UID.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name", "uid"},
 			},
 		},
 	}
@@ -3176,6 +4115,213 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WaitLease(ref common.Reference
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectory(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "WorkspaceDirectory records what the handle of a session mounted last, and outlives its claim. So a sandbox that has ended is never replaced by an empty one unnoticed. The server alone writes it. Deleting it removes the session's files, and never a project's.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. It has the name of the handle's claim.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec says whose it is, and what was mounted.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.WorkspaceDirectorySpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is what the server reports.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.WorkspaceDirectoryStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.WorkspaceDirectorySpec{}.OpenAPIModelName(), v1alpha1.WorkspaceDirectoryStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectoryList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "WorkspaceDirectoryList is a list of WorkspaceDirectories.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the WorkspaceDirectories.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.WorkspaceDirectory{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.WorkspaceDirectory{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectorySpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "WorkspaceDirectorySpec says whose a WorkspaceDirectory is, and what was mounted.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntimeRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntimeRef names the AgentRuntime, with which the record is deleted.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentRuntimeReference{}.OpenAPIModelName()),
+						},
+					},
+					"sessionID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sessionID is the session.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"handle": {
+						SchemaProps: spec.SchemaProps{
+							Description: "handle is the sandbox and its instance.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"mount": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mount is what the handle's latest claim mounted.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxMount{}.OpenAPIModelName()),
+						},
+					},
+					"declaredBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "declaredBy is the user who declared that mount.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sessionPath": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sessionPath is the session's directory below the workspace's content, if the handle ever mounted it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"agentRuntimeRef", "sessionID", "handle", "mount"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectoryStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "WorkspaceDirectoryStatus is what the server reports of a WorkspaceDirectory.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"claimUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimUID is the UID of the claim that it was last written with.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"previous": {
+						SchemaProps: spec.SchemaProps{
+							Description: "previous is what the handle mounted before that claim. It is restored if the claim's mount is refused.",
+							Ref:         ref(v1alpha1.PreviousMount{}.OpenAPIModelName()),
+						},
+					},
+					"endedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endedAt is when the server found that the handle has no claim; unset while it has one.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"heldAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "heldAt is when session-api last held the session, or could not tell. The retention counts from then. It is written about once a day.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"missing": {
+						SchemaProps: spec.SchemaProps{
+							Description: "missing says how often in a row session-api did not know the session.",
+							Ref:         ref(v1alpha1.SessionMissing{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.PreviousMount{}.OpenAPIModelName(), v1alpha1.SessionMissing{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceMount(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -3193,6 +4339,42 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceMount(ref common.Refe
 					},
 				},
 				Required: []string{"mountPath"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceVolume(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "WorkspaceVolume is where a namespace's workspace content is stored.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"claimName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimName names the PersistentVolumeClaim.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"content": {
+						SchemaProps: spec.SchemaProps{
+							Description: "content is the directory of the workspace's content on the volume; empty if that is its root.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"shared": {
+						SchemaProps: spec.SchemaProps{
+							Description: "shared says that pods on several nodes can write the volume at once (ReadWriteMany).",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"claimName"},
 			},
 		},
 	}

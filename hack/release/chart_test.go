@@ -144,6 +144,18 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 	}
 }
 
+func TestChart_MountRoles_GiveTheFlag_EvenIfThereAreNone(t *testing.T) {
+	dist := packed(t, "")
+	want := fields(t, read(t, dist+"/install.yaml"))
+	for _, roles := range []string{
+		`[]`,
+		`[{"minRole":"viewer","mustExist":false,"name":"notes","path":"notes/{user}/{id}"},{"name":"project","path":"shared/{id}"}]`,
+	} {
+		want[embeddedPod+"containers.server.args.--sandbox-mount-roles"] = roles
+		assert.Equal(t, want, fields(t, render(t, dist, "--set-json mountRoles="+roles)), roles)
+	}
+}
+
 func TestChart_AcquireForServiceAccountsOff_OnlyThatComponentIsMissing(t *testing.T) {
 	dist := packed(t, "")
 	for overlay, values := range map[string]string{"embedded": "", "ha": ",etcd.external=true"} {
@@ -197,6 +209,12 @@ func TestChart_SenselessValues_Refused(t *testing.T) {
 		"--set images.tools=":                       "'/images/tools'",
 		"--set hostnetwork=true":                    "'hostnetwork' not allowed",
 		"--set-string crds=false":                   "want boolean",
+
+		"--set extraArgs={--sandbox-mount-roles=x}":                              "use the value mountRoles",
+		`--set-json mountRoles=[{"name":"a"}]`:                                   "missing property 'path'",
+		`--set-json mountRoles=[{"name":"a","path":"a/b"}]`:                      "'/mountRoles/0/path'",
+		`--set-json mountRoles=[{"name":"session","path":"a/{id}"}]`:             "session is built in",
+		`--set-json mountRoles=[{"name":"a","path":"a/{id}","minRole":"admin"}]`: "'/mountRoles/0/minRole'",
 	} {
 		out, err := helm(t, dist, "template "+args)
 		if assert.Error(t, err, args) {

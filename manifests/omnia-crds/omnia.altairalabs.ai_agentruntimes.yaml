@@ -101,6 +101,10 @@ spec:
                       a claim is deleted. Default 2m.
                     type: string
                 type: object
+              serviceGroup:
+                description: serviceGroup names the services of its Workspace that
+                  the runtime uses. Default "default".
+                type: string
               toolRegistryRef:
                 description: toolRegistryRef names the runtime's ToolRegistry, in
                   the same namespace; another namespace is refused.

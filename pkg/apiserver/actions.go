@@ -45,9 +45,10 @@ func limitURLs(next http.Handler) http.Handler {
 var watches = genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch"), nil)
 
 // isLongRunning says which requests have no timeout, and do not count against the limit of requests in flight. An acquire waits for long, and is
-// bounded by --max-waiters. Requests to a sandbox have a limit of their own too.
+// bounded by --max-waiters. Promotions and requests to a sandbox have limits of their own too.
 func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
-	return watches(r, info) || isProxied(info) || isOf(info, "sandboxclaims") && info.Verb == "create" && info.Subresource == "acquire"
+	return watches(r, info) || isProxied(info) ||
+		isOf(info, "sandboxclaims", "projectversions") && info.Verb == "create" && slices.Contains([]string{"acquire", "sync", "undo", "retry"}, info.Subresource)
 }
 
 // isProxied says whether a request is forwarded to a sandbox. Its body is streamed, and never decoded.
@@ -59,7 +60,7 @@ func isOf(info *request.RequestInfo, resources ...string) bool {
 	return info.IsResourceRequest && info.APIGroup == sandbox.GroupName && slices.Contains(resources, info.Resource)
 }
 
-// limitCallers refuses larger bodies of requests for claims and pools before they are decoded, and a user's watches beyond the user's share of maxWatches. It does
+// limitCallers refuses larger bodies of requests for claims, pools and versions before they are decoded, and a user's watches beyond the user's share of maxWatches. It does
 // not limit the server itself.
 func limitCallers(next http.Handler) http.Handler {
 	open := fairshare.New[string](maxWatches)
@@ -74,7 +75,7 @@ func limitCallers(next http.Handler) http.Handler {
 				return
 			}
 			defer open.Return(user.GetName())
-		case isOf(info, "sandboxclaims", "sandboxpools") && !isProxied(info) && r.Body != nil:
+		case isOf(info, "sandboxclaims", "sandboxpools", "projectversions") && !isProxied(info) && r.Body != nil:
 			if err := limitBody(r); err != nil {
 				refuse(w, r, err)
 				return

@@ -29,9 +29,15 @@ func infoOf(t *testing.T, r *http.Request) *request.RequestInfo {
 	return info
 }
 
-func TestIsLongRunning_OnlyWatchesAndAcquires(t *testing.T) {
+func TestIsLongRunning_OnlyRequestsThatWait(t *testing.T) {
+	versionsPath := path.Join(claimsPath, "../projectversions")
 	for target, want := range map[string]bool{
 		"POST " + claimsPath + "/-/acquire":            true,
+		"POST " + claimsPath + "/a/sync":               true,
+		"POST " + versionsPath + "/a/undo":             true,
+		"POST " + versionsPath + "/a/retry":            true,
+		"GET " + versionsPath + "/a/undo":              false,
+		"POST " + versionsPath:                         false,
 		"GET " + claimsPath + "?watch=true":            true,
 		"GET " + claimsPath + "/a/acquire":             false,
 		"PUT " + claimsPath + "/a/acquire":             false,
@@ -69,6 +75,7 @@ func TestLimitCallers_Bodies(t *testing.T) {
 		"an action's body of 64 KiB: served": {"/-/acquire", small, http.StatusOK},
 		"an acquire's larger body: refused":  {"/-/acquire", large, http.StatusRequestEntityTooLarge},
 		"a touch's larger body: refused":     {"/a/touch", large, http.StatusRequestEntityTooLarge},
+		"an undo's larger body: refused":     {"/../projectversions/a/undo", large, http.StatusRequestEntityTooLarge},
 		"a larger claim: refused":            {"", large, http.StatusRequestEntityTooLarge},
 		"a larger pool: refused":             {"/../sandboxpools", large, http.StatusRequestEntityTooLarge},
 		"a body for a sandbox may be larger": {"/a/proxy/mcp", large, http.StatusOK},

@@ -21,6 +21,7 @@ type Config struct {
 	Generic    *genericapiserver.RecommendedConfig
 	Clock      clock.WithTicker
 	MaxWaiters int
+	Workspaces WorkspaceOptions
 	Etcd       *txn.Client
 	Pods       corev1client.PodsGetter // for the subresource proxy
 	// StoreSince is when the store was accepted in place of another; the zero time if it was not.
@@ -62,5 +63,5 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a client of pods: %w", err)
 	}
-	return &Config{Generic: generic, Pods: pods, Clock: o.Clock, MaxWaiters: o.MaxWaiters}, nil
+	return &Config{Generic: generic, Pods: pods, Clock: o.Clock, MaxWaiters: o.MaxWaiters, Workspaces: o.Workspaces}, nil
 }

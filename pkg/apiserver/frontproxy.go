@@ -9,12 +9,14 @@ import (
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
 	genericapiserver "k8s.io/apiserver/pkg/server"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 )
 
 // buildHandlerChain puts this server's own handlers around the generic server's chain. What limits callers comes before it, and so before
 // authentication, which also removes the token that markOwnRequests needs. limitCallers comes after it, because it needs the user.
 func buildHandlerChain(api http.Handler, c *genericapiserver.Config) http.Handler {
-	chain := limitURLs(genericapiserver.DefaultBuildHandlerChain(limitCallers(api), c))
+	chain := limitURLs(genericapiserver.DefaultBuildHandlerChain(limitCallers(delegation.Filter(api)), c))
 	proxy := c.Authentication.RequestHeaderConfig
 	if proxy == nil {
 		return markOwnRequests(chain, c.LoopbackClientConfig.BearerToken)

@@ -48,6 +48,7 @@ type Options struct {
 	EmbeddedEtcdDir        string // empty if --etcd-servers is set
 	EmbeddedEtcdQuotaBytes int64
 	Store                  StoreOptions
+	Workspaces             WorkspaceOptions
 	MaxWaiters             int
 	Namespace              string
 	ServiceName            string
@@ -78,6 +79,7 @@ func NewOptions() *Options {
 		Logs:                   logsapi.NewLoggingConfiguration(),
 		EmbeddedEtcdQuotaBytes: 2 << 30,
 		MaxWaiters:             170, // the seats that manifests/base/prerequisites/flowcontrol.yaml gives acquires in the Kubernetes API server
+		Workspaces:             defaultWorkspaceOptions(),
 		Namespace:              ownNamespace(),
 		ServiceName:            "sandbox-apiserver",
 		DNSPeers:               []string{"kube-system/k8s-app=kube-dns"}, // right for most clusters
@@ -114,10 +116,11 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	own.StringVar(&o.ServiceName, "service-name", o.ServiceName, "Name of the server's Service. With --serving-cert-secret, the serving certificate is issued for it.")
 	own.StringVar(&o.ServingCertSecret, "serving-cert-secret", o.ServingCertSecret, "Secret in --namespace, created empty, in which the server stores a CA and a serving certificate. The server issues and renews both, writes the certificate to --cert-dir and updates the APIService's caBundle. If unset, set --tls-cert-file and --tls-private-key-file, and the caBundle, for example by cert-manager.")
 	own.StringArrayVar(&o.DNSPeers, "dns-peer", o.DNSPeers, "DNS server that sandboxes of a class with egress.dns may reach: NAMESPACE/LABEL-SELECTOR or CIDR, with @PORT if it is not 53. Examples: openshift-dns/dns.operator.openshift.io/daemonset-dns=default@5353, or 169.254.20.10/32 for a resolver on each node. Repeat the flag for each server. A cluster IP does not work.")
-	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "Image sandbox-tools, from which new sandboxes of a class with toolServer get their tool server. Nodes must be able to pull it for pods of every namespace.")
+	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "Image sandbox-tools, which gives sandboxes their tool server, and prepares, removes and promotes the files of workspaces. Nodes must be able to pull it for pods of every namespace.")
 	own.Float32Var(&o.HostQPS, "kube-api-qps", o.HostQPS, "Requests a second that the controllers may make to the host cluster.")
 	own.IntVar(&o.HostBurst, "kube-api-burst", o.HostBurst, "Requests that the controllers may make to the host cluster at once.")
 	o.Election.AddFlags(own)
+	o.Workspaces.addFlags(sets.FlagSet("workspaces"))
 
 	o.Generic.Etcd.AddFlags(sets.FlagSet("etcd"))
 	o.etcdServers = sets.FlagSet("etcd").Lookup("etcd-servers")
@@ -231,5 +234,5 @@ func (o *Options) Validate() error {
 	}
 	return utilerrors.NewAggregate(slices.Concat(errs, o.Election.Validate(), o.validateServingCert(), o.Generic.SecureServing.Validate(),
 		o.Generic.Authentication.Validate(), o.Generic.Authorization.Validate(), o.Generic.Audit.Validate(), o.Generic.Features.Validate(),
-		o.Generic.Admission.Validate(), o.ServerRun.Validate()))
+		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate()))
 }

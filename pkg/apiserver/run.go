@@ -112,6 +112,7 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	controllers := controller.Config{
 		Host: host, Loopback: config.Generic.LoopbackClientConfig, Namespace: o.Namespace, Election: o.Election,
 		Resolver: resolver, Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
+		Workspaces: o.Workspaces.forControllers(),
 	}
 	traces.applyToControllers(&controllers)
 	return server.run(ctx, group, controllers)
@@ -130,6 +131,7 @@ func (s *Server) run(ctx context.Context, group *errgroup.Group, controllers con
 	// The generic server calls the hook when the delay begins, and refuses no request before the hook returns.
 	if err := s.Generic.AddPreShutdownHook("sandbox-waiters", func() error {
 		time.Sleep(s.Generic.ShutdownDelayDuration)
+		s.versions.Close()
 		s.waiters.Close()
 		return nil
 	}); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
+	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclass"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
@@ -30,6 +31,7 @@ type Server struct {
 	neighbours *neighbours.Reader
 	waiters    *sandboxclaim.Waiters
 	free       *sandboxes.Free
+	versions   *records.Versions
 	etcd       *txn.Client
 }
 
@@ -44,41 +46,52 @@ func (c *Config) New() (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("building the generic server: %w", err)
 	}
+	// The controllers' metrics cannot be part of /metrics: both registries have metrics of the same names (workqueue_*) with different labels.
+	generic.Handler.NonGoRestfulMux.Handle("/metrics/controllers", promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}))
+	s := &Server{Generic: generic, neighbours: reader, etcd: c.Etcd}
+	return s, s.addResources(c, completed)
+}
+
+// addResources builds the registries, and installs them.
+func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig) error {
 	classes, err := sandboxclass.NewNamespacedREST(Scheme, completed.RESTOptionsGetter)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	clusterClasses, err := sandboxclass.NewClusterREST(Scheme, completed.RESTOptionsGetter)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	shared := sharing.Options(completed.RESTOptionsGetter)
 	boxes, err := sandboxes.NewStorage(Scheme, shared, c.Etcd, c.Clock, c.StoreSince)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	pools, err := sandboxpool.NewStorage(Scheme, completed.RESTOptionsGetter)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	workspaces, err := c.newWorkspaces(completed.RESTOptionsGetter, boxes)
+	if err != nil {
+		return err
 	}
 	claims, err := sandboxclaim.NewStorage(sandboxclaim.Config{
-		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: reader,
+		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
 		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()}.Find,
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Pods),
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	// The controllers' metrics cannot be part of /metrics: both registries have metrics of the same names (workqueue_*) with different labels.
-	generic.Handler.NonGoRestfulMux.Handle("/metrics/controllers", promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}))
-	s := &Server{Generic: generic, neighbours: reader, waiters: claims.Waiters, free: boxes.Free, etcd: c.Etcd}
-	return s, s.install(claims, map[string]rest.Storage{
+	s.waiters, s.free, s.versions = claims.Waiters, boxes.Free, workspaces.Versions
+	return s.install(claims, map[string]rest.Storage{
 		"sandboxclaims":         claims.Claims,
 		"sandboxclaims/status":  claims.Status,
 		"sandboxclaims/acquire": claims.Acquire,
 		"sandboxclaims/touch":   claims.Touch,
 		"sandboxclaims/release": claims.Release,
+		"sandboxclaims/sync":    claims.Sync,
 		"sandboxclaims/proxy":   claims.Proxy,
 		"sandboxes":             boxes.Sandboxes,
 		"sandboxes/status":      boxes.Status,
@@ -88,6 +101,10 @@ func (c *Config) New() (*Server, error) {
 		"sandboxpools/scale":    pools.Scale,
 		"sandboxclasses":        classes,
 		"clustersandboxclasses": clusterClasses,
+		"workspacedirectories":  workspaces.Directories,
+		"projectversions":       workspaces.Versions,
+		"projectversions/undo":  workspaces.Versions.Undo(),
+		"projectversions/retry": workspaces.Versions.Retry(),
 	})
 }
 

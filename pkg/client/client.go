@@ -1,6 +1,6 @@
-// Package client acquires sandboxes, keeps them alive and releases them. It uses the generated clientset, and repeats calls while a sandbox is not
-// Bound, a server restarts, or a new address is not routed yet. It does not speak the protocol on a sandbox's ports, and does not retry a call that
-// the server refused.
+// Package client acquires sandboxes, keeps them alive, promotes their work and releases them. It uses the generated clientset, and repeats calls
+// while a sandbox is not Bound, a server restarts, or a new address is not routed yet. It does not speak the protocol on a sandbox's ports, and does
+// not retry a call that the server refused.
 package client
 
 import (
@@ -9,8 +9,8 @@ import (
 	"net"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
@@ -40,10 +40,13 @@ type Dialer interface {
 
 // Client acquires sandboxes in one namespace. New creates it.
 type Client struct {
-	claims    sandboxv1alpha1.SandboxClaimInterface
+	claims   sandboxv1alpha1.SandboxClaimInterface
+	versions sandboxv1alpha1.ProjectVersionInterface
+	// rest makes the calls that the generated methods cannot: with a header, or without retries. A fake clientset has none.
+	rest      *rest.RESTClient
 	namespace string
 
-	// Deadline is how long Acquire waits in all.
+	// Deadline is how long Acquire, Sync, Undo and Retry wait in all.
 	Deadline time.Duration
 	// DialTimeout is how long Acquire waits for a bound sandbox to accept a connection. If it is 0, Acquire opens none.
 	DialTimeout time.Duration
@@ -55,9 +58,10 @@ type Client struct {
 }
 
 // New returns a client for a namespace, with the default timeouts.
-func New(clientset sandboxv1alpha1.SandboxClaimsGetter, namespace string) *Client {
+func New(clientset sandboxv1alpha1.SandboxV1alpha1Interface, namespace string) *Client {
+	restClient, _ := clientset.RESTClient().(*rest.RESTClient)
 	return &Client{
-		claims: clientset.SandboxClaims(namespace), namespace: namespace,
+		claims: clientset.SandboxClaims(namespace), versions: clientset.ProjectVersions(namespace), rest: restClient, namespace: namespace,
 		Deadline: DefaultDeadline, DialTimeout: DefaultDialTimeout, Dialer: &net.Dialer{Timeout: dialAttemptTimeout}, Clock: clock.RealClock{},
 		callSlack: callSlack,
 	}
@@ -73,6 +77,8 @@ type Sandbox struct {
 	Addresses map[string]string `json:"addresses"`
 	// Created is true if Acquire created the claim. It is false if the claim existed, or if the answer of the call that created it was lost.
 	Created bool `json:"created"`
+	// Mount is what the sandbox mounts. It is nil for scratch.
+	Mount *v1alpha1.SandboxMount `json:"mount,omitempty"`
 
 	client           *Client
 	runtime, session string
@@ -101,6 +107,7 @@ func WithProgress(progress func(v1alpha1.SandboxAcquireStatus)) AcquireOption {
 // Acquire finds or creates the sandbox that spec describes, and returns when it can be used. It sets spec.WaitSeconds itself. It returns
 //   - a NotReadyError when the client's or ctx's deadline passes
 //   - an UnreachableError if the sandbox accepts no connection
+//   - a MountChangedError if the claim was replaced by one with another mount role
 //   - ctx's error if ctx is cancelled
 //   - the server's own error if the server refuses; see the Is functions of v1alpha1
 //
@@ -111,7 +118,15 @@ func WithProgress(progress func(v1alpha1.SandboxAcquireStatus)) AcquireOption {
 // Acquire retries transient errors until the deadline: a connection that is refused or breaks, a status of 500 or above, a server that is full, a
 // group that is not served. It retries a refusal by the cluster's authorizer for five seconds, because a kube-apiserver that has just started does
 // not know the cluster's roles yet.
+//
+// To declare a mount for a user, or to acquire a sandbox with a mount more than once, use a Handle.
 func (c *Client) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, opts ...AcquireOption) (*Sandbox, error) {
+	return c.Handle(spec, nil).Acquire(ctx, opts...)
+}
+
+// Acquire is Client.Acquire for the Handle's sandbox. It also returns the error of its Declare.
+func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, error) {
+	c, call := h.client, h.newAcquisition()
 	var options acquireOptions
 	for _, opt := range opts {
 		opt(&options)
@@ -123,17 +138,23 @@ func (c *Client) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 	last, retry := NotReadyError{}, retryPolicy{}
 	created := false
 	for {
+		if err := call.declareIfNeeded(ctx); err != nil {
+			return nil, err
+		}
 		remaining := deadline.Sub(c.Clock.Now())
 		if remaining <= 0 {
 			return nil, c.notReady(ctx, last, began)
 		}
-		answer, err := c.acquireOnce(ctx, spec, remaining)
+		answer, err := call.send(ctx, remaining)
 		var pause time.Duration
 		switch {
 		case ctx.Err() != nil:
 			return nil, c.notReady(ctx, last, began)
+		case err == nil && !call.accept(answer.Status.Mount):
+			return nil, &MountChangedError{Claim: answer.Status.ClaimName, Had: roleOf(call.mount), Has: roleOf(answer.Status.Mount)}
 		case err == nil && answer.Status.Phase == v1alpha1.PhaseBound:
-			sandbox := c.sandbox(spec, answer.Status)
+			h.mount.Store(answer.Status.Mount.DeepCopy())
+			sandbox := c.sandbox(h.spec, answer.Status)
 			sandbox.Created = created || sandbox.Created
 			if err := c.waitReachable(ctx, sandbox, options.ports); err != nil {
 				return nil, err
@@ -148,6 +169,8 @@ func (c *Client) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 			}
 			delay, pause, retry = callBackoff, time.Duration(s.RetryAfterSeconds)*time.Second, retryPolicy{}
 			log.V(2).Info("Sandbox is not Bound yet; calling again", "claim", klog.KRef(c.namespace, s.ClaimName), "phase", s.Phase, "reason", s.Reason)
+		case call.startOver(err):
+			log.V(2).Info("Asking for the sandbox's mount again", "err", err)
 		case retry.allows(err, c.Clock.Now()):
 			last.Last = err
 			pause = pauseAfter(err, &delay)
@@ -161,7 +184,7 @@ func (c *Client) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 	}
 }
 
-// timeout is how long Acquire waits. It ends a little before ctx does, so that the last call's answer still arrives.
+// timeout is how long an acquire or a promotion waits. It ends a little before ctx does, so that the last call's answer still arrives.
 func (c *Client) timeout(ctx context.Context) time.Duration {
 	ends, ok := ctx.Deadline()
 	if !ok {
@@ -174,19 +197,16 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 	return min(c.Deadline, remaining)
 }
 
-// acquireOnce makes one call, which waits for the remaining time or as long as one call may.
-func (c *Client) acquireOnce(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, remaining time.Duration) (*v1alpha1.SandboxAcquire, error) {
+// limitCall returns the waitSeconds and the timeout of one call, which waits for the remaining time or as long as one call may.
+func (c *Client) limitCall(remaining time.Duration) (*int32, time.Duration) {
 	// It is rounded up, because the server never withdraws the claim of a caller who asks to wait for 0 seconds.
 	wait := min((remaining + time.Second - 1).Truncate(time.Second), v1alpha1.MaxWaitSeconds*time.Second)
-	spec.WaitSeconds = ptr.To(int32(wait / time.Second))
-	ctx, cancel := context.WithTimeout(ctx, min(wait+c.callSlack, remaining+answerSlack))
-	defer cancel()
-	return c.claims.Acquire(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxAcquire{Spec: spec}, metav1.CreateOptions{})
+	return ptr.To(int32(wait / time.Second)), min(wait+c.callSlack, remaining+answerSlack)
 }
 
 func (c *Client) sandbox(spec v1alpha1.SandboxAcquireSpec, s v1alpha1.SandboxAcquireStatus) *Sandbox {
 	return &Sandbox{
-		Namespace: c.namespace, Name: s.ClaimName, UID: s.ClaimUID, Addresses: s.Addresses, Created: s.Created,
+		Namespace: c.namespace, Name: s.ClaimName, UID: s.ClaimUID, Addresses: s.Addresses, Created: s.Created, Mount: s.Mount,
 		client: c, runtime: spec.AgentRuntime, session: spec.SessionID,
 		keepAlives: &keepAlives{released: make(chan struct{}), touching: make(chan struct{}, 1)},
 	}

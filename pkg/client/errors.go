@@ -67,3 +67,46 @@ type GoneError struct {
 func (e *GoneError) Error() string { return fmt.Sprintf("sandbox %s is gone: %v", e.Claim, e.Err) }
 
 func (e *GoneError) Unwrap() error { return e.Err }
+
+// MountChangedError says that a handle's new claim has another mount role than the conversation had, and so other files. The claim is left as it
+// is, because somebody else may have declared it.
+type MountChangedError struct {
+	// Claim is the claim's name.
+	Claim string
+	// Had and Has are the earlier role and the new one.
+	Had, Has string
+}
+
+func (e *MountChangedError) Error() string {
+	return fmt.Sprintf("sandbox %s mounts %s, but the conversation had %s: start a new session, or declare %[3]s again once this sandbox has ended",
+		e.Claim, e.Has, e.Had)
+}
+
+// PromotionError says that a promotion ended as Refused or Failed. The project is untouched.
+type PromotionError struct {
+	// Version is the ProjectVersion's name. Phase, Reason and Message are from its status.
+	Version         string
+	Phase           v1alpha1.PromotionPhase
+	Reason, Message string
+}
+
+func (e *PromotionError) Error() string {
+	return fmt.Sprintf("version %s is %s (%s): %s", e.Version, e.Phase, e.Reason, e.Message)
+}
+
+// OutcomeUnknownError says that the client stopped waiting for a promotion that has begun, or may have. That does not stop the promotion.
+type OutcomeUnknownError struct {
+	// Namespace and Version name the ProjectVersion. Version is empty if the server never answered.
+	Namespace, Version string
+	// Err is why the client stopped.
+	Err error
+}
+
+func (e *OutcomeUnknownError) Error() string {
+	if e.Version == "" {
+		return fmt.Sprintf("the promotion may have begun: %v; before you ask again, see kubectl get pver -n %s", e.Err, e.Namespace)
+	}
+	return fmt.Sprintf("stopped waiting for version %s: %v; for its outcome, see kubectl get pver %[1]s -n %[3]s", e.Version, e.Err, e.Namespace)
+}
+
+func (e *OutcomeUnknownError) Unwrap() error { return e.Err }

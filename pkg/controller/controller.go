@@ -37,7 +37,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/places"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sweeper"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/toolregistry"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/workspace"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/leadership"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
@@ -71,6 +73,7 @@ type Config struct {
 	StoreSince time.Time
 	// ToolsImage is the image of the init container of new sandboxes.
 	ToolsImage string
+	Workspaces setup.Workspaces
 	// Clock is the clock by which claims expire.
 	Clock clock.WithTicker
 	// Traces makes the spans of reconciles; nil makes none.
@@ -134,7 +137,7 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 		Own:     setup.Cluster{Client: own.GetClient(), Live: own.GetAPIReader(), Cache: own.GetCache()},
 		Events:  setup.Events{Recorder: manager.GetEventRecorder("sandbox-apiserver")},
 		Clock:   cfg.Clock, NewQueue: queueOn(cfg.Clock), Confirm: cfg.Confirm, StoreSince: cfg.StoreSince, Spans: spans.By(cfg.Traces),
-		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage,
+		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage, Workspaces: cfg.Workspaces,
 	}
 	if err := addControllers(t.Context(), to, cfg.Resolver); err != nil {
 		return err
@@ -163,6 +166,12 @@ func addControllers(ctx context.Context, to setup.Clusters, resolver []hostobjec
 		return err
 	}
 	if err := claim.Add(to); err != nil {
+		return err
+	}
+	if err := workspace.Add(ctx, to); err != nil {
+		return err
+	}
+	if err := sweeper.Add(to); err != nil {
 		return err
 	}
 	return toolregistry.Add(ctx, to)

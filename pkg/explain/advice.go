@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // remedies say what to do, by the reason of a claim's Ready condition.
@@ -31,10 +32,26 @@ var remedies = map[string]string{
 	v1alpha1.ReasonSandboxesDisabled:    "Set spec.sandbox.enabled of {runtime} to true.",
 	v1alpha1.ReasonErrImageNeverPull:    "Load the image on the nodes, or change the imagePullPolicy of {class}.",
 	v1alpha1.ReasonQueueWaitExceeded:    "Raise the limit that is named above, or wait until fewer sandboxes are in use.",
+
+	v1alpha1.ReasonWaitingForStorage: "See what the volume waits for: kubectl describe {volume}\n" +
+		"If it has no StorageClass, make one the cluster's default: the claim then goes on by itself.",
+	v1alpha1.ReasonNoWorkspaceStorage:    "Give the namespace a workspace volume as is said above, or use a class without filesystem.workspace.",
+	v1alpha1.ReasonWorkspaceNotSupported: "Use a class that has filesystem.workspace. It cannot be added to {class}.",
+	v1alpha1.ReasonMountNotGranted:       "Only acquire may give a claim this mount: leave the mount out, or use kubectl sandbox run --mount.",
+	v1alpha1.ReasonMountNotPermitted:     "Add the role {role} to spec.mounts of {class}.",
+	v1alpha1.ReasonMountNotFound:         "Check the mount's id. Create its directory on the workspace volume, or set mustExist of the role {role} to false.",
+	v1alpha1.ReasonInvalidMount:          "If a link is on the mount's path, replace it by a directory. If another claim is named above, release that one.",
+	v1alpha1.ReasonVolumeNotWritable:     "Let user 65532 write the workspace volume, by chown where it is stored. To find it: kubectl describe {volume}",
+	v1alpha1.ReasonVolumeFull:            "Delete files from the workspace volume, or enlarge it: kubectl edit {volume}",
+	v1alpha1.ReasonTooLarge:              "Move large directories out of the project, or raise the server's --project-max-files and --project-max-bytes.",
 }
 
 func (f Facts) advice() string {
 	claim := f.Claim
+	in := " -n " + claim.Namespace
+	if claim.DeletionTimestamp == nil && claim.Status.Phase == v1alpha1.PhaseBound && claim.Status.SyncError != "" {
+		return "Its last promotion did not reach the project. To see what one would do now: kubectl sandbox sync --preview " + claim.Name + in
+	}
 	if claim.DeletionTimestamp != nil || claim.Status.Phase == v1alpha1.PhaseBound || claim.Status.Phase == v1alpha1.PhaseCompleted {
 		return ""
 	}
@@ -52,10 +69,14 @@ func (f Facts) advice() string {
 	default:
 		advice += "\nTo try again, delete the claim and create it again."
 	}
-	in := " -n " + claim.Namespace
+	role := claim.Spec.Mounted().Role
+	if role == v1alpha1.MountRoleSession { // a class offers it by offering scratch
+		role = v1alpha1.MountRoleScratch
+	}
 	replace := ""
 	if claim.Status.SandboxName != "" {
 		replace = "\nA changed class only reaches a new sandbox. To get one: kubectl delete sbx " + claim.Status.SandboxName + in
 	}
-	return strings.NewReplacer("{claim}", claim.Name+in, "{class}", f.class(), "{runtime}", "AgentRuntime "+claim.RuntimeName(), " {replace}", replace).Replace(advice)
+	return strings.NewReplacer("{claim}", claim.Name+in, "{class}", f.class(), "{runtime}", "AgentRuntime "+claim.RuntimeName(), " {replace}", replace,
+		"{role}", role, "{volume}", "pvc "+lifecycle.VolumeName(claim.Namespace)+in).Replace(advice)
 }

@@ -14,6 +14,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
 
 // maxWarnings is how many Warning Events are told.
@@ -93,7 +94,7 @@ func (f Facts) details() (out []Detail) {
 	add := func(topic, format string, args ...any) {
 		out = append(out, Detail{topic, fmt.Sprintf(format, args...)})
 	}
-	spec := &f.Claim.Spec
+	spec, status := &f.Claim.Spec, &f.Claim.Status
 	add("For", "AgentRuntime %s, session %s, handle %s", f.Claim.RuntimeName(), spec.SessionID, cmp.Or(spec.Handle, "<none>"))
 	add("Class", "%s", f.class())
 	if f.Class != nil {
@@ -104,6 +105,18 @@ func (f Facts) details() (out []Detail) {
 		add("Pod", "%s, on node %s", s.Status.PodName, s.Status.NodeName)
 	} else if s != nil {
 		add("Pod", "%s", s.Status.PodName)
+	}
+	if mount := spec.Mounted(); mount.Role != v1alpha1.MountRoleScratch {
+		add("Mount", "%s", mounts.Describe(mount))
+	}
+	if status.VolumeSubPath != "" {
+		add("Files", "%s, on the workspace volume", status.VolumeSubPath)
+	}
+	if spec.TargetPath != "" {
+		add("Project", "%s, last promoted as %s", spec.TargetPath, cmp.Or(status.LastSyncedVersion, "<none>"))
+	}
+	if status.SyncError != "" {
+		add("Warning", "the last promotion failed: %s", status.SyncError)
 	}
 	if _, left := lifecycle.Expire(f.Claim, f.Runtime, f.Now); left > 0 && f.Runtime != nil {
 		add("Expires", "in %s", duration.HumanDuration(left))

@@ -99,3 +99,34 @@ func TestProgress_QuotesTheKubelet_UnlessTheClaimKnowsMore(t *testing.T) {
 		assert.Equal(t, want, Progress(f))
 	}
 }
+
+func TestClaim_FailsForItsWorkspace_SaysWhatToDo(t *testing.T) {
+	for reason, advice := range map[string]string{
+		v1alpha1.ReasonWaitingForStorage:     "kubectl describe pvc workspace-agents-content -n agents",
+		v1alpha1.ReasonNoWorkspaceStorage:    "Give the namespace a workspace volume",
+		v1alpha1.ReasonWorkspaceNotSupported: "a class that has filesystem.workspace",
+		v1alpha1.ReasonMountNotGranted:       "run --mount",
+		v1alpha1.ReasonMountNotPermitted:     "role project to spec.mounts of SandboxClass python",
+		v1alpha1.ReasonMountNotFound:         "mustExist of the role project",
+		v1alpha1.ReasonInvalidMount:          "replace it by a directory",
+		v1alpha1.ReasonVolumeNotWritable:     "Let user 65532 write",
+		v1alpha1.ReasonVolumeFull:            "kubectl edit pvc workspace-agents-content -n agents",
+		v1alpha1.ReasonTooLarge:              "--project-max-files",
+	} {
+		f := facts(v1alpha1.PhaseFailed, reason)
+		f.Claim.Spec.Mounts = []v1alpha1.SandboxMount{{Role: "project", ID: "shop"}}
+		assert.Contains(t, Claim(f).Advice, advice)
+	}
+	f := facts(v1alpha1.PhaseFailed, v1alpha1.ReasonMountNotPermitted)
+	f.Claim.Spec.Mounts = []v1alpha1.SandboxMount{{Role: "session"}}
+	assert.Contains(t, Claim(f).Advice, "Add the role scratch", "a class cannot list the role session")
+}
+
+func TestClaim_PromotionFailed_ShowsWhy(t *testing.T) {
+	f := facts(v1alpha1.PhaseBound, v1alpha1.ReasonSandboxReady)
+	f.Claim.Spec.Mounts, f.Claim.Spec.TargetPath = []v1alpha1.SandboxMount{{Role: "session"}}, "projects/shop"
+	f.Claim.Status.VolumeSubPath, f.Claim.Status.LastSyncedVersion, f.Claim.Status.SyncError = "sessions/a", "shop-1", "no space left"
+	assert.Subset(t, Claim(f).Details, []Detail{{"Mount", "session"}, {"Files", "sessions/a, on the workspace volume"},
+		{"Project", "projects/shop, last promoted as shop-1"}, {"Warning", "the last promotion failed: no space left"}})
+	assert.Contains(t, Claim(f).Advice, "kubectl sandbox sync --preview a -n agents")
+}

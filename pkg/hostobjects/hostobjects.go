@@ -1,5 +1,6 @@
-// Package hostobjects builds the objects of a Sandbox in the host cluster: its Pod, Service, EndpointSlice and NetworkPolicy. It also says
-// whether an existing object is still as it was built. It is pure: it refuses to read the cluster or the clock.
+// Package hostobjects builds the objects of a Sandbox in the host cluster: its Pod, Service, EndpointSlice and NetworkPolicy. It also builds a
+// namespace's workspace volume and the pods that work on it, and says whether an existing object is still as it was built. It is pure: it refuses to
+// read the cluster or the clock.
 package hostobjects
 
 import (

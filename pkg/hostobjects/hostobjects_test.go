@@ -82,6 +82,19 @@ func everything() v1alpha1.SandboxClassSpec {
 	return class
 }
 
+func assertGolden(t *testing.T, name string, object any) {
+	t.Helper()
+	got, err := yaml.Marshal(object)
+	require.NoError(t, err)
+	file := filepath.Join("testdata", name+".yaml")
+	if *update {
+		require.NoError(t, os.WriteFile(file, got, 0o600))
+	}
+	want, err := os.ReadFile(file)
+	require.NoError(t, err)
+	assert.Empty(t, cmp.Diff(string(want), string(got)), "run with -update if the change is meant")
+}
+
 func TestGolden(t *testing.T) {
 	for name, class := range map[string]v1alpha1.SandboxClassSpec{"plain": plain(), "everything": everything()} {
 		s := boxOf(class)
@@ -91,17 +104,7 @@ func TestGolden(t *testing.T) {
 			"pod": newPod(s), "service": Service(s), "networkpolicy": NetworkPolicy(s, "sandbox-system", rules),
 			"endpointslice": EndpointSlice(s, "10.0.0.1", podOf(s, "10.1.0.1")),
 		} {
-			t.Run(name+" "+kind, func(t *testing.T) {
-				got, err := yaml.Marshal(object)
-				require.NoError(t, err)
-				file := filepath.Join("testdata", name+"-"+kind+".yaml")
-				if *update {
-					require.NoError(t, os.WriteFile(file, got, 0o600))
-				}
-				want, err := os.ReadFile(file)
-				require.NoError(t, err)
-				assert.Empty(t, cmp.Diff(string(want), string(got)), "run with -update if the change is meant")
-			})
+			t.Run(name+" "+kind, func(t *testing.T) { assertGolden(t, name+"-"+kind, object) })
 		}
 	}
 }

@@ -55,6 +55,9 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Class.ToolServer != nil {
 		runToolServer(&pod.Spec, &s.Spec)
 	}
+	if s.Spec.Workspace != nil {
+		mountWorkspace(pod, s)
+	}
 	pod.Annotations = map[string]string{SafeToEvict: strconv.FormatBool(s.Spec.ClaimRef == nil)}
 	// The pod is the only object with a Sandbox as its owner, because kubectl drain and PodDisruptionBudgets look for the controller of a pod.
 	pod.OwnerReferences = []metav1.OwnerReference{{
@@ -86,13 +89,8 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 		RuntimeClassName:              class.RuntimeClassName,
 		NodeSelector:                  maps.Clone(class.NodeSelector),
 		Tolerations:                   slices.Clone(class.Tolerations),
-		SecurityContext: &corev1.PodSecurityContext{
-			RunAsNonRoot: ptr.To(true), RunAsUser: ptr.To(sandboxUser), RunAsGroup: ptr.To(sandboxUser),
-			FSGroup: ptr.To(sandboxUser), FSGroupChangePolicy: ptr.To(corev1.FSGroupChangeOnRootMismatch),
-			SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
-			Sysctls:        []corev1.Sysctl{noPing},
-		},
-		Volumes: volumes,
+		SecurityContext:               restricted(),
+		Volumes:                       volumes,
 		Containers: []corev1.Container{{
 			Name:            v1alpha1.SandboxContainer,
 			Image:           class.Image,
@@ -105,6 +103,15 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 			VolumeMounts:    mounts,
 			SecurityContext: unprivileged(class.Filesystem != nil && class.Filesystem.ReadOnlyRoot),
 		}},
+	}
+}
+
+func restricted() *corev1.PodSecurityContext {
+	return &corev1.PodSecurityContext{
+		RunAsNonRoot: ptr.To(true), RunAsUser: ptr.To(sandboxUser), RunAsGroup: ptr.To(sandboxUser),
+		FSGroup: ptr.To(sandboxUser), FSGroupChangePolicy: ptr.To(corev1.FSGroupChangeOnRootMismatch),
+		SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+		Sysctls:        []corev1.Sysctl{noPing},
 	}
 }
 

@@ -8,24 +8,35 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
 // toolsLimit is the size limit of the volume that holds the program sandbox-tools.
 var toolsLimit = resource.MustParse("64Mi")
 
+// alsoPrepare gives the init container prepare one more step. A pod has one for all steps, because each container costs about a second.
+func alsoPrepare(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec, mount corev1.VolumeMount, args ...string) {
+	if len(pod.InitContainers) == 0 {
+		// With the sandbox's resources, the pod requests no more than without it.
+		pod.InitContainers = []corev1.Container{toolsContainer(task.CommandPrepare, spec.ToolsImage, pod.Containers[0].Resources)}
+	}
+	prepare := &pod.InitContainers[0]
+	prepare.Args, prepare.VolumeMounts = append(prepare.Args, args...), append(prepare.VolumeMounts, mount)
+}
+
+// toolsContainer runs a command of sandbox-tools, and has its name.
+func toolsContainer(command, image string, resources corev1.ResourceRequirements) corev1.Container {
+	return corev1.Container{
+		Name: command, Image: image, ImagePullPolicy: corev1.PullIfNotPresent, Args: []string{command},
+		Resources: *resources.DeepCopy(), SecurityContext: unprivileged(true),
+	}
+}
+
 // runToolServer has a pod run sandbox-tools in place of its image's own program. The init container prepare copies it to a volume, which the sandbox
 // may only read.
 func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	class, main := &spec.Class, &pod.Containers[0]
-	pod.InitContainers = []corev1.Container{{
-		Name:            v1alpha1.PrepareContainer,
-		Image:           spec.ToolsImage,
-		ImagePullPolicy: corev1.PullIfNotPresent,
-		Args:            []string{"prepare", "--install=" + v1alpha1.ToolsPath},
-		Resources:       *main.Resources.DeepCopy(), // so the pod requests no more than without it
-		VolumeMounts:    []corev1.VolumeMount{{Name: v1alpha1.ToolsVolume, MountPath: v1alpha1.ToolsPath}},
-		SecurityContext: unprivileged(true),
-	}}
+	alsoPrepare(pod, spec, corev1.VolumeMount{Name: v1alpha1.ToolsVolume, MountPath: v1alpha1.ToolsPath}, "--install="+v1alpha1.ToolsPath)
 	main.WorkingDir = workdir(class)
 	main.Command = []string{v1alpha1.ToolsPath + "/sandbox-tools", "serve", fmt.Sprintf("--addr=:%d", toolPort(class).Port), "--workdir=" + literal(main.WorkingDir)}
 }

@@ -1,6 +1,9 @@
 package lifecycle
 
-import "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+import (
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
+)
 
 // AcquireFacts is what an acquire knows after it has read the handle's claim.
 type AcquireFacts struct {
@@ -10,6 +13,7 @@ type AcquireFacts struct {
 	Class       v1alpha1.ClassReference // the class that the ToolRegistry names for the sandbox now
 	ClassExists bool                    // whether that class exists, if the claim failed because its class did not
 	Full        Limit                   // the limit of its session for which the claim is Queued, if a new count confirms that it is full
+	OtherMount  bool                    // the acquire may not have the claim because of what it mounts (mounts.Wanted.Accept)
 
 	Named     bool // the URL names the claim, so it is never created or replaced
 	MustExist bool // the claim may not be created, except in place of a failed one
@@ -31,10 +35,12 @@ const (
 	StepWait                             // record that somebody waits for the claim, and wait until it changes
 	StepWaitUntilGone                    // wait until the claim, which is being deleted, is gone
 	StepReplace                          // delete the claim, which failed, and look again
+	StepWithdrawMount                    // delete the claim, whose declared mount was refused, and refuse whoever wants that mount
 
 	RefuseUnknown    // the URL names a claim that does not exist
 	RefuseOtherKey   // the claim of this name belongs to another runtime, session or handle
 	RefuseOtherClass // the claim was created by hand, with another class than the ToolRegistry names
+	RefuseOtherMount // the claim mounts something else than is declared, or than it may
 	RefuseNoClaim    // the claim must exist, but does not
 	RefuseDeleted    // the claim that the URL names is being deleted
 	RefuseVanished   // somebody deleted the claim twice while this call waited for it
@@ -55,6 +61,10 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return RefuseDeleted
 	case deleted:
 		return StepWaitUntilGone
+	case mounts.Refused(claim) != nil && !in.DryRun:
+		return StepWithdrawMount
+	case in.OtherMount:
+		return RefuseOtherMount
 	case claim.Spec.ClassRef != in.Class && !v1alpha1.WrittenByAcquire(claim.Status.Conditions):
 		return RefuseOtherClass
 	case Terminal(claim.Status.Phase) && mayBeReplaced(in):

@@ -36,10 +36,10 @@ func Refuse(in Admission) (Verdict, bool) {
 	case in.Class == nil:
 		return refuse(v1alpha1.ReasonClassNotFound,
 			"%s, then delete the claim and create it again", classMissing(spec.ClassRef, claim.Namespace))
-	case hasWorkspace(in.Class):
-		return refuse(v1alpha1.ReasonNoWorkspaceStorage,
-			"class %s has a filesystem.workspace, but this server provides no workspace storage: name a class without one", spec.ClassRef.Name)
-	case len(spec.Mounts) > 0 || spec.Mount != nil || spec.TargetPath != "":
+	case hasWorkspace(in.Class) && !permits(in.Class, spec.Mounted().Role):
+		return refuse(v1alpha1.ReasonMountNotPermitted,
+			"class %s does not offer the mount role %s: add it to the class's spec.mounts", spec.ClassRef.Name, roleInClass(spec.Mounted().Role))
+	case !hasWorkspace(in.Class) && (len(spec.Mounts) > 0 || spec.Mount != nil || spec.TargetPath != ""):
 		return refuse(v1alpha1.ReasonWorkspaceNotSupported,
 			"class %s has no filesystem.workspace, so a claim of it can have no mounts and no targetPath: drop them or name another class", spec.ClassRef.Name)
 	}
@@ -83,8 +83,4 @@ func RegistryMissing(runtime *omniav1alpha1.AgentRuntime) string {
 			ref.Name, runtime.Name, runtime.Namespace)
 	}
 	return fmt.Sprintf("AgentRuntime %s/%s has no ToolRegistry: set its spec.toolRegistryRef to one of its namespace that declares the sandbox", runtime.Namespace, runtime.Name)
-}
-
-func hasWorkspace(class *v1alpha1.SandboxClassSpec) bool {
-	return class.Filesystem != nil && class.Filesystem.Workspace != nil
 }

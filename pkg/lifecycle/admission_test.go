@@ -61,8 +61,8 @@ func TestRefuse(t *testing.T) {
 		"scratch of a class without a workspace: not supported":              {func(in *Admission) { in.Claim.Spec.Mounts = []v1alpha1.SandboxMount{{Role: "scratch"}} }, v1alpha1.ReasonWorkspaceNotSupported},
 		"the deprecated mount of a class without a workspace: not supported": {func(in *Admission) { in.Claim.Spec.Mount = &v1alpha1.SandboxMount{} }, v1alpha1.ReasonWorkspaceNotSupported},
 		"a granted targetPath without a workspace: not supported":            {func(in *Admission) { written(in); in.Claim.Spec.TargetPath = "p" }, v1alpha1.ReasonWorkspaceNotSupported},
-		"a class with a workspace: no storage":                               {withWorkspace, v1alpha1.ReasonNoWorkspaceStorage},
-		"a granted project: no storage":                                      {func(in *Admission) { written(in); withWorkspace(in); in.Claim.Spec.Mounts = project }, v1alpha1.ReasonNoWorkspaceStorage},
+		"a class with a workspace: admitted":                                 {withWorkspace, ""},
+		"a granted project that the class does not offer: not permitted":     {func(in *Admission) { written(in); withWorkspace(in); in.Claim.Spec.Mounts = project }, v1alpha1.ReasonMountNotPermitted},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -107,8 +107,8 @@ func TestRefuse_SeveralCauses(t *testing.T) {
 			in.Claim.Spec.Connections = []v1alpha1.ConnectionBinding{{Role: "r", Connection: "c"}}
 		}, func(in *Admission) { in.Claim.Spec.Connections = nil }},
 		{v1alpha1.ReasonClassNotFound, func(in *Admission) { in.Class = nil }, func(in *Admission) { in.Class = &v1alpha1.SandboxClassSpec{} }},
-		{v1alpha1.ReasonWorkspaceNotSupported, func(*Admission) {}, withWorkspace},
-		{v1alpha1.ReasonNoWorkspaceStorage, func(*Admission) {}, func(in *Admission) { in.Class.Filesystem = nil; in.Claim.Spec.Mounts = nil }},
+		{v1alpha1.ReasonWorkspaceNotSupported, func(*Admission) {}, func(in *Admission) { in.Class = offering("project") }},
+		{v1alpha1.ReasonMountNotPermitted, func(*Admission) {}, func(in *Admission) { in.Class = offering("scratch") }},
 	}
 	claim := admission(func(in *Admission) {
 		for _, cause := range causes {

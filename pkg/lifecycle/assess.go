@@ -3,9 +3,11 @@ package lifecycle
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
 // startingTime is for how long the status of a new Sandbox says Creating while its pod is not ready, and not PodNotReady.
@@ -39,10 +41,11 @@ func PodLost(pod PodObserved) Obstacle {
 
 // Observed is what was seen of a Sandbox's objects. The zero value means that none exists yet.
 type Observed struct {
-	Obstacle Obstacle // the first that was found
-	Pod      PodObserved
-	Starting bool // the sandbox is new, so its status does not say yet that its pod is not ready
-	Routed   bool // the pod is ready, and its EndpointSlice exists
+	Obstacle  Obstacle // the first that was found
+	Pod       PodObserved
+	Starting  bool // the sandbox is new, so its status does not say yet that its pod is not ready
+	HoldsWork bool // what HoldsWork says of the Sandbox
+	Routed    bool // the pod is ready, and its EndpointSlice exists
 }
 
 // PodObserved is what was seen of a pod. The zero value means that there is none.
@@ -51,7 +54,7 @@ type PodObserved struct {
 	Unschedulable                 string // the scheduler's message if the pod cannot be scheduled
 	WaitingReason, WaitingMessage string // the kubelet's, if a container is not running
 	LastExit                      string // how a container that is not ready last ended; empty if it never did
-	PrepareFailure                string // what the init container said when it failed
+	PrepareReason, PrepareFailure string // what the init container said when it failed
 }
 
 // Assessment is what a Sandbox's status should say.
@@ -93,7 +96,17 @@ func Starting(s *v1alpha1.Sandbox, now time.Time) time.Duration {
 
 // Assess decides in which phase a Sandbox is, and why: Ready if it can be reached at its addresses, Failed if waiting cannot help, and
 // otherwise Pending. The message quotes the scheduler, the kubelet or the API server.
+//
+// A Sandbox that holds an agent's work never fails, because the work would end with it. Its claim expires instead, and has the work promoted first.
 func Assess(seen Observed) Assessment {
+	assessed := assessObjects(seen)
+	if assessed.Phase == v1alpha1.SandboxFailed && seen.HoldsWork {
+		return sandboxPending(v1alpha1.ReasonPodNotReady, assessed.Message)
+	}
+	return assessed
+}
+
+func assessObjects(seen Observed) Assessment {
 	pod := seen.Pod
 	switch {
 	case seen.Obstacle.reason == v1alpha1.ReasonSandboxRejected:
@@ -108,7 +121,9 @@ func Assess(seen Observed) Assessment {
 	case terminalWaiting[pod.WaitingReason] != "":
 		return sandboxFailed(terminalWaiting[pod.WaitingReason], fmt.Sprintf("pod %s: %s", pod.Name, kubeletMessage(pod)))
 	case pod.PrepareFailure != "":
-		return sandboxFailed(v1alpha1.ReasonPrepareFailed, fmt.Sprintf("pod %s: %s", pod.Name, pod.PrepareFailure))
+		return notPrepared(pod)
+	case strings.Contains(pod.Unschedulable, "unbound immediate PersistentVolumeClaims"):
+		return sandboxPending(v1alpha1.ReasonWaitingForStorage, "the workspace volume is not provisioned yet: if this lasts, kubectl describe pvc says why")
 	case pod.Unschedulable != "":
 		return sandboxPending(v1alpha1.ReasonUnschedulable, pod.Unschedulable)
 	case temporaryWaiting[pod.WaitingReason] != "":
@@ -119,6 +134,21 @@ func Assess(seen Observed) Assessment {
 		return sandboxPending(v1alpha1.ReasonPodNotReady, fmt.Sprintf("pod %s is not ready yet", pod.Name))
 	}
 	return sandboxPending(v1alpha1.ReasonCreating, CreatingMessage)
+}
+
+// notPrepared assesses a Sandbox whose init container has failed.
+func notPrepared(pod PodObserved) Assessment {
+	switch pod.PrepareReason {
+	case task.ReasonMountNotFound, task.ReasonInvalidMount, task.ReasonVolumeNotWritable, task.ReasonVolumeFull, task.ReasonTooLarge:
+		return sandboxFailed(pod.PrepareReason, pod.PrepareFailure)
+	}
+	return sandboxFailed(v1alpha1.ReasonPrepareFailed, fmt.Sprintf("pod %s: %s", pod.Name, pod.PrepareFailure))
+}
+
+// BecameLink assesses a Sandbox on the path of whose directory a link was found while it ran.
+func BecameLink(s *v1alpha1.Sandbox) Assessment {
+	return sandboxFailed(v1alpha1.ReasonInvalidMount,
+		fmt.Sprintf("%s, or a directory above it, has become a link or a file: make it a directory again, and declare the mount again", DirectoryOf(s)))
 }
 
 func sandboxPending(reason, message string) Assessment {

@@ -36,13 +36,20 @@ func (e Expiry) Instead(phase v1alpha1.Phase, verdict Verdict) Verdict {
 
 // Quoting adds the last warning about the claim's pod to the message of its failure. Only these Events say why a readiness probe fails.
 func (e Expiry) Quoting(events []corev1.Event) Expiry {
-	for _, event := range UsefulEvents(events) {
-		if event.Type == corev1.EventTypeWarning {
-			e.Failed = ptr.To(failed(e.Failed.Reason, fmt.Sprintf("%s; the pod's last warning: %s", e.Failed.Message, event.Message)))
-			break
-		}
+	if warning := LastWarning(events); warning != "" {
+		e.Failed = ptr.To(failed(e.Failed.Reason, fmt.Sprintf("%s; the pod's last warning: %s", e.Failed.Message, warning)))
 	}
 	return e
+}
+
+// LastWarning is the message of the last warning among a pod's Events; empty if there is none.
+func LastWarning(events []corev1.Event) string {
+	for _, event := range UsefulEvents(events) {
+		if event.Type == corev1.EventTypeWarning {
+			return event.Message
+		}
+	}
+	return ""
 }
 
 // UsefulEvents gives a pod's Events, the newest first, and of one second the one that was listed last. It leaves out those that would hide a cause: the

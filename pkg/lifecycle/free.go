@@ -10,6 +10,7 @@ import (
 func SpecFor(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) *v1alpha1.SandboxSpec {
 	return &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: claim.Spec.AgentRuntimeRef, Sandbox: SandboxOf(claim.Spec.Handle), ClassRef: claim.Spec.ClassRef, Class: *class,
+		Workspace: workspaceFor(claim, class),
 	}
 }
 
@@ -17,10 +18,14 @@ func SpecFor(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) *v1
 func IsFree(s *v1alpha1.Sandbox) bool { return s.Spec.ClaimRef == nil && s.DeletionTimestamp == nil }
 
 // Fits says whether a free Sandbox is exactly what would be created from this spec. Its pool and its tools image make no difference, so that
-// an upgraded server still binds those that stand.
+// an upgraded server still binds those that stand. Nor does its volume, if the spec names none: acquire does not know the namespace's.
 func Fits(s *v1alpha1.Sandbox, want *v1alpha1.SandboxSpec) bool {
 	have := s.Spec
 	have.PoolName, have.ClaimRef, have.ToolsImage = want.PoolName, want.ClaimRef, want.ToolsImage
+	if have.Workspace != nil && want.Workspace != nil && want.Workspace.ClaimName == "" {
+		have.Workspace = have.Workspace.DeepCopy()
+		have.Workspace.WorkspaceVolume = v1alpha1.WorkspaceVolume{}
+	}
 	return have.ClassRef == want.ClassRef && equality.Semantic.DeepEqual(&have, want)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
 // Places decides which claims of an AgentRuntime get a sandbox, and which Sandboxes stand free. Each Sandbox takes one of the runtime's
@@ -27,7 +28,16 @@ type Places struct {
 	StoreSince time.Time
 	// ToolsImage is the image of the init container of new Sandboxes.
 	ToolsImage string
+	// Limits bound the project that a new Sandbox begins as a copy of.
+	Limits task.Limits
+	// Storage gives the namespace's workspace volume, and OfNamespace the claims of all its runtimes. They are called only if a decision needs them.
+	Storage     func() Storage
+	OfNamespace func() []v1alpha1.SandboxClaim
 }
+
+// maxUnremoved is how many ended Sandboxes of a runtime may wait for the removal of their directories without taking a place. Where nothing can
+// be removed, they would otherwise fill the store that all runtimes share.
+const maxUnremoved = 1000
 
 // MaxWaiting is how many claims of a runtime may wait for a place. Each costs memory and storage that all runtimes share.
 func MaxWaiting(runtime *omniav1alpha1.AgentRuntime) int { return int(runtime.MaxConcurrent()) + 100 }
@@ -55,7 +65,9 @@ func Admitted(claim *v1alpha1.SandboxClaim) bool { return claim.Status.SandboxNa
 // (spec/sandboxclaim.md, "Phases"). When no place is free, all later claims wait too, unless a free Sandbox fits them. A claim that waits because of its
 // session's limits holds up no other. The pools get the places that no claim needs.
 func (p Places) Decide() Decision {
-	room := int(p.Runtime.MaxConcurrent()) - len(p.Sandboxes)
+	all := len(p.Sandboxes)
+	p.Sandboxes = slices.DeleteFunc(slices.Clone(p.Sandboxes), func(s *v1alpha1.Sandbox) bool { return OnlyFilesLeft(s) })
+	room := int(p.Runtime.MaxConcurrent()) - max(len(p.Sandboxes), all-maxUnremoved)
 	bound, extra := p.bound()
 	free := newStock(p.Sandboxes, p.Now)
 	maybeUsed := free.remove(func(s *v1alpha1.Sandbox) bool { return s.CreationTimestamp.Time.Before(p.StoreSince) })
@@ -69,7 +81,7 @@ func (p Places) Decide() Decision {
 		if Admitted(claim) || bound[claim.UID] != nil {
 			session.add(claim)
 		}
-		if !Admitted(claim) || bound[claim.UID] == nil {
+		if s := bound[claim.UID]; s == nil || !Admitted(claim) || s.Name != claim.Status.SandboxName {
 			waiting = append(waiting, claim)
 		}
 	}
@@ -134,30 +146,48 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	if verdict, refused := Refuse(Admission{Claim: claim, Runtime: p.Runtime, Class: class}); refused {
 		return Placement{Claim: claim, Verdict: verdict}
 	}
+	if verdict, refused := nested(claim, p.OfNamespace); refused {
+		return Placement{Claim: claim, Verdict: verdict}
+	}
+	want, withoutStorage := p.complete(SpecFor(claim, class))
+	if want == nil {
+		return Placement{Claim: claim, Verdict: withoutStorage}
+	}
 	if !Admitted(claim) {
 		if limit := session.fullFor(claim); limit != "" {
 			return Placement{Claim: claim, Verdict: waitsFor(limit, claim, p.Runtime)}
 		}
 		session.add(claim)
 	}
-	want := SpecFor(claim, class)
 	if existing := free.take(want); existing != nil {
 		return Placement{Claim: claim, Verdict: Follow(existing), Sandbox: existing}
 	}
 	if room <= 0 {
 		return Placement{Claim: claim, Verdict: waitsFor(LimitConcurrent, claim, p.Runtime)}
 	}
-	return Placement{Claim: claim, Verdict: creating(), Create: p.withToolsImage(want)}
+	return Placement{Claim: claim, Verdict: creating(), Create: want}
 }
 
-// withToolsImage completes the spec of a new Sandbox, which may be nil.
-func (p Places) withToolsImage(spec *v1alpha1.SandboxSpec) *v1alpha1.SandboxSpec {
-	if spec == nil || spec.Class.ToolServer == nil {
-		return spec
-	}
+// complete adds to the spec of a new Sandbox what the server and the namespace determine. If that needs a volume and there is none, it gives nil and
+// the reason.
+func (p Places) complete(spec *v1alpha1.SandboxSpec) (*v1alpha1.SandboxSpec, Verdict) {
 	out := *spec
-	out.ToolsImage = p.ToolsImage
-	return &out
+	if spec.Class.ToolServer != nil || spec.Workspace != nil {
+		out.ToolsImage = p.ToolsImage
+	}
+	if spec.Workspace == nil {
+		return &out, Verdict{}
+	}
+	storage := p.Storage()
+	if storage.Volume == nil {
+		return nil, storage.Verdict
+	}
+	out.Workspace = spec.Workspace.DeepCopy()
+	out.Workspace.WorkspaceVolume = *storage.Volume
+	if out.Workspace.CopyFrom != "" {
+		out.Workspace.MaxFiles, out.Workspace.MaxBytes = p.Limits.Files, p.Limits.Bytes
+	}
+	return &out, Verdict{}
 }
 
 // bound has the Sandboxes by the UID of their claim. A write that binds a free Sandbox may get no answer, and reach etcd after the claim has got

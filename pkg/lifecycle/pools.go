@@ -11,6 +11,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
 
 const (
@@ -75,16 +76,18 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 	}
 	ref := ClassOf(declared)
 	class := classOf(ref)
-	scratch := declared.Workspace == "" || declared.Workspace == v1alpha1.MountRoleScratch
 	switch {
 	case class == nil:
 		return cannot(v1alpha1.ReasonClassNotFound, "%s", classMissing(ref, pool.Namespace))
-	case hasWorkspace(class), declared.TargetPath != "", !scratch, len(declared.Connections) > 0:
-		return cannot(v1alpha1.ReasonNotPoolable,
-			"sandbox %s has a workspace or Connections, so it is created for its claim and cannot stand ready: delete the pool", pool.Spec.Sandbox)
+	case declared.TargetPath != "", !mounts.Plain(declared).Scratch(), len(declared.Connections) > 0:
+		return cannot(v1alpha1.ReasonNotPoolable, "sandbox %s has a targetPath, the session's workspace or Connections, "+
+			"so it is created for its claim and cannot stand ready: delete the pool", pool.Spec.Sandbox)
+	case hasWorkspace(class) && !permits(class, v1alpha1.MountRoleScratch):
+		return cannot(v1alpha1.ReasonNotPoolable, "class %s offers no scratch mount, and only that can stand ready: add it to the class's spec.mounts", ref.Name)
 	}
 	return Pool{Object: pool, Wanted: &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: &pool.Spec.AgentRuntimeRef, Sandbox: declared.Name, ClassRef: ref, Class: *class,
+		Workspace: workspaceFor(&v1alpha1.SandboxClaim{}, class),
 	}}
 }
 
@@ -97,7 +100,10 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 	oldest := map[string]string{} // the name of each sandbox's oldest pool
 	plans := make([]PoolPlan, 0, len(pools))
 	for _, pool := range pools {
-		pool.Wanted = p.withToolsImage(pool.Wanted)
+		if pool.Wanted != nil {
+			wanted, withoutStorage := p.complete(pool.Wanted)
+			pool.Wanted, pool.Reason, pool.Message = wanted, withoutStorage.Reason, withoutStorage.Message
+		}
 		sandbox := pool.Object.Spec.Sandbox
 		if other := oldest[sandbox]; other != "" {
 			pool.Wanted, pool.Reason = nil, v1alpha1.ReasonPoolExists
@@ -106,6 +112,9 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 			oldest[sandbox] = pool.Object.Name
 		}
 		plan := p.planPool(pool, free.remove(func(s *v1alpha1.Sandbox) bool { return s.Spec.PoolName == pool.Object.Name }), room)
+		if pool.Reason == v1alpha1.ReasonWaitingForStorage {
+			plan.recheckAfter(firstPoolPause) // no event tells when a quota allows the volume
+		}
 		room -= plan.Create
 		plans = append(plans, plan)
 	}

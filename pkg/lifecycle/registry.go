@@ -10,6 +10,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
 
 // Registry is a ToolRegistry and the classes that its sandboxes name. A class that is not in the map does not exist.
@@ -68,6 +69,9 @@ func faultOf(reason, format string, args ...any) []fault {
 func (in Registry) sandboxFaults(sandbox omniav1alpha1.RegistrySandbox) []fault {
 	if wrong := validation.IsDNS1123Label(sandbox.Name); len(wrong) > 0 {
 		return faultOf(omniav1alpha1.ReasonInvalidName, "sandbox %q: no handle can name it, so rename it: %s", sandbox.Name, strings.Join(wrong, "; "))
+	}
+	if err := (mounts.Roles{}).CheckSandbox(sandbox); err != nil {
+		return faultOf(omniav1alpha1.ReasonInvalidWorkspace, "sandbox %s: %v: change it", sandbox.Name, err)
 	}
 	ref := ClassOf(sandbox)
 	class := in.Classes[ref]

@@ -56,6 +56,9 @@ func TestSandboxesValid(t *testing.T) {
 		"no sandboxes and no handlers: no condition": {func(in *Registry) { in.ToolRegistry.Spec.Sandboxes = nil }, "", nil},
 		"a port of the class: valid":                 {handled("browser", "view"), omniav1alpha1.ReasonValid, nil},
 		"no port, and the class has one: valid":      {handled("shell", ""), omniav1alpha1.ReasonValid, nil},
+		"a targetPath among the server's directories: invalid": {func(in *Registry) {
+			in.ToolRegistry.Spec.Sandboxes[1].TargetPath = "sessions/a"
+		}, omniav1alpha1.ReasonInvalidWorkspace, []string{"targetPath", "change it"}},
 		"two sandboxes of a class: valid": {shell(func(s *omniav1alpha1.RegistrySandbox) {
 			s.ClassRef = omniav1alpha1.ClassReference{Name: "large", Kind: "ClusterSandboxClass"}
 		}), omniav1alpha1.ReasonValid, nil},

@@ -1,7 +1,9 @@
 package lifecycle
 
 import (
+	"cmp"
 	"maps"
+	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -37,6 +39,23 @@ func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTi
 		Type: v1alpha1.ConditionReady, Status: ready, Reason: verdict.Reason, Message: verdict.Message,
 		ObservedGeneration: claim.Generation, LastTransitionTime: metav1.Time(now),
 	})
+}
+
+// SetAssessment sets a Sandbox's phase and its Ready condition.
+func SetAssessment(s *v1alpha1.Sandbox, assessed Assessment, now time.Time) {
+	ready := metav1.ConditionFalse
+	if s.Status.Phase = assessed.Phase; assessed.Phase == v1alpha1.SandboxReady {
+		ready, s.Status.ReadyAt = metav1.ConditionTrue, cmp.Or(s.Status.ReadyAt, &metav1.MicroTime{Time: now})
+	}
+	apimeta.SetStatusCondition(&s.Status.Conditions, metav1.Condition{
+		Type: v1alpha1.ConditionReady, Status: ready, Reason: assessed.Reason, Message: assessed.Message,
+		ObservedGeneration: s.Generation, LastTransitionTime: metav1.Time{Time: now},
+	})
+}
+
+// NameSandbox has the claim's status name its Sandbox, and that Sandbox's directory.
+func NameSandbox(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
+	claim.Status.SandboxName, claim.Status.VolumeSubPath = s.Name, SubPathOf(s)
 }
 
 // CopyIsolation gives the claim the Sandbox's conditions that say how it is isolated.

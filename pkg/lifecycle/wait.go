@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -63,6 +62,5 @@ func Withdrawable(claim *v1alpha1.SandboxClaim) bool {
 
 // MountsAnything says whether a claim mounts anything but its own scratch directory.
 func MountsAnything(spec *v1alpha1.SandboxClaimSpec) bool {
-	notScratch := func(m v1alpha1.SandboxMount) bool { return m.Role != "" && m.Role != v1alpha1.MountRoleScratch }
-	return slices.ContainsFunc(spec.Mounts, notScratch) || spec.Mount != nil && notScratch(*spec.Mount)
+	return spec.Mounted().Role != v1alpha1.MountRoleScratch
 }

@@ -33,16 +33,27 @@ var (
 			"which a runtime had too many. With SandboxNeverReady and QueueWaitExceeded, it was marked Failed.",
 		StabilityLevel: metrics.ALPHA,
 	}, []string{"cause"})
+	// Promotions counts promotions that have ended. One that could not even be created before the end of a claim counts as Failed.
+	Promotions = metrics.NewCounterVec(&metrics.CounterOpts{
+		Namespace: "sandbox_omnia", Name: "promotions_total",
+		Help:           "Promotions that have ended, by cause and phase. Previews are not counted.",
+		StabilityLevel: metrics.ALPHA,
+	}, []string{"cause", "phase"})
 )
 
 func init() {
-	legacyregistry.MustRegister(timeToBound, Withdrawals, Ended)
+	legacyregistry.MustRegister(timeToBound, Withdrawals, Ended, Promotions)
 	// Each series exists from the start: otherwise rate() misses its first increase.
 	for _, cause := range []string{"hung_up", "session_limit", "instance_limit", "lease_expired"} {
 		Withdrawals.WithLabelValues(cause)
 	}
 	for _, cause := range []lifecycle.ExpiryCause{lifecycle.ExpiredRelease, lifecycle.ExpiredIdle, lifecycle.ExpiredPending, lifecycle.ExpiredQueued, lifecycle.ExpiredFailed} {
 		Ended.WithLabelValues(string(cause))
+	}
+	for _, cause := range []v1alpha1.PromotionCause{v1alpha1.CauseAsked, v1alpha1.CauseIdle, v1alpha1.CauseReleased, v1alpha1.CauseUndo, v1alpha1.CauseRetry} {
+		for _, phase := range []v1alpha1.PromotionPhase{v1alpha1.PromotionCompleted, v1alpha1.PromotionRefused, v1alpha1.PromotionFailed} {
+			Promotions.WithLabelValues(string(cause), string(phase))
+		}
 	}
 }
 

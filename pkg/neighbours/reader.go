@@ -81,35 +81,23 @@ func (r *Reader) ServiceAccount(ctx context.Context, owner *omniav1alpha1.AgentR
 	if over := owner.Spec.PodOverrides; over != nil && over.ServiceAccountName != "" {
 		return over.ServiceAccountName, nil
 	}
-	workspaces, err := r.workspacesOf(ctx, owner.Namespace)
+	workspace, err := r.Workspace(ctx, owner.Namespace)
 	if err != nil {
 		return "", err
 	}
-	if len(workspaces) > 1 {
-		return "", fmt.Errorf("namespace %s belongs to %d Workspaces (%s, %s): it must belong to only one",
-			owner.Namespace, len(workspaces), workspaces[0].Name, workspaces[1].Name)
-	}
-	if len(workspaces) == 1 {
-		if run := workspaces[0].Spec.Runtime; run != nil && run.ServiceAccountName != "" {
-			return run.ServiceAccountName, nil
-		}
+	if workspace != nil && workspace.Spec.Runtime != nil && workspace.Spec.Runtime.ServiceAccountName != "" {
+		return workspace.Spec.Runtime.ServiceAccountName, nil
 	}
 	return owner.Name + "-facade", nil
 }
 
-// workspacesOf returns the Workspaces that own a namespace. A cluster has few Workspaces, so they need no index.
-func (r *Reader) workspacesOf(ctx context.Context, namespace string) ([]omniav1alpha1.Workspace, error) {
+// Workspace returns the Workspace that owns a namespace, which must not be changed; nil if there is none. A cluster has few, so they need no index.
+func (r *Reader) Workspace(ctx context.Context, namespace string) (*omniav1alpha1.Workspace, error) {
 	var all omniav1alpha1.WorkspaceList
 	if err := r.host.GetClient().List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("finding the Workspace of namespace %s: %w", namespace, explain(err))
 	}
-	var owners []omniav1alpha1.Workspace
-	for _, w := range all.Items {
-		if w.Spec.Namespace.Name == namespace {
-			owners = append(owners, w)
-		}
-	}
-	return owners, nil
+	return all.OwnerOf(namespace)
 }
 
 func (r *Reader) get(ctx context.Context, key client.ObjectKey, into client.Object) error {

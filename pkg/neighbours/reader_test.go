@@ -61,7 +61,7 @@ func TestServiceAccount(t *testing.T) {
 		"the Workspace's":                                {plain, []client.Object{workspace("w", "agents", "shared")}, "shared", ""},
 		"a Workspace that names none: the facade's":      {plain, []client.Object{workspace("w", "agents", "")}, "a-facade", ""},
 		"the runtime's own choice: before the Workspace": {overridden, []client.Object{workspace("w", "agents", "shared")}, "own", ""},
-		"two Workspaces: ambiguous":                      {plain, []client.Object{workspace("v", "agents", "x"), workspace("w", "agents", "y")}, "", "belongs to 2 Workspaces"},
+		"two Workspaces: ambiguous":                      {plain, []client.Object{workspace("v", "agents", "x"), workspace("w", "agents", "y")}, "", "belongs to the Workspaces v and w"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -119,4 +119,14 @@ func TestMissingObject_IsReadLiveOnce_UntilItIsInTheCache(t *testing.T) {
 	r.host = standIn{cached: there.live, live: there.live}
 	_, err = r.AgentRuntime(t.Context(), "agents", "a")
 	require.NoError(t, err)
+}
+
+func TestWorkspace_IsTheOneThatOwnsTheNamespace(t *testing.T) {
+	r := reading(t, []client.Object{workspace("agents", "other", ""), workspace("team", "agents", "")}, nil)
+	got, err := r.Workspace(t.Context(), "agents")
+	require.NoError(t, err)
+	assert.Equal(t, "team", got.Name)
+	got, err = r.Workspace(t.Context(), "team")
+	require.NoError(t, err)
+	assert.Nil(t, got)
 }

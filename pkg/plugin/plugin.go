@@ -47,7 +47,7 @@ type plugin struct {
 	// connect sets these.
 	namespace string
 	objects   client.Client
-	actions   sandboxv1alpha1.SandboxClaimsGetter
+	actions   sandboxv1alpha1.SandboxV1alpha1Interface
 	discovery discovery.DiscoveryInterface
 }
 
@@ -71,7 +71,8 @@ func (p *plugin) main(ctx context.Context, args []string) int {
 	p.flags = genericclioptions.NewConfigFlags(true)
 	p.flags.AddFlags(root.PersistentFlags())
 	root.AddCommand(p.initCommand(), p.runCommand(), p.lsCommand(), p.whyCommand(), p.shellCommand(), p.logsCommand(), p.cpCommand(),
-		p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.versionCommand())
+		p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.syncCommand(), p.undoCommand(), p.retryVersionCommand(),
+		p.versionCommand())
 	shortenHelp(root)
 	root.SetArgs(args)
 	root.SetOut(p.Out)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 
 type runOptions struct {
 	runtime string
+	mount   string
 	keep    bool
 	timeout time.Duration
 }
@@ -38,6 +40,7 @@ func (p *plugin) runCommand() *cobra.Command {
 	}
 	p.runtimeFlag(cmd, &o.runtime)
 	timeoutFlag(cmd, &o.timeout)
+	cmd.Flags().StringVar(&o.mount, "mount", "", "Mount the directory `ROLE[=ID]` of the workspace in your own name, as in project=shop")
 	cmd.Flags().BoolVar(&o.keep, "keep", false, "Do not release the sandbox: it stays until nobody has used it for the runtime's idleTimeout")
 	return cmd
 }
@@ -61,6 +64,13 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 		return err
 	}
 	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: runtime, SessionID: "kubectl-" + rand.String(8), Handle: sandbox + "/default"}
+	if cmd.Flags().Changed("mount") {
+		role, id, _ := strings.Cut(o.mount, "=")
+		if role == "" || v1alpha1.IsConfiguredRole(role) != (id != "") {
+			return errors.New("write --mount as ROLE=ID, as in project=shop, or as scratch or session without an id")
+		}
+		spec.Declaration = declaration(role, id)
+	}
 	claim, err := p.acquire(ctx, spec, o.timeout)
 	if err == nil {
 		err = p.shell(cmd, claim, command)
@@ -83,6 +93,16 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 	return err
 }
 
+func declaration(role, id string) *v1alpha1.Declaration {
+	return &v1alpha1.Declaration{Mounts: []v1alpha1.DeclaredMount{{Role: role, ID: id}}}
+}
+
+func (p *plugin) helper(timeout time.Duration) *sandboxclient.Client {
+	helper := sandboxclient.New(p.actions, p.namespace)
+	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, p.clock // a terminal cannot dial a sandbox
+	return helper
+}
+
 // acquire waits until a sandbox is Bound, shows meanwhile what it waits for, and returns the claim's name.
 func (p *plugin) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) (string, error) {
 	progress := p.newProgress()
@@ -96,9 +116,7 @@ func (p *plugin) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 			}
 		}
 	})
-	helper := sandboxclient.New(p.actions, p.namespace)
-	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, p.clock // a terminal cannot dial a sandbox
-	sandbox, err := helper.Acquire(ctx, spec)
+	sandbox, err := p.helper(timeout).Acquire(ctx, spec)
 	stop()
 	progress.show("")
 	if last.Claim != nil && ctx.Err() != nil { // a terminal showed only the beginning of the line

@@ -30,6 +30,7 @@ import (
 // it runs a command line. test/install runs the plugin against a real cluster.
 type world struct {
 	sandboxv1alpha1.SandboxClaimInterface
+	sandboxv1alpha1.SandboxV1alpha1Interface
 	t        *testing.T
 	clock    *clocktesting.FakeClock
 	claim    *v1alpha1.SandboxClaim
@@ -41,6 +42,7 @@ type world struct {
 	forbidden bool                    // whatever concerns pods
 	answers   map[string]func() error // of list, acquire, touch, release and kubectl
 	interrupt func()
+	promoted  v1alpha1.ProjectVersionStatus // the answer of sync, undo and retry
 
 	mu  sync.Mutex
 	did []string
@@ -122,9 +124,19 @@ func (w *world) timePassesUntil(done func() bool) {
 
 func (w *world) SandboxClaims(string) sandboxv1alpha1.SandboxClaimInterface { return w }
 
-func (w *world) Acquire(_ context.Context, _ string, body *v1alpha1.SandboxAcquire, _ metav1.CreateOptions) (*v1alpha1.SandboxAcquire, error) {
+func (w *world) Acquire(_ context.Context, _ string, body *v1alpha1.SandboxAcquire, opts metav1.CreateOptions) (*v1alpha1.SandboxAcquire, error) {
 	body.Status = v1alpha1.SandboxAcquireStatus{ClaimName: "a", Phase: v1alpha1.PhaseBound}
-	return body, w.call("acquire", body.Spec.AgentRuntime, body.Spec.Handle)
+	args := []string{body.Spec.AgentRuntime, body.Spec.Handle}
+	if declared := body.Spec.Declaration; declared != nil {
+		args = append(args, declared.Mounts[0].Role+"="+declared.Mounts[0].ID)
+	}
+	if body.Spec.MustExist {
+		args = append(args, "mustExist")
+	}
+	if len(opts.DryRun) > 0 {
+		return body, w.call("dry-run", args...)
+	}
+	return body, w.call("acquire", args...)
 }
 
 func (w *world) Touch(_ context.Context, name string, body *v1alpha1.SandboxTouch, _ metav1.CreateOptions) (*v1alpha1.SandboxTouch, error) {

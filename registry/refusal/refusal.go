@@ -26,6 +26,25 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonNotBound:            http.StatusConflict,
 	v1alpha1.StatusReasonUnknownPort:         http.StatusNotFound,
 	v1alpha1.StatusReasonPortUnreachable:     http.StatusBadGateway,
+
+	v1alpha1.StatusReasonDelegationRefused:  http.StatusForbidden,
+	v1alpha1.StatusReasonUnknownMountRole:   http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonInvalidMountRole:   http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonMountNotGranted:    http.StatusForbidden,
+	v1alpha1.StatusReasonMountNotPermitted:  http.StatusForbidden,
+	v1alpha1.StatusReasonNoWorkspaceStorage: http.StatusForbidden,
+	v1alpha1.StatusReasonMountNotFound:      http.StatusNotFound,
+	v1alpha1.StatusReasonInvalidMount:       http.StatusConflict,
+	v1alpha1.StatusReasonMaxDirectories:     http.StatusForbidden,
+
+	v1alpha1.StatusReasonNoTargetPath:         http.StatusConflict,
+	v1alpha1.StatusReasonNoWorkspace:          http.StatusConflict,
+	v1alpha1.StatusReasonEditedInPlace:        http.StatusConflict,
+	v1alpha1.StatusReasonSandboxNotReady:      http.StatusConflict,
+	v1alpha1.StatusReasonTargetPathNotGranted: http.StatusForbidden,
+	v1alpha1.StatusReasonNotUndoable:          http.StatusConflict,
+	v1alpha1.StatusReasonNotRetriable:         http.StatusConflict,
+	v1alpha1.StatusReasonMaxPromotions:        http.StatusTooManyRequests,
 }
 
 // New makes an error with one of v1alpha1's reasons. claim is the claim's name, or empty.
@@ -48,4 +67,12 @@ func NotYetSupported(kind, name, field, remedy string) *apierrors.StatusError {
 	err.ErrStatus.Details.Kind = kind
 	err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: metav1.CauseTypeFieldValueNotSupported, Field: field, Message: "not supported yet"}}
 	return err
+}
+
+// OtherName refuses the body of an action that has another name than the URL. It may have none.
+func OtherName(kind, inBody, inURL string) error {
+	if inBody != "" && inBody != inURL {
+		return apierrors.NewBadRequest(fmt.Sprintf("metadata.name of the %s is %q, the URL says %q: leave it empty or make it the same", kind, inBody, inURL))
+	}
+	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -37,6 +38,7 @@ type AcquireREST struct {
 	pools      PoolFinder
 	waiters    *Waiters
 	clock      clock.Clock
+	workspaces Workspaces
 }
 
 // ClassFinder reads the class that a claim of this namespace refers to, fromCache or fromStore; nil if there is none. The conditions are true while
@@ -102,14 +104,11 @@ func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string,
 
 // check validates the body, and then sends it through admission.
 func (r *AcquireREST) check(ctx context.Context, name string, body *sandbox.SandboxAcquire, admit rest.ValidateObjectFunc) error {
-	if err := checkName("SandboxAcquire", body.Name, name); err != nil {
+	if err := refusal.OtherName("SandboxAcquire", body.Name, name); err != nil {
 		return err
 	}
 	if errs := validation.ValidateSandboxAcquire(body); len(errs) > 0 {
 		return apierrors.NewInvalid(sandbox.Kind("SandboxAcquire"), name, errs)
-	}
-	if body.Spec.Declaration != nil {
-		return refusal.NotYetSupported("sandboxclaims", name, "spec.declaration", "acquire without it, and the sandbox is scratch space")
 	}
 	if admit != nil {
 		return admit(ctx, body.DeepCopyObject())
@@ -117,22 +116,16 @@ func (r *AcquireREST) check(ctx context.Context, name string, body *sandbox.Sand
 	return nil
 }
 
-// checkName refuses a body with another name than the URL. It may have none.
-func checkName(kind, inBody, inURL string) error {
-	if inBody != "" && inBody != inURL {
-		return apierrors.NewBadRequest(fmt.Sprintf("metadata.name of the %s is %q, the URL says %q: leave it empty or make it the same", kind, inBody, inURL))
-	}
-	return nil
-}
-
 // plan is what an acquire that is allowed asks for.
 type plan struct {
-	key         key
-	owner       *omniav1alpha1.AgentRuntime
-	sandbox     omniav1alpha1.RegistrySandbox
-	requestedBy *sandbox.RequestedBy
-	mustExist   bool
-	waitSeconds int32
+	key             key
+	owner           *omniav1alpha1.AgentRuntime
+	sandbox         omniav1alpha1.RegistrySandbox
+	requestedBy     *sandbox.RequestedBy
+	wanted          mounts.Wanted
+	replacesSession string // empty if it names none, or once that session's claim was dealt with
+	mustExist       bool
+	waitSeconds     int32
 }
 
 // plan looks up what the handle names. It refuses all that can be refused without reading claims.
@@ -145,13 +138,19 @@ func (r *AcquireREST) plan(ctx context.Context, owner *omniav1alpha1.AgentRuntim
 	if err != nil {
 		return nil, err
 	}
+	wanted, err := r.wantedMount(ctx, owner, *declared, &body.Spec)
+	if err != nil {
+		return nil, err
+	}
 	return &plan{
-		key:         key{runtime: owner.Name, session: body.Spec.SessionID, handle: body.Spec.Handle},
-		owner:       owner,
-		sandbox:     *declared,
-		requestedBy: body.Spec.RequestedBy,
-		mustExist:   body.Spec.MustExist,
-		waitSeconds: min(ptr.Deref(body.Spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
+		wanted:          wanted,
+		replacesSession: ptr.Deref(body.Spec.Declaration, sandbox.Declaration{}).ReplacesSession,
+		key:             key{runtime: owner.Name, session: body.Spec.SessionID, handle: body.Spec.Handle},
+		owner:           owner,
+		sandbox:         *declared,
+		requestedBy:     body.Spec.RequestedBy,
+		mustExist:       body.Spec.MustExist,
+		waitSeconds:     min(ptr.Deref(body.Spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
 	}, nil
 }
 
@@ -170,30 +169,33 @@ func (r *AcquireREST) declaredSandbox(ctx context.Context, owner *omniav1alpha1.
 		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "",
 			"sandbox %q is not declared: add it to spec.sandboxes of ToolRegistry %s/%s, or name one that is there", name, registry.Namespace, registry.Name)
 	}
-	if err := servable(registry, declared); err != nil {
+	if err := r.servable(ctx, registry, declared); err != nil {
 		return nil, err
 	}
 	return &declared, nil
 }
 
-// servable refuses a declared sandbox that has an unsupported field, or whose classRef is invalid.
-func servable(registry *omniav1alpha1.ToolRegistry, declared omniav1alpha1.RegistrySandbox) error {
-	for _, part := range []struct {
-		field string
-		set   bool
-	}{
-		{"targetPath", declared.TargetPath != ""},
-		{"workspace", declared.Workspace != "" && declared.Workspace != sandbox.MountRoleScratch},
-		{"connections", len(declared.Connections) > 0},
-	} {
-		if part.set {
-			return refusal.NotYetSupported("sandboxclaims", "", "spec.sandboxes["+declared.Name+"]."+part.field,
-				fmt.Sprintf("drop it from ToolRegistry %s/%s", registry.Namespace, registry.Name))
-		}
+// servable refuses a declared sandbox that has an unsupported or an invalid field.
+func (r *AcquireREST) servable(ctx context.Context, registry *omniav1alpha1.ToolRegistry, declared omniav1alpha1.RegistrySandbox) error {
+	if len(declared.Connections) > 0 {
+		return refusal.NotYetSupported("sandboxclaims", "", "spec.sandboxes["+declared.Name+"].connections",
+			fmt.Sprintf("drop it from ToolRegistry %s/%s", registry.Namespace, registry.Name))
 	}
+	var roles mounts.Roles
+	if declared.TargetPath != "" {
+		workspace, err := r.neighbours.Workspace(ctx, registry.Namespace)
+		if err != nil {
+			return err
+		}
+		roles = r.workspaces.Roles.In(workspace)
+	}
+	invalid := roles.CheckSandbox(declared)
 	if errs := validation.ValidateDeclaredClass(classOf(declared)); len(errs) > 0 {
+		invalid = errs.ToAggregate()
+	}
+	if invalid != nil {
 		return refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "sandbox %q of ToolRegistry %s/%s cannot be made: %v: fix it there",
-			declared.Name, registry.Namespace, registry.Name, errs.ToAggregate())
+			declared.Name, registry.Namespace, registry.Name, invalid)
 	}
 	return nil
 }
@@ -206,6 +208,9 @@ func classOf(declared omniav1alpha1.RegistrySandbox) sandbox.ClassReference {
 func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireStatus {
 	status := sandbox.SandboxAcquireStatus{
 		ClaimName: claim.Name, ClaimUID: claim.UID, Phase: claim.Status.Phase, Created: created,
+	}
+	if mount := sandbox.SandboxMount(versionedClaim(claim).Spec.Mounted()); notScratch(mount) {
+		status.Mount = &mount
 	}
 	ready := v1alpha1.ReadyCondition(claim.Status.Conditions)
 	status.Reason, status.Message = ready.Reason, ready.Message

@@ -21,6 +21,8 @@ type Neighbours interface {
 	AgentRuntime(ctx context.Context, namespace, name string) (*omniav1alpha1.AgentRuntime, error)
 	// ToolRegistry reads the registry that the runtime refers to. It also gives NotFound if the runtime refers to none.
 	ToolRegistry(ctx context.Context, runtime *omniav1alpha1.AgentRuntime) (*omniav1alpha1.ToolRegistry, error)
+	// Workspace reads the Workspace that owns a namespace; nil if none does.
+	Workspace(ctx context.Context, namespace string) (*omniav1alpha1.Workspace, error)
 	// ServiceAccount is the name of the ServiceAccount that the runtime's pods run as.
 	ServiceAccount(ctx context.Context, runtime *omniav1alpha1.AgentRuntime) (string, error)
 }

@@ -42,7 +42,7 @@ type search struct {
 }
 
 func (a *acquisition) searchFree(fresh *sandbox.SandboxClaim) *search {
-	return &search{acquisition: a, claim: versionedClaim(fresh)}
+	return &search{acquisition: a, claim: versionedClaim(fresh), result: resultNoPool}
 }
 
 // next gives a free Sandbox that is exactly what the claim would get; nil if there is none. The transaction that binds it must have the conditions,
@@ -50,7 +50,7 @@ func (a *acquisition) searchFree(fresh *sandbox.SandboxClaim) *search {
 func (s *search) next(ctx context.Context, version string) (*v1alpha1.Sandbox, []txn.Condition, error) {
 	name := lifecycle.SandboxOf(s.claim.Spec.Handle)
 	switch {
-	case s.dryRun:
+	case s.dryRun, s.claim.Spec.TargetPath != "":
 		return nil, nil, nil
 	case s.tried == maxTaken:
 		s.result = resultTaken

@@ -32,24 +32,28 @@ func withFree(t *testing.T, names ...string) *world {
 	return w
 }
 
-// stands creates a free Sandbox that is Ready.
-func (w *world) stands(name string) {
+// stands creates a Sandbox that is Ready, and free unless a change binds it.
+func (w *world) stands(name string, changes ...func(*sandbox.SandboxSpec)) {
 	w.t.Helper()
 	ctx := sandboxes.ByServer(asClaims(w.agent()))
 	box := &sandbox.Sandbox{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: sandbox.SandboxSpec{
 		AgentRuntimeRef: &sandbox.AgentRuntimeReference{Name: "my-agent"}, Sandbox: "shell", PoolName: "shell", ClassRef: shell, Class: sandbox.SandboxClassSpec{Image: image},
 	}}
+	for _, change := range changes {
+		change(&box.Spec)
+	}
 	_, err := w.boxes.Sandboxes.Create(ctx, box, rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
 	require.NoError(w.t, err)
 	ready := rest.DefaultUpdatedObjectInfo(nil, func(_ context.Context, _, old runtime.Object) (runtime.Object, error) {
 		next := old.DeepCopyObject().(*sandbox.Sandbox)
 		next.Status.Phase, next.Status.Addresses = sandbox.SandboxReady, map[string]string{"mcp": name + ":8080"}
+		next.Status.ReadyAt = at(began)
 		next.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonSandboxReady, LastTransitionTime: metav1.Time{Time: began}}}
 		return next, nil
 	})
 	_, _, err = w.boxes.Status.Update(ctx, name, ready, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	require.NoError(w.t, err)
-	require.Eventually(w.t, func() bool { return w.boxes.Free.Any(namespace, "my-agent", "shell") }, patience, time.Millisecond)
+	require.Eventually(w.t, func() bool { return box.Spec.ClaimRef != nil || w.boxes.Free.Any(namespace, "my-agent", "shell") }, patience, time.Millisecond)
 }
 
 // boundTo gives the UID of the claim that a Sandbox is bound to; empty if it is free.
@@ -202,5 +206,43 @@ func TestAcquire_MoreClaimsThanFreeSandboxes_EachHasOneClaim(t *testing.T) {
 		if bound {
 			assert.Equal(t, name+":8080", got.Addresses["mcp"])
 		}
+	}
+}
+
+// withWorkspace gives a Sandbox a directory of its own.
+func withWorkspace(spec *sandbox.SandboxSpec) {
+	spec.Class.Filesystem = &sandbox.Filesystem{Workspace: &sandbox.WorkspaceMount{MountPath: "/workspace"}}
+	spec.Workspace = &sandbox.SandboxWorkspace{WorkspaceVolume: sandbox.WorkspaceVolume{ClaimName: "content", Content: "team/agents"}, Role: "scratch"}
+}
+
+func TestAcquire_AFreeSandboxWithAWorkspace_IsOnlyForScratch(t *testing.T) {
+	w := withFree(t)
+	w.filesystem = &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{MountPath: "/workspace"}}
+	w.stands("free", withWorkspace)
+	w.declares("a", "project a")
+	w.declares("b", "session")
+	w.registry.Spec.Sandboxes[0].TargetPath = "projects/x"
+	w.hold("c", "shell/default")
+	require.Empty(t, w.boundTo("free"))
+
+	w.registry.Spec.Sandboxes[0].TargetPath = ""
+	before := w.readsOfEtcd()
+	w.hold("s", "shell/default")
+	assert.Equal(t, before, w.readsOfEtcd())
+	assert.Equal(t, "team/agents/sandboxes/free", w.get(shellClaim).Status.VolumeSubPath)
+	assert.Nil(t, w.record(shellClaim))
+}
+
+func TestAcquire_TheCacheLacksTheClaim_ItIsFoundAllTheSame(t *testing.T) {
+	for _, mount := range []string{"scratch", "project a"} {
+		w := withFree(t)
+		first := w.declares("s", mount)
+		w.stands("free")
+		w.reads.lagging.Store(true)
+		got, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
+		require.NoError(t, err, mount)
+		assert.Equal(t, first.UID, got.ClaimUID, mount)
+		assert.False(t, got.Created, mount)
+		assert.Empty(t, w.boundTo("free"), mount)
 	}
 }

@@ -69,12 +69,16 @@ type world struct {
 	mu       sync.Mutex
 	runtimes map[string]*omniav1alpha1.AgentRuntime
 	registry *omniav1alpha1.ToolRegistry
-	// reads has functions that are called just after this replica's reads.
-	reads reads
+	// workspace owns the namespace; nil if none does.
+	workspace *omniav1alpha1.Workspace
+	// reads are this replica's reads of claims, and recordReads those of WorkspaceDirectories.
+	reads, recordReads reads
 	// classes are the images of the classes that exist.
 	classes map[sandbox.ClassReference]string
 	// cachedImage is the image of all classes in a cache that lags behind; empty if it does not.
 	cachedImage string
+	// filesystem is that of all classes.
+	filesystem *v1alpha1.Filesystem
 	// broken is the error of reading the ToolRegistry; nil if there is none.
 	broken error
 	// allowed are the verbs and resources that RBAC allows everybody.
@@ -93,9 +97,11 @@ func newWorld(t *testing.T, maxWaiters int) *world {
 			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "tools"},
 			Spec: omniav1alpha1.ToolRegistrySpec{Sandboxes: []omniav1alpha1.RegistrySandbox{
 				{Name: "shell", ClassRef: omniav1alpha1.ClassReference{Name: "shell", Kind: "ClusterSandboxClass"}},
-				{Name: "project", TargetPath: "projects/x"},
+				{Name: "project", ClassRef: omniav1alpha1.ClassReference{Name: "files"}, TargetPath: "projects/x"},
+				{Name: "notes", ClassRef: omniav1alpha1.ClassReference{Name: "files"}, Workspace: "session"},
 			}},
 		},
+		workspace: &omniav1alpha1.Workspace{ObjectMeta: metav1.ObjectMeta{Name: "team"}},
 	}
 	w.registry.Spec.Sandboxes[0].MaxInstances = new(int32)
 	*w.registry.Spec.Sandboxes[0].MaxInstances = 2
@@ -115,6 +121,7 @@ func (w *world) serve(maxWaiters int) {
 	storage, err := NewStorage(Config{
 		Scheme: w.etcd.Scheme, RESTOptions: options{w.etcd, &w.reads}, Clock: w.clock, Neighbours: w, Authorizer: authorizer.AuthorizerFunc(w.authorize),
 		Classes: w.class, Free: w.boxes.Free, Pools: func(context.Context, string, string) bool { return true }, Etcd: client, MaxWaiters: maxWaiters,
+		Workspaces: w.newWorkspaces(client),
 	})
 	require.NoError(w.t, err)
 	w.Storage = storage
@@ -133,13 +140,17 @@ func (w *world) serve(maxWaiters int) {
 // replica is another server with the same etcd, clock and Omnia objects.
 func (w *world) replica() *world {
 	w.t.Helper()
-	other := &world{t: w.t, clock: w.clock, etcd: w.etcd, runtimes: w.runtimes, registry: w.registry, allowed: w.allowed, classes: w.classes}
+	other := &world{t: w.t, clock: w.clock, etcd: w.etcd, runtimes: w.runtimes, registry: w.registry, allowed: w.allowed, classes: w.classes, workspace: w.workspace}
 	other.serve(10)
 	return other
 }
 
-// reads has functions that are called once, just after the next read of a claim, or of a list.
-type reads struct{ afterGet, afterList atomic.Pointer[func()] }
+// reads observes and disturbs a replica's reads of one resource.
+type reads struct {
+	afterGet, afterList atomic.Pointer[func()] // are called once, just after the next read of an object, or of a list
+	ofEtcd              atomic.Int64           // counts the reads that the cache alone may not answer
+	lagging             atomic.Bool            // the cache has no object yet
+}
 
 func happens(what *atomic.Pointer[func()]) {
 	if happen := what.Swap(nil); happen != nil {
@@ -155,11 +166,19 @@ type store struct {
 
 func (s *store) Get(ctx context.Context, key string, opts storage.GetOptions, out runtime.Object) error {
 	defer happens(&s.reads.afterGet)
+	if opts.ResourceVersion == fromStore {
+		s.reads.ofEtcd.Add(1)
+	} else if s.reads.lagging.Load() {
+		return storage.NewKeyNotFoundError(key, 0)
+	}
 	return s.Interface.Get(ctx, key, opts, out)
 }
 
 func (s *store) GetList(ctx context.Context, key string, opts storage.ListOptions, out runtime.Object) error {
 	defer happens(&s.reads.afterList)
+	if opts.ResourceVersion == fromStore {
+		s.reads.ofEtcd.Add(1)
+	}
 	return s.Interface.GetList(ctx, key, opts, out)
 }
 
@@ -200,6 +219,10 @@ func (w *world) ToolRegistry(context.Context, *omniav1alpha1.AgentRuntime) (*omn
 	return w.registry, nil
 }
 
+func (w *world) Workspace(context.Context, string) (*omniav1alpha1.Workspace, error) {
+	return w.workspace, nil
+}
+
 func (w *world) ServiceAccount(_ context.Context, r *omniav1alpha1.AgentRuntime) (string, error) {
 	if over := r.Spec.PodOverrides; over != nil {
 		return over.ServiceAccountName, nil
@@ -216,7 +239,7 @@ func (w *world) class(_ context.Context, _ string, ref v1alpha1.ClassReference, 
 	if image == "" {
 		return nil, nil, nil
 	}
-	class := &v1alpha1.SandboxClassSpec{Image: image}
+	class := &v1alpha1.SandboxClassSpec{Image: image, Filesystem: w.filesystem}
 	v1alpha1.SetDefaults_SandboxClassSpec(class) // as a stored class has them
 	return class, unchanged, nil
 }

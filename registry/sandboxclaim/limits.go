@@ -1,10 +1,12 @@
 package sandboxclaim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -24,33 +26,25 @@ import (
 // The create fails if the session got another claim since its claims were counted, so that several replicas together cannot exceed its limits. Then they
 // are counted again. That ends when the session is full.
 func (a *acquisition) createWithinLimits(ctx context.Context, fresh *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
-	limits := lifecycle.SessionLimits{PerSession: a.owner.MaxPerSession(), Instances: *fresh.Spec.MaxInstances}
 	search := a.searchFree(fresh)
 	for version := fromCache; ; {
-		use, revision, err := a.countSession(ctx, version)
+		next, err := a.prepare(ctx, search, fresh, version)
+		if err != nil && version == fromCache {
+			version = fromStore // this replica's cache may still have a claim or a record that is gone
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
-		if limit := lifecycle.FullLimit(use, limits); limit != "" {
-			if version == fromCache {
-				version = fromStore // this replica's cache may still have a claim that is gone
-				continue
-			}
-			return nil, sessionFull(limit, fresh, limits)
-		}
-		free, unchanged, err := search.next(ctx, version)
-		if err != nil {
-			return nil, err
-		}
-		claim, err := a.createOnce(ctx, fresh.DeepCopy(), free, unlessJoined(revision, unchanged...))
+		claim, err := a.createOnce(ctx, fresh.DeepCopy(), next)
 		switch {
 		case err == nil:
-			search.count(ctx, claim, free != nil)
+			search.count(ctx, claim, next.free != nil)
 			return claim, nil
 		case errors.Is(err, sandboxes.ErrTaken):
 			continue
-		case free != nil:
-			a.free.Return(free)
+		case next.free != nil:
+			a.free.Return(next.free)
 		}
 		if !errors.Is(err, txn.ErrCondition) {
 			return nil, err
@@ -59,10 +53,47 @@ func (a *acquisition) createWithinLimits(ctx context.Context, fresh *sandbox.San
 	}
 }
 
-// createOnce creates the claim under the conditions of join. If there is a free Sandbox, the same transaction binds it.
-func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, free *v1alpha1.Sandbox, join txn.Join) (_ *sandbox.SandboxClaim, err error) {
-	from := origin{replaces: a.replaces, sandbox: free}
-	if free == nil {
+// transaction is what goes with the create of a claim.
+type transaction struct {
+	conditions txn.Join
+	also       func(context.Context, *sandbox.SandboxClaim) error // the second write; nil if there is none
+	free       *v1alpha1.Sandbox                                  // the Sandbox that it binds; nil if it binds none
+}
+
+// prepare reads what a new claim depends on, and refuses it or gives its transaction. A claim with a mount is written with its WorkspaceDirectory, so the
+// record exists however the claim is deleted. A scratch claim demands that the record is still as it was read, which mostly means absent.
+func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbox.SandboxClaim, version string) (transaction, error) {
+	record, sameRecord, err := a.workspaces.Directories.Read(ctx, a.name, version)
+	if err = cmp.Or(err, a.checkRecord(record)); err != nil {
+		return transaction{}, err
+	}
+	use, revision, err := a.countSession(ctx, version)
+	if err != nil {
+		return transaction{}, err
+	}
+	limits := lifecycle.SessionLimits{PerSession: a.owner.MaxPerSession(), Instances: *fresh.Spec.MaxInstances}
+	if limit := lifecycle.FullLimit(use, limits); limit != "" {
+		return transaction{}, sessionFull(limit, fresh, limits)
+	}
+	if !a.wanted.Scratch() || record != nil && notScratch(record.Spec.Mount) {
+		return transaction{conditions: unlessJoined(revision), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
+			return a.workspaces.Directories.Write(ctx, record, claim)
+		}}, nil
+	}
+	free, sameClass, err := search.next(ctx, version)
+	out := transaction{conditions: unlessJoined(revision, slices.Concat(sameRecord, sameClass)...), free: free}
+	if free != nil {
+		out.also = func(ctx context.Context, claim *sandbox.SandboxClaim) error {
+			return a.free.Bind(ctx, free, sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID})
+		}
+	}
+	return out, err
+}
+
+// createOnce creates the claim in its transaction.
+func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, with transaction) (_ *sandbox.SandboxClaim, err error) {
+	from := origin{replaces: a.replaces, sandbox: with.free}
+	if with.free == nil {
 		if err := a.waiters.backlog.admit(fresh.Namespace, a.key.runtime, a.owner); err != nil {
 			return nil, err
 		}
@@ -70,17 +101,16 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 		a.lease = (*sandbox.WaitLease)(&lease)
 		from.wait = a.lease
 	}
-	joined := func(claim *sandbox.SandboxClaim) txn.Join {
-		if free != nil {
-			join.Also = func(ctx context.Context) error {
-				return a.free.Bind(ctx, free, sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID})
-			}
+	join := func(claim *sandbox.SandboxClaim) txn.Join {
+		join := with.conditions
+		if with.also != nil {
+			join.Also = func(ctx context.Context) error { return with.also(ctx, claim) }
 		}
 		return join
 	}
 	ctx, span := spans.Start(ctx, spans.CreateClaim)
 	defer func() { span.End(err) }()
-	return a.claims.create(ctx, fresh, from, joined, a.options)
+	return a.claims.create(ctx, fresh, from, join, a.options)
 }
 
 // countSession counts the other claims of the session, and gives the revision of etcd in which it counted them.

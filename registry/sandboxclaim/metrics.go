@@ -25,7 +25,7 @@ var (
 
 	freeSearches = metrics.NewCounterVec(&metrics.CounterOpts{
 		Namespace: "sandbox_omnia", Name: "free_sandbox_searches_total",
-		Help: "New claims that acquire created, by whether they got a free Sandbox at once: hit, or why not: no_pool (no SandboxPool is for the sandbox), " +
+		Help: "New claims that acquire created, by whether they got a free Sandbox at once: hit, or why not: no_pool (no SandboxPool is for the sandbox and its mount), " +
 			"empty (none stood free), outdated (those that stood free are of an earlier class), taken (other claims got them first).",
 		StabilityLevel: metrics.ALPHA,
 	}, []string{"result"})

@@ -44,8 +44,6 @@ func TestAcquireIsCountedByOutcome(t *testing.T) {
 	w.claimsOfEveryOutcome()
 	mustExist := acquireOf("none", "shell/default", 0)
 	mustExist.Spec.MustExist = true
-	unsupported := acquireOf("s", "shell/default", 0)
-	unsupported.Spec.Declaration = &sandbox.Declaration{}
 	named := acquireOf("s", "shell/default", 0)
 	named.Name = "another"
 	ask := func(ctx context.Context, name string, body *sandbox.SandboxAcquire) func() {
@@ -64,7 +62,7 @@ func TestAcquireIsCountedByOutcome(t *testing.T) {
 		"a sandbox not declared":        {"UnknownSandbox", ask(w.agent(), anyClaim, acquireOf("s", "browser/default", 0))},
 		"mustExist, and none does":      {"SandboxEnded", ask(w.agent(), anyClaim, mustExist)},
 		"a failed claim":                {"SandboxFailed", ask(w.agent(), "by-hand", acquireOf("s", "shell/default", 0))},
-		"a declaration":                 {"NotYetSupported", ask(w.agent(), anyClaim, unsupported)},
+		"a declaration without a token": {"DelegationRefused", ask(w.agent(), anyClaim, declaring("s", "project a", 0))},
 		"a stranger":                    {"Forbidden", ask(w.as("stranger"), anyClaim, acquireOf("s", "shell/default", 0))},
 		"no such claim":                 {"NotFound", ask(w.agent(), "none", acquireOf("s", "shell/default", 0))},
 		"the claim of another session":  {"Conflict", ask(w.agent(), "by-hand", acquireOf("t", "shell/default", 0))},

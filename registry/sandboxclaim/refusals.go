@@ -25,6 +25,8 @@ func (a *acquisition) refuse(ctx context.Context, why lifecycle.AcquireStep, cla
 	case lifecycle.RefuseOtherClass:
 		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, fmt.Errorf(
 			"the claim was created by hand with %s %s, but the ToolRegistry names %s %s: delete the claim", claim.Spec.ClassRef.Kind, claim.Spec.ClassRef.Name, facts.Class.Kind, facts.Class.Name))
+	case lifecycle.RefuseOtherMount:
+		return refuseMount(a.name, a.otherMount)
 	case lifecycle.RefuseDeleted:
 		return ended(a.name, "it is being deleted")
 	case lifecycle.RefuseVanished:
@@ -65,8 +67,14 @@ func ended(name, why string) error {
 const acquireOperation = "acquire"
 
 // stillBeingDeleted tells a caller to ask again, because the handle's earlier claim is not gone yet. It names the finalizers that others must remove.
-func stillBeingDeleted(claim *sandbox.SandboxClaim) error {
+// If the claim is nil, it is the handle's record that is not gone.
+func stillBeingDeleted(name string, claim *sandbox.SandboxClaim) error {
 	err := apierrors.NewServerTimeout(sandbox.Resource("sandboxclaims"), acquireOperation, retryAfterSeconds)
+	if claim == nil {
+		err.ErrStatus.Message = fmt.Sprintf("WorkspaceDirectory %s and its files are still being deleted: ask again; "+
+			"if this lasts, see whether kubectl get pver shows work of it that was not promoted", name)
+		return err
+	}
 	err.ErrStatus.Message = fmt.Sprintf("the earlier claim %s is still being deleted: ask again", claim.Name)
 	if others := othersFinalizers(claim); len(others) > 0 {
 		err.ErrStatus.Message = fmt.Sprintf("the earlier claim %s is being deleted, and still has the finalizers %s: try again when whoever set them has removed them",

@@ -20,6 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
 // ReleaseREST serves sandboxclaims/{name}/release, which says that a conversation has ended, or that it goes on after all.
@@ -41,7 +42,7 @@ func (r *ReleaseREST) Create(ctx context.Context, name string, obj runtime.Objec
 	if !ok {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxRelease", obj))
 	}
-	if err := checkName("SandboxRelease", body.Name, name); err != nil {
+	if err := refusal.OtherName("SandboxRelease", body.Name, name); err != nil {
 		return nil, err
 	}
 	anyClaim := name == v1alpha1.AnyClaim

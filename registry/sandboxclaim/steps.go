@@ -18,7 +18,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -32,15 +34,16 @@ type acquisition struct {
 	dryRun  bool
 	waits   bool // the call waits while the claim is not Bound
 
-	looked    bool                  // it has looked for the claim before
-	watched   *sandbox.SandboxClaim // the claim as the watch has just shown it, so that it need not be read; nil if it must be
-	created   types.UID             // the claim that this call created last
-	seen      types.UID             // the claim that it found last
-	replaces  types.UID             // the failed claim that it deleted, to create a new one in its place
-	recreated bool                  // it created a claim again that somebody else had deleted
-	recorded  types.UID             // the claim on which it has recorded that the sandbox is in use
-	lease     *sandbox.WaitLease    // the claim's wait lease, if this call wrote it
-	deleted   *sandbox.SandboxClaim // the earlier claim that is being deleted, and for whose end it waits; nil if there is none
+	looked     bool                  // it has looked for the claim before
+	watched    *sandbox.SandboxClaim // the claim as the watch has just shown it, so that it need not be read; nil if it must be
+	created    types.UID             // the claim that this call created last
+	seen       types.UID             // the claim that it found last
+	replaces   types.UID             // the failed claim that it deleted, to create a new one in its place
+	recreated  bool                  // it created a claim again that somebody else had deleted
+	recorded   types.UID             // the claim on which it has recorded that the sandbox is in use
+	lease      *sandbox.WaitLease    // the claim's wait lease, if this call wrote it
+	otherMount *mounts.Refusal       // why it may not have the claim that it found last; nil if it may
+	deleted    *sandbox.SandboxClaim // the earlier claim that is being deleted, and for whose end it waits; nil if there is none
 }
 
 // run acquires, and cleans up if the caller hangs up meanwhile.
@@ -69,6 +72,7 @@ func (a *acquisition) stepUntilAnswered(ctx context.Context) (*sandbox.SandboxCl
 	defer func() { wait.End(ctx.Err()) }()
 	for {
 		claim, answered, err := a.step(ctx)
+		a.endReplaced(ctx, claim)
 		switch {
 		case err != nil || answered:
 			return claim, err
@@ -79,7 +83,7 @@ func (a *acquisition) stepUntilAnswered(ctx context.Context) (*sandbox.SandboxCl
 			ctx, wait = spans.Start(ctx, spans.WaitUntilBound)
 		}
 		var again <-chan time.Time
-		if claim != nil && heldBySession(claim) {
+		if claim == nil && a.deleted == nil || claim != nil && heldBySession(claim) {
 			again = a.clock.After(sessionRecheck)
 		}
 		select {
@@ -107,13 +111,14 @@ func later(read, watched *sandbox.SandboxClaim) *sandbox.SandboxClaim {
 	return watched
 }
 
-// sessionRecheck is after how long to check again whether the session of a Queued claim is full. That can change without an event of the claim.
+// sessionRecheck is after how long to check again whether the session of a Queued claim is full, or whether the handle's record is still being
+// deleted. Both change without an event of the claim.
 const sessionRecheck = time.Second
 
 // answerUnbound answers with a claim that is not Bound, because the call may not wait, or has waited long enough.
 func (a *acquisition) answerUnbound(claim *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
 	if claim == nil {
-		return nil, stillBeingDeleted(a.deleted)
+		return nil, stillBeingDeleted(a.name, a.deleted)
 	}
 	return claim, nil
 }
@@ -123,7 +128,7 @@ func (a *acquisition) answerUnbound(claim *sandbox.SandboxClaim) (*sandbox.Sandb
 const maxSteps = 20
 
 // step takes steps until there is an answer, and gives true, or until there is nothing to do but wait, and gives false. The claim is nil while an
-// earlier one is being deleted.
+// earlier one, or its record, is being deleted.
 func (a *acquisition) step(ctx context.Context) (*sandbox.SandboxClaim, bool, error) {
 	for steps := 1; ctx.Err() == nil; steps++ {
 		claim, err := a.find(ctx)
@@ -143,6 +148,10 @@ func (a *acquisition) step(ctx context.Context) (*sandbox.SandboxClaim, bool, er
 			return nil, false, nil
 		case lifecycle.StepCreate:
 			claim, err = a.create(ctx, facts)
+			if errors.Is(err, errRecordEnding) {
+				a.deleted = nil
+				return nil, false, nil
+			}
 			if err == nil {
 				return claim, a.dryRun || claim.Status.Phase == sandbox.PhaseBound, nil
 			}
@@ -158,6 +167,8 @@ func (a *acquisition) step(ctx context.Context) (*sandbox.SandboxClaim, bool, er
 			}
 		case lifecycle.StepReplace:
 			err = a.replace(ctx, claim)
+		case lifecycle.StepWithdrawMount:
+			err = a.withdrawMount(ctx, claim)
 		case lifecycle.RefuseFull:
 			err = a.withdrawUnplaced(ctx, claim, facts.Full)
 			if err == nil {
@@ -175,6 +186,9 @@ func (a *acquisition) step(ctx context.Context) (*sandbox.SandboxClaim, bool, er
 
 // changedSince says whether a write failed because the claim has changed since it was read. That may also be so if etcd did not answer.
 func changedSince(err error) bool {
+	if refusal.IsReason(apierrors.ReasonForError(err)) { // apimachinery goes by the code of a reason that it does not know, such as MountNotFound
+		return false
+	}
 	return apierrors.IsNotFound(err) || apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || errors.Is(err, txn.ErrUnknown)
 }
 
@@ -241,6 +255,8 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 		return facts, nil
 	}
 	a.seen = claim.UID
+	a.wanted, a.otherMount = a.wanted.Accept(facts.Claim)
+	facts.OtherMount = a.otherMount != nil
 	var err error
 	switch reason := v1alpha1.ReadyCondition(claim.Status.Conditions).Reason; {
 	case reason == v1alpha1.ReasonClassNotFound:
@@ -253,10 +269,10 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 	return facts, err
 }
 
-// ofEarlier says whether a claim was created for an earlier AgentRuntime of the same name. Its sandbox may hold what was not meant for the agents of
+// ofEarlier says whether a claim or a record was created for an earlier AgentRuntime of the same name. Its files may not be meant for the agents of
 // this one.
-func ofEarlier(claim *sandbox.SandboxClaim, owner *omniav1alpha1.AgentRuntime) bool {
-	return slices.ContainsFunc(claim.OwnerReferences, func(ref metav1.OwnerReference) bool {
+func ofEarlier(object metav1.Object, owner *omniav1alpha1.AgentRuntime) bool {
+	return slices.ContainsFunc(object.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
 		return ref.Kind == "AgentRuntime" && ref.Name == owner.Name && ref.UID != owner.UID
 	})
 }
@@ -293,6 +309,10 @@ func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) 
 }
 
 func (a *acquisition) newClaim(namespace string) *sandbox.SandboxClaim {
+	var mounted []sandbox.SandboxMount
+	if !a.wanted.Scratch() {
+		mounted = []sandbox.SandboxMount{sandbox.SandboxMount(a.wanted.Mount)}
+	}
 	return &sandbox.SandboxClaim{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace,
@@ -308,6 +328,9 @@ func (a *acquisition) newClaim(namespace string) *sandbox.SandboxClaim {
 			ClassRef:        classOf(a.sandbox),
 			SessionID:       a.key.session,
 			Handle:          a.key.handle,
+			TargetPath:      a.sandbox.TargetPath,
+			Mounts:          mounted,
+			DeclaredBy:      a.wanted.DeclaredBy,
 			RequestedBy:     a.requestedBy,
 			MaxInstances:    ptr.To(a.sandbox.Instances()),
 		},

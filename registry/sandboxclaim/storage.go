@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -33,6 +34,7 @@ type Config struct {
 	Free        FreeSandboxes
 	Pools       PoolFinder
 	Pods        PodFinder
+	Workspaces  Workspaces
 	Etcd        *txn.Client         // creates claims under conditions, and together with the write that binds a Sandbox
 	Admission   admission.Interface // admits the claims that acquire creates; may be nil
 	MaxWaiters  int                 // how many acquires may wait at once in this replica
@@ -45,6 +47,7 @@ type Storage struct {
 	Acquire *AcquireREST
 	Touch   *TouchREST
 	Release *ReleaseREST
+	Sync    *records.PromoteREST
 	Proxy   *ProxyREST
 	Waiters *Waiters // must run while the server serves
 
@@ -104,9 +107,13 @@ func NewStorage(cfg Config) (*Storage, error) {
 		admission: admission.WithAudit(cfg.Admission), interfaces: admission.NewObjectInterfacesFromScheme(cfg.Scheme), scheme: cfg.Scheme,
 	}
 	return &Storage{
-		Claims:  &REST{store},
-		Status:  &status.REST{Store: &statusStore},
-		Acquire: &AcquireREST{claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools, waiters: waiters, clock: cfg.Clock},
+		Claims: &REST{store},
+		Status: &status.REST{Store: &statusStore},
+		Acquire: &AcquireREST{
+			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
+			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces,
+		},
+		Sync:    cfg.Workspaces.Versions.Action(syncing{writes, callers, cfg.Workspaces}.source),
 		Touch:   &TouchREST{claims: writes, callers: callers},
 		Release: &ReleaseREST{claims: writes, callers: callers, clock: cfg.Clock},
 		Proxy:   &ProxyREST{claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing},

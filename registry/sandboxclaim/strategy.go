@@ -69,7 +69,7 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 // bindTo sets the status that the controllers give a claim whose Sandbox is Ready, so that they need not write it.
 func bindTo(claim *sandbox.SandboxClaim, free *v1alpha1.Sandbox, now metav1.MicroTime) {
 	versioned := versionedClaim(claim)
-	versioned.Status.SandboxName = free.Name
+	lifecycle.NameSandbox(versioned, free)
 	lifecycle.CopyIsolation(versioned, free)
 	lifecycle.SetStatus(versioned, lifecycle.Follow(free), now)
 	if err := v1alpha1.Convert_v1alpha1_SandboxClaimStatus_To_sandbox_SandboxClaimStatus(&versioned.Status, &claim.Status, nil); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
 // TouchREST serves sandboxclaims/{name}/touch, which says that a sandbox is in use.
@@ -37,7 +38,7 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 	if !ok {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxTouch", obj))
 	}
-	if err := checkName("SandboxTouch", body.Name, name); err != nil {
+	if err := refusal.OtherName("SandboxTouch", body.Name, name); err != nil {
 		return nil, err
 	}
 	if name == v1alpha1.AnyClaim {

@@ -296,3 +296,31 @@ func TestAcquireRuntimeDeletedMeanwhile_IsNamed(t *testing.T) {
 	require.True(t, apierrors.IsNotFound(err), "%v", err)
 	assert.ErrorContains(t, err, `agentruntimes.omnia.altairalabs.ai "my-agent" not found`)
 }
+
+func TestAcquire_ThatCreatesAndWaits_ReadsNothingFromEtcd(t *testing.T) {
+	for _, mount := range []string{"scratch", "project a"} {
+		w := newWorld(t, 10)
+		leader, before, out := w.replica(), w.readsOfEtcd(), make(chan outcome, 1)
+		go func() {
+			status, err := w.acquire(w.forUser("ann", "s"), anyClaim, declaring("s", mount, 25))
+			out <- outcome{status, err}
+		}()
+		require.Eventually(t, func() bool { return leader.exists(acquireOf("s", "shell/default", 0)) }, patience, time.Millisecond)
+		leader.becomes(shellClaim, sandbox.PhasePending, v1alpha1.ReasonCreating, "")
+		leader.becomes(shellClaim, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+		got, err := w.result(out)
+		require.NoError(t, err)
+		assert.Equal(t, sandbox.PhaseBound, got.Phase, mount)
+		assert.Equal(t, before, w.readsOfEtcd(), mount)
+	}
+}
+
+func TestLater_AWatchThatLags_NeverSetsAClaimBack(t *testing.T) {
+	state := func(meta metav1.ObjectMeta) *sandbox.SandboxClaim { return &sandbox.SandboxClaim{ObjectMeta: meta} }
+	older, newer := state(metav1.ObjectMeta{UID: "a", ResourceVersion: "9"}), state(metav1.ObjectMeta{UID: "a", ResourceVersion: "10"})
+	assert.Same(t, newer, later(older, newer))
+	assert.Same(t, newer, later(newer, older))
+	assert.Nil(t, later(older, state(metav1.ObjectMeta{UID: "b", ResourceVersion: "11"})), "another claim is read")
+	assert.Nil(t, later(older, nil), "a claim that was deleted is read")
+	assert.Nil(t, later(nil, newer))
+}

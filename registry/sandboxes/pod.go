@@ -11,14 +11,22 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
+// Find reads a Sandbox of the namespace of ctx.
+func (s *Storage) Find(ctx context.Context, name string) (*v1alpha1.Sandbox, error) {
+	obj, err := s.Sandboxes.Get(ctx, name, &metav1.GetOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return versioned(obj.(*sandbox.Sandbox)), nil
+}
+
 // PodFinder returns a function that reads a Sandbox of the namespace of ctx, and its pod as the host cluster has it now.
 func (s *Storage) PodFinder(host corev1client.PodsGetter) func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) {
 	return func(ctx context.Context, name string) (*v1alpha1.Sandbox, *corev1.Pod, error) {
-		obj, err := s.Sandboxes.Get(ctx, name, &metav1.GetOptions{})
+		box, err := s.Find(ctx, name)
 		if err != nil {
 			return nil, nil, err
 		}
-		box := versioned(obj.(*sandbox.Sandbox))
 		pod, err := host.Pods(box.Namespace).Get(ctx, box.Status.PodName, metav1.GetOptions{})
 		return box, pod, err
 	}

@@ -52,6 +52,13 @@ func Objects(source Source, selector fields.Selector) *cache.ListWatch {
 	}
 }
 
+// Stop ends a watch of Objects. It takes the events that are on their way, because the goroutine of watch.Filter would wait for that for ever.
+func Stop(events watch.Interface) {
+	events.Stop()
+	for range events.ResultChan() {
+	}
+}
+
 // unwrapped gives the event with the object itself. The watch cache sends it in a wrapper, to encode it only once for all watchers.
 func unwrapped(event watch.Event) (watch.Event, bool) {
 	if wrapper, ok := event.Object.(runtime.CacheableObject); ok {

@@ -63,12 +63,26 @@ func newWorld(t *testing.T, change func(*v1alpha1.SandboxClassSpec)) *world {
 
 func asItIs(*v1alpha1.SandboxClassSpec) {}
 
-// bound acquires a sandbox and gives its claim. It does not dial: the test's own process is no pod of the runtime.
+// bound acquires a sandbox and gives its claim.
 func (w *world) bound(session string) *v1alpha1.SandboxClaim {
 	w.t.Helper()
+	return w.boundFor(w.helper(), spec(session))
+}
+
+func spec(session string) v1alpha1.SandboxAcquireSpec {
+	return v1alpha1.SandboxAcquireSpec{AgentRuntime: runtimeName, SessionID: session, Handle: handle}
+}
+
+// helper is the client helper of the runtime. It does not dial: the test's own process is no pod of the runtime.
+func (w *world) helper() *sandboxclient.Client {
 	c := sandboxclient.New(w.agent.SandboxV1alpha1(), w.namespace)
 	c.DialTimeout = 0
-	sandbox, err := c.Acquire(w.t.Context(), v1alpha1.SandboxAcquireSpec{AgentRuntime: runtimeName, SessionID: session, Handle: handle})
+	return c
+}
+
+func (w *world) boundFor(caller *sandboxclient.Client, asked v1alpha1.SandboxAcquireSpec) *v1alpha1.SandboxClaim {
+	w.t.Helper()
+	sandbox, err := caller.Acquire(w.t.Context(), asked)
 	require.NoError(w.t, err)
 	claim, err := w.Sandbox.SandboxV1alpha1().SandboxClaims(w.namespace).Get(w.t.Context(), sandbox.Name, metav1.GetOptions{})
 	require.NoError(w.t, err)

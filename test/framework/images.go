@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// ToolsImage is the image of the init container prepare. LoadToolImages builds and loads it.
+	// ToolsImage is the image of the init container prepare and of workspace pods. It is the default of a server that tests build.
 	ToolsImage = "sandbox.omnia/sandbox-tools:dev"
 	// BusyboxImage stands for any public image: it has a shell and nothing of ours. LoadBusyboxImage builds and loads it.
 	BusyboxImage = "sandbox.omnia/busybox:dev"
@@ -26,7 +26,7 @@ const (
 // Object is any Kubernetes object.
 type Object = client.Object
 
-// LoadSampleImages builds the sample sandbox and the sample agent and loads both on the real node.
+// LoadSampleImages builds the sample sandbox, the sample agent and ToolsImage, and loads them on the real node.
 func (c *Cluster) LoadSampleImages(ctx context.Context) error {
 	busybox, links, err := c.busybox(ctx)
 	if err != nil {
@@ -36,6 +36,7 @@ func (c *Cluster) LoadSampleImages(ctx context.Context) error {
 	return c.LoadImages(ctx, map[string]image.Spec{
 		"./test/images/sandbox": {Reference: SandboxImage, Files: files, Links: links},
 		"./test/images/agent":   {Reference: AgentImage},
+		"./cmd/sandbox-tools":   {Reference: ToolsImage},
 	})
 }
 

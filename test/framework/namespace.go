@@ -63,8 +63,8 @@ func (c *Cluster) Describe(ctx context.Context, namespace string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "namespace %s:\n", namespace)
 	for _, args := range [][]string{
-		{"get", "sandboxclaims.sandbox.omnia,sandboxes.sandbox.omnia", "--output", "yaml"},
-		{"get", "pods,services,endpointslices,networkpolicies", "--output", "wide"},
+		{"get", "sandboxclaims.sandbox.omnia,sandboxes.sandbox.omnia,workspacedirectories,projectversions", "--output", "yaml"},
+		{"get", "pods,services,endpointslices,networkpolicies,persistentvolumeclaims", "--output", "wide"},
 		{"get", "events", "--sort-by", ".lastTimestamp"},
 	} {
 		out, err := c.Kubectl(ctx, append([]string{"--namespace", namespace}, args...)...)
@@ -125,11 +125,15 @@ func (c *Cluster) CreateClasses(t testing.TB, classes ...*ClassWrapper) {
 // ServiceAccount.
 func (c *Cluster) Agent(t testing.TB, namespace, runtime, clusterClass string) versioned.Interface {
 	t.Helper()
-	account := runtime + "-facade"
+	return c.AgentWith(t, runtime, MakeToolRegistry("tools", namespace).Sandbox("shell", clusterClass).MaxInstances(3))
+}
+
+// AgentWith is Agent with a ToolRegistry of the test's own, in that one's namespace.
+func (c *Cluster) AgentWith(t testing.TB, runtime string, registry *ToolRegistryWrapper) versioned.Interface {
+	t.Helper()
+	namespace, account := registry.Namespace, runtime+"-facade"
 	c.ServiceAccount(t, namespace, account)
-	c.Create(t,
-		MakeToolRegistry("tools", namespace).Sandbox("shell", clusterClass).MaxInstances(3).Obj(),
-		MakeRuntime(runtime, namespace).ToolRegistry("tools").Obj())
+	c.Create(t, registry.Obj(), MakeRuntime(runtime, namespace).ToolRegistry(registry.Name).Obj())
 	config, err := c.AsServiceAccount(t.Context(), namespace, account)
 	if err != nil {
 		t.Fatal(err)

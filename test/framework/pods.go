@@ -72,6 +72,11 @@ func (c *Cluster) PodOf(t testing.TB, namespace string, claim types.UID) *corev1
 	return &running[0]
 }
 
+// Shell runs a script in a folder of a pod that has a shell, up to its first command that fails, and gives what it printed.
+func (c *Cluster) Shell(ctx context.Context, pod *corev1.Pod, folder, script string) (string, error) {
+	return c.Kubectl(ctx, "--namespace", pod.Namespace, "exec", "--quiet", pod.Name, "--", "/bin/sh", "-ec", "cd "+folder+"; "+script)
+}
+
 // AgentLabels are what Omnia's operator puts on a runtime's pods, and what a sandbox admits.
 func AgentLabels(runtime string) map[string]string {
 	return map[string]string{

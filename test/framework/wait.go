@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -112,6 +113,18 @@ func (c *Cluster) FreeSandboxes(t testing.TB, namespace string, count int) []v1a
 	return Eventually(t, PodTimeout, fmt.Sprintf("%d Sandboxes stand free", count), func(ctx context.Context) (*v1alpha1.SandboxList, error) {
 		return c.Sandbox.SandboxV1alpha1().Sandboxes(namespace).List(ctx, metav1.ListOptions{FieldSelector: "spec.claimRef.name=,status.phase=Ready"})
 	}, func(free *v1alpha1.SandboxList) bool { return len(free.Items) == count }).Items
+}
+
+// Gone waits, for GoneTimeout, until an object no longer exists.
+func (c *Cluster) Gone(t testing.TB, object Object) {
+	t.Helper()
+	Eventually(t, GoneTimeout, fmt.Sprintf("%T %s is gone", object, object.GetName()), func(ctx context.Context) (Object, error) {
+		now := object.DeepCopyObject().(Object)
+		if err := c.Client.Get(ctx, client.ObjectKeyFromObject(object), now); err != nil {
+			return nil, client.IgnoreNotFound(err)
+		}
+		return now, nil
+	}, func(now Object) bool { return now == nil })
 }
 
 // Eventually reads again and again until what it read is as wanted, and gives it. The test fails after the timeout,

@@ -30,6 +30,8 @@ const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
 rules:
+- level: RequestResponse
+  resources: [{group: sandbox.omnia, resources: [sandboxclaims/acquire]}]
 - level: Metadata
   verbs: [create]
   resources: [{group: sandbox.omnia}]
@@ -88,13 +90,14 @@ func (w *world) hostCalls() func() []string {
 	}
 }
 
-// call does an action as the agent, and gives the answer and the audit ID, which the front proxy hands on.
-func (w *world) call(name, action string, body any) (rest.Result, types.UID) {
+// call does an action as the agent, with a delegation token if one is given. It gives the answer and the audit ID, which the front proxy hands on.
+func (w *world) call(name, action string, body any, delegation ...string) (rest.Result, types.UID) {
 	w.t.Helper()
 	id := uuid.NewUUID()
 	data, err := json.Marshal(body)
 	require.NoError(w.t, err)
 	return w.agent.SandboxV1alpha1().RESTClient().Post().Namespace(w.namespace).Resource("sandboxclaims").Name(name).SubResource(action).
+		SetHeader(v1alpha1.DelegationHeader, delegation...).
 		SetHeader(auditv1.HeaderAuditID, string(id)).SetHeader("Content-Type", "application/json").Body(data).Do(w.t.Context()), id
 }
 

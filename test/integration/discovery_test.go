@@ -31,11 +31,15 @@ func TestDiscovery_Golden(t *testing.T) {
 	}
 	assert.Equal(t, []metav1.APIResource{
 		{Name: "clustersandboxclasses", SingularName: "clustersandboxclass", Kind: "ClusterSandboxClass", Verbs: allVerbs, ShortNames: []string{"csbc"}},
+		{Name: "projectversions", SingularName: "projectversion", Namespaced: true, Kind: "ProjectVersion", Verbs: allVerbs, ShortNames: []string{"pver"}},
+		{Name: "projectversions/retry", Namespaced: true, Kind: "SandboxSync", Verbs: actionVerbs},
+		{Name: "projectversions/undo", Namespaced: true, Kind: "SandboxSync", Verbs: actionVerbs},
 		{Name: "sandboxclaims", SingularName: "sandboxclaim", Namespaced: true, Kind: "SandboxClaim", Verbs: allVerbs, ShortNames: []string{"sbclaim"}},
 		{Name: "sandboxclaims/acquire", Namespaced: true, Kind: "SandboxAcquire", Verbs: actionVerbs},
 		{Name: "sandboxclaims/proxy", Namespaced: true, Kind: "SandboxProxyOptions", Verbs: metav1.Verbs{"create", "delete", "get", "patch", "update"}},
 		{Name: "sandboxclaims/release", Namespaced: true, Kind: "SandboxRelease", Verbs: actionVerbs},
 		{Name: "sandboxclaims/status", Namespaced: true, Kind: "SandboxClaim", Verbs: statusVerbs},
+		{Name: "sandboxclaims/sync", Namespaced: true, Kind: "SandboxSync", Verbs: actionVerbs},
 		{Name: "sandboxclaims/touch", Namespaced: true, Kind: "SandboxTouch", Verbs: actionVerbs},
 		{Name: "sandboxclasses", SingularName: "sandboxclass", Namespaced: true, Kind: "SandboxClass", Verbs: allVerbs, ShortNames: []string{"sbc"}},
 		{Name: "sandboxes", SingularName: "sandbox", Namespaced: true, Kind: "Sandbox", Verbs: allVerbs, ShortNames: []string{"sbx"}},
@@ -44,6 +48,7 @@ func TestDiscovery_Golden(t *testing.T) {
 		{Name: "sandboxpools", SingularName: "sandboxpool", Namespaced: true, Kind: "SandboxPool", Verbs: allVerbs, ShortNames: []string{"sbp"}},
 		{Name: "sandboxpools/scale", Namespaced: true, Group: "autoscaling", Version: "v1", Kind: "Scale", Verbs: statusVerbs},
 		{Name: "sandboxpools/status", Namespaced: true, Kind: "SandboxPool", Verbs: statusVerbs},
+		{Name: "workspacedirectories", SingularName: "workspacedirectory", Namespaced: true, Kind: "WorkspaceDirectory", Verbs: allVerbs, ShortNames: []string{"wsdir"}},
 	}, list.APIResources)
 }
 

@@ -20,7 +20,7 @@ import (
 
 const acquireFlow = "sandbox-acquire"
 
-func TestPriorityAndFairness_AcquireAloneHasItsOwnFlow(t *testing.T) {
+func TestPriorityAndFairness_CallsThatWait_HaveTheirOwnFlow(t *testing.T) {
 	w := newWorld(t, onFakeNodes)
 	schema, err := w.Kube.FlowcontrolV1().FlowSchemas().Get(t.Context(), acquireFlow, metav1.GetOptions{})
 	require.NoError(t, err)
@@ -30,15 +30,20 @@ func TestPriorityAndFairness_AcquireAloneHasItsOwnFlow(t *testing.T) {
 	require.NoError(t, err)
 	claim := w.bound("s")
 
-	classified := func(action, body string) string {
-		answer, err := client.Post(config.Host+"/apis/sandbox.omnia/v1alpha1/namespaces/"+w.namespace+"/sandboxclaims/"+action, "application/json", strings.NewReader(body))
+	classified := func(action, body string, code int) string {
+		answer, err := client.Post(config.Host+"/apis/sandbox.omnia/v1alpha1/namespaces/"+w.namespace+"/"+action, "application/json", strings.NewReader(body))
 		require.NoError(t, err)
-		require.Equal(t, http.StatusCreated, answer.StatusCode)
+		require.Equal(t, code, answer.StatusCode)
 		require.NoError(t, answer.Body.Close())
 		return answer.Header.Get(flowcontrolv1.ResponseHeaderMatchedFlowSchemaUID)
 	}
-	assert.Equal(t, string(schema.UID), classified("-/acquire", `{"spec":{"agentRuntime":"agent","sessionID":"s","handle":"shell/default"}}`))
-	touched := classified(claim.Name+"/touch", `{}`)
+	const acquire = `{"spec":{"agentRuntime":"agent","sessionID":"s","handle":"shell/default"}}`
+	assert.Equal(t, string(schema.UID), classified("sandboxclaims/-/acquire", acquire, http.StatusCreated))
+	assert.Equal(t, string(schema.UID), classified("sandboxclaims/"+claim.Name+"/sync", `{}`, http.StatusConflict))
+	for _, action := range []string{"undo", "retry"} {
+		assert.Equal(t, string(schema.UID), classified("projectversions/any/"+action, `{}`, http.StatusForbidden), action)
+	}
+	touched := classified("sandboxclaims/"+claim.Name+"/touch", `{}`, http.StatusCreated)
 	assert.NotEmpty(t, touched)
 	assert.NotEqual(t, string(schema.UID), touched, "a touch does not wait, and does not queue behind those who do")
 }

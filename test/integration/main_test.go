@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/delegation/delegationtest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans/otlptest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -29,6 +30,8 @@ var shared struct {
 	auditLog string
 	// traces is where both servers hand on the spans of what an administrator has traced.
 	traces *otlptest.Collector
+	// issuer signs the delegation tokens that both servers accept.
+	issuer *delegationtest.Issuer
 }
 
 func TestMain(m *testing.M) {
@@ -57,6 +60,9 @@ func run(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, "setting up traces:", err)
 		return 1
 	}
+	shared.issuer = delegationtest.New()
+	defer shared.issuer.Close()
+	args = append(args, "--delegation-issuer="+shared.issuer.Name, "--delegation-jwks="+shared.issuer.JWKSURL)
 	args = append(args, "--tracing-config-file="+tracing)
 	args = append(args, fmt.Sprintf("--shutdown-delay-duration=%s", shutdownDelay))
 	return framework.Main(m, framework.ServerOptions{Replicas: 2, OwnCertificate: true, ExtraArgs: args}, func(c *framework.Cluster, s *framework.Servers) {

@@ -12,9 +12,12 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -130,4 +133,41 @@ func TestServersOwnAccount_WritesNothingButSandboxes(t *testing.T) {
 		forged.Spec.PodSelector = metav1.LabelSelector{}
 		require.ErrorContains(t, create(forged), "may select only its pod")
 	})
+}
+
+func TestServersOwnAccount_GetsNoOtherVolumeAndNoOtherLog(t *testing.T) {
+	w := newWorld(t, onFakeNodes)
+	config, err := w.AsServiceAccount(t.Context(), framework.SystemNamespace, framework.ServerName)
+	require.NoError(t, err)
+	server, err := client.New(config, client.Options{Scheme: w.Client.Scheme(), DryRun: ptr.To(true)})
+	require.NoError(t, err)
+	volume, err := hostobjects.WorkspaceVolume(framework.MakeWorkspace(w.namespace), "")
+	require.NoError(t, err)
+	framework.Eventually(t, framework.Shortly, "the policy refuses a volume of another name", func(ctx context.Context) (bool, error) {
+		return apierrors.IsForbidden(server.Create(ctx, asNew(volume))), nil
+	}, func(refused bool) bool { return refused })
+	for name, source := range map[string]corev1.PersistentVolumeClaimSpec{
+		"a volume by its name":   {VolumeName: "theirs"},
+		"a volume by its labels": {Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"of": "them"}}},
+		"a clone":                {DataSource: &corev1.TypedLocalObjectReference{Kind: "PersistentVolumeClaim", Name: "theirs"}},
+		"a populated volume":     {DataSourceRef: &corev1.TypedObjectReference{APIGroup: ptr.To("example.test"), Kind: "Backup", Name: "theirs"}},
+	} {
+		source.AccessModes, source.Resources = volume.Spec.AccessModes, volume.Spec.Resources
+		forged := &corev1.PersistentVolumeClaim{ObjectMeta: volume.ObjectMeta, Spec: source}
+		require.ErrorContains(t, server.Create(t.Context(), forged), "new and empty", name)
+	}
+	require.NoError(t, server.Create(t.Context(), volume), "as the server builds it")
+	require.ErrorContains(t, server.Update(t.Context(), volume), "cannot update")
+	require.ErrorContains(t, server.Delete(t.Context(), volume), "cannot delete")
+
+	pod := hostobjects.WorkspacePod(volume, framework.ToolsImage, hostobjects.WorkspaceJob{Command: task.CommandPromote})
+	require.NoError(t, server.Create(t.Context(), pod.DeepCopy()), "as the server builds it")
+	pod.Spec.Volumes[0].PersistentVolumeClaim.ClaimName = "theirs"
+	require.ErrorContains(t, server.Create(t.Context(), pod), "beside its namespace's workspace volume")
+
+	pods := kubernetes.NewForConfigOrDie(config).CoreV1().Pods(w.namespace)
+	for name, want := range map[string]metav1.StatusReason{pod.Name: metav1.StatusReasonNotFound, "theirs": metav1.StatusReasonForbidden} {
+		err := pods.GetLogs(name, &corev1.PodLogOptions{}).Do(t.Context()).Error()
+		assert.Equal(t, want, apierrors.ReasonForError(err), "the log of pod %s: %v", name, err)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"text/template"
@@ -61,6 +62,14 @@ func TestAlerts_LimitsAreTheServersDefaults(t *testing.T) {
 		}
 	}
 	assert.Equal(t, 2, found)
+}
+
+func TestAlerts_VolumeOnTwoNodesRunsOutOfInodes_FiresOnce(t *testing.T) {
+	all := alerts(t)
+	full := all[slices.IndexFunc(all, func(a alert) bool { return a.Alert == "SandboxWorkspaceVolumeFull" })]
+	series := slices.Concat(volume("a", content, 50, 9, 100), volume("b", content, 50, 9, 100))
+	got := ask(t, []question{{Expr: full.Expr, Series: series, From: at - full.minutes(t), To: at}})[0]
+	assert.Len(t, firingOf(got, full.minutes(t)), 1, got.Error)
 }
 
 // firingOf are those results that are there in each minute of an alert's patience.

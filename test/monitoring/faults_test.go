@@ -29,7 +29,7 @@ var (
 	// counting are the functions to which what only grows is handed.
 	counting = sets.New("rate", "increase")
 	// onlyThere are metrics that no other program tells, so that a selector need not say whose it means.
-	onlyThere = []string{ownPrefix, "aggregator_unavailable_apiservice"}
+	onlyThere = []string{ownPrefix, "aggregator_unavailable_apiservice", volumeStats}
 )
 
 // unseen are values that a server which is well does not tell, with where they come from.
@@ -45,7 +45,7 @@ func (k told) faults(s selector) []string {
 		return s.placeFaults(nil)
 	}
 	var at []string
-	for _, where := range []string{serverPath, controllersPath, hostAPIServer} {
+	for _, where := range places {
 		if k[where][s.Metric] != nil && s.admits(where) {
 			at = append(at, where)
 		}
@@ -68,7 +68,7 @@ func (k told) faults(s selector) []string {
 // admits says whether a selector's choice of targets has a place among them.
 func (s selector) admits(where string) bool {
 	for _, m := range s.Matchers {
-		if (m.Name == "job" && where == hostAPIServer) || (m.Name == "metrics_path" && m.Value != where) {
+		if (m.Name == "job" && (where == hostAPIServer || where == kubelet)) || (m.Name == "metrics_path" && m.Value != where) {
 			return false
 		}
 	}

@@ -43,6 +43,7 @@ func TestServers_TellWhatAlertsDashboardAndDocsSpeakOf(t *testing.T) {
 	// Some of it is told a moment later: of what the controllers do, and of what is counted now and then.
 	last := framework.Eventually(t, framework.BoundTimeout, "all that the manifests and docs/monitoring.md speak of is told", func(ctx context.Context) (observed, error) {
 		k := told{}
+		k.addVolumeStats()
 		for _, path := range []string{serverPath, controllersPath} {
 			if err := k.read(ctx, path, servers.List[0].Direct(c.Config), path); err != nil {
 				return observed{}, err

@@ -46,7 +46,20 @@ func ratio(part, rest string, percent float64) []string {
 	return []string{part + fmt.Sprintf(" 0+%gx%d", percent, at), rest + fmt.Sprintf(" 0+%gx%d", 100-percent, at)}
 }
 
+// volume is what a kubelet reports of a PersistentVolumeClaim that has 100 bytes.
+func volume(node, name string, freeBytes, freeInodes, inodes float64) []string {
+	labels := fmt.Sprintf(`instance=%q, namespace="agents", persistentvolumeclaim=%q`, node, name)
+	return []string{
+		steady(volumeStats+"available_bytes", labels, freeBytes), steady(volumeStats+"capacity_bytes", labels, 100),
+		steady(volumeStats+"inodes_free", labels, freeInodes), steady(volumeStats+"inodes", labels, inodes),
+	}
+}
+
 const (
+	content    = "workspace-agents-content"
+	promotions = "sandbox_omnia_promotions_total"
+	overdue    = "sandbox_omnia_workspace_overdue"
+	unowned    = "sandbox_omnia_workspace_unowned_directories"
 	acquires   = "sandbox_omnia_acquire_duration_seconds"
 	ended      = "sandbox_omnia_claims_ended_total"
 	requests   = `apiserver_request_total{` + server + `, group="sandbox.omnia", resource="sandboxclaims", subresource="acquire", verb="POST", code="%s"}`
@@ -68,6 +81,8 @@ var well = slices.Concat(
 		steady("sandbox_omnia_claims", server+`, phase="Failed", reason="ClassNotFound"`, 2),
 		steady("sandbox_omnia_claims_weakened", server, 0), steady("sandbox_omnia_claims_egress_unresolved", server, 0),
 		steady("sandbox_omnia_pools_empty", server, 0),
+		steady(overdue, server+`, command="remove"`, 0), steady(overdue, server+`, command="promote"`, 0), steady(unowned, server, 0),
+		growing(promotions, server+`, cause="Idle", phase="Completed"`, 1), growing(promotions, server+`, cause="Idle", phase="Failed"`, 0),
 		growing(ended, server+`, cause="Released"`, 2), growing(ended, server+`, cause="Idle"`, 0.5),
 		growing(ended, server+`, cause="SandboxNeverReady"`, 0), growing(ended, server+`, cause="QueueWaitExceeded"`, 0),
 		growing("sandbox_omnia_withdrawals_total", server+`, cause="hung_up"`, 0.1),
@@ -168,6 +183,29 @@ var scenarios = map[string]scenario{
 	"SandboxPoolsEmpty": {
 		fires: []string{steady("sandbox_omnia_pools_empty", server, 1)},
 		quiet: []string{fmt.Sprintf("sandbox_omnia_pools_empty{%s} 0x%d 1x8", server, at-9)}, // not for long
+	},
+	"SandboxWorkspaceVolumeFull": {
+		fires: volume("a", content, 9, 50, 100),
+		quiet: slices.Concat(volume("a", content, 11, 11, 100), volume("b", content, 11, 0, 0), volume("a", "database", 0, 0, 100)),
+	},
+	"SandboxWorkNotPromoted": {
+		fires: []string{promotions + `{` + server + `, cause="Released", phase="Refused"} 0x70 1x50`},
+		quiet: []string{
+			promotions + `{` + server + `, cause="Idle", phase="Failed"} 0x50 1x70`, // more than an hour ago
+			growing(promotions, server+`, cause="Asked", phase="Refused"`, 9),
+		},
+	},
+	"SandboxPromotionsOverdue": {
+		fires: []string{steady(overdue, server+`, command="promote"`, 1)},
+		quiet: []string{overdue + `{` + server + `, command="promote"} 0x109 1x10`, steady(overdue, server+`, command="remove"`, 1)},
+	},
+	"SandboxRemovalsOverdue": {
+		fires: []string{steady(overdue, server+`, command="remove"`, 1)},
+		quiet: []string{overdue + `{` + server + `, command="remove"} 0x109 1x10`, steady(overdue, server+`, command="promote"`, 1)},
+	},
+	"SandboxDirectoriesUnowned": {
+		fires: []string{steady(unowned, server, 1)},
+		quiet: []string{unowned + `{` + server + `} 0x69 1x50`}, // not for long
 	},
 	"SandboxIsolationWeakened": {
 		fires: []string{steady("sandbox_omnia_claims_weakened", server, 1)},

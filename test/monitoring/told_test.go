@@ -20,6 +20,7 @@ import (
 	"k8s.io/component-base/metrics/legacyregistry"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // Where metrics are told. The server's two are told apart by the label metrics_path.
@@ -27,7 +28,10 @@ const (
 	serverPath      = "/metrics"
 	controllersPath = "/metrics/controllers"
 	hostAPIServer   = "kube-apiserver"
+	kubelet         = "kubelet"
 )
+
+var places = []string{serverPath, controllersPath, hostAPIServer, kubelet}
 
 // told is what was told, by where and by the name of a series.
 type told map[string]map[string]*series
@@ -144,6 +148,16 @@ func (k told) addRare() error {
 	return nil
 }
 
+const volumeStats = "kubelet_volume_stats_"
+
+// addVolumeStats adds what a kubelet reports of a workspace volume. The local cluster's cannot be asked, because a kubelet has no
+// figures for a hostPath volume.
+func (k told) addVolumeStats() {
+	for _, name := range []string{"available_bytes", "capacity_bytes", "inodes_free", "inodes"} {
+		k.at(kubelet, volumeStats+name, false).values["persistentvolumeclaim"] = sets.New(lifecycle.VolumeName("agents"))
+	}
+}
+
 // ours are the metrics of this project, by family, with their labels.
 func (k told) ours() map[string]sets.Set[string] {
 	found := map[string]sets.Set[string]{}
@@ -173,7 +187,7 @@ func (k told) inventions(given []map[string]string) []string {
 				s.Labels = append(s.Labels, label)
 			}
 		}
-		for _, where := range []string{serverPath, controllersPath, hostAPIServer} {
+		for _, where := range places {
 			if found := k[where][name]; found != nil && s.admits(where) && !found.counts {
 				s.Function = "" // a gauge
 			}

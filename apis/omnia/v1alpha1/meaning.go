@@ -1,7 +1,10 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -88,4 +91,45 @@ func (h *RegistryHandler) UnmarshalJSON(data []byte) error {
 		h.Sandbox = &sandbox
 	}
 	return nil
+}
+
+// OwnerOf finds the Workspace that owns a namespace; nil if none does. It is an error if two do.
+func (l *WorkspaceList) OwnerOf(namespace string) (*Workspace, error) {
+	var owner *Workspace
+	for i := range l.Items {
+		w := &l.Items[i]
+		if w.Spec.Namespace.Name != namespace {
+			continue
+		}
+		if owner != nil {
+			return nil, fmt.Errorf("namespace %s belongs to the Workspaces %s and %s: it must belong to only one", namespace, min(owner.Name, w.Name), max(owner.Name, w.Name))
+		}
+		owner = w
+	}
+	return owner, nil
+}
+
+// StorageEnabled says whether the Workspace is to have a volume.
+func (w *Workspace) StorageEnabled() bool {
+	return w.Spec.Storage != nil && ptr.Deref(w.Spec.Storage.Enabled, true)
+}
+
+// SessionURL is the URL of the session-api that holds a runtime's sessions; empty if there is none. Either may be nil.
+func (w *Workspace) SessionURL(runtime *AgentRuntime) string {
+	if w == nil || runtime == nil {
+		return ""
+	}
+	for _, group := range w.Status.Services {
+		if group.Name == cmp.Or(runtime.Spec.ServiceGroup, "default") {
+			return group.SessionURL
+		}
+	}
+	return ""
+}
+
+// Includes says whether a role is the other one or a higher one. An unknown role includes none, and is included in none.
+func (r WorkspaceRole) Includes(other WorkspaceRole) bool {
+	order := []WorkspaceRole{RoleViewer, RoleEditor, RoleOwner}
+	least := slices.Index(order, other)
+	return least >= 0 && slices.Index(order, r) >= least
 }

@@ -109,3 +109,46 @@ func TestRegistryHandler_WhatOmniaMayMeanByIt_IsReadable(t *testing.T) {
 		})
 	}
 }
+
+func TestOwnerOf_FindsOneWorkspaceAtMost(t *testing.T) {
+	owning := func(name, namespace string) Workspace {
+		return Workspace{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: WorkspaceSpec{Namespace: WorkspaceNamespace{Name: namespace}}}
+	}
+	all := WorkspaceList{Items: []Workspace{owning("c", "shared"), owning("b", "own"), owning("a", "shared")}}
+	for namespace, want := range map[string]*Workspace{"own": &all.Items[1], "b": nil} {
+		got, err := all.OwnerOf(namespace)
+		require.NoError(t, err)
+		assert.Equal(t, want, got, namespace)
+	}
+	_, err := all.OwnerOf("shared")
+	assert.EqualError(t, err, "namespace shared belongs to the Workspaces a and c: it must belong to only one")
+}
+
+func TestIncludes_OnlyKnownRolesThatAreNotHigher(t *testing.T) {
+	for role, want := range map[WorkspaceRole][]WorkspaceRole{
+		RoleOwner: {RoleViewer, RoleEditor, RoleOwner}, RoleEditor: {RoleViewer, RoleEditor}, RoleViewer: {RoleViewer}, "admin": nil, "": nil,
+	} {
+		var got []WorkspaceRole
+		for _, other := range []WorkspaceRole{"", "admin", RoleViewer, RoleEditor, RoleOwner} {
+			if role.Includes(other) {
+				got = append(got, other)
+			}
+		}
+		assert.Equal(t, want, got, role)
+	}
+}
+
+func TestSessionURL_IsThatOfTheRuntimesServiceGroup(t *testing.T) {
+	w := &Workspace{Status: WorkspaceStatus{Services: []ServiceGroup{{"other", "http://other"}, {"default", "http://default"}}}}
+	for group, want := range map[string]string{"": "http://default", "other": "http://other", "unknown": ""} {
+		assert.Equal(t, want, w.SessionURL(&AgentRuntime{Spec: AgentRuntimeSpec{ServiceGroup: group}}), group)
+	}
+	assert.Empty(t, w.SessionURL(nil))
+	assert.Empty(t, (*Workspace)(nil).SessionURL(&AgentRuntime{}))
+}
+
+func TestStorageEnabled_ByDefaultOnceThereIsSpecStorage(t *testing.T) {
+	for storage, want := range map[*WorkspaceStorage]bool{nil: false, {}: true, {Enabled: ptr.To(true)}: true, {Enabled: ptr.To(false)}: false} {
+		assert.Equal(t, want, (&Workspace{Spec: WorkspaceSpec{Storage: storage}}).StorageEnabled(), "%+v", storage)
+	}
+}

@@ -47,6 +47,9 @@ type AgentRuntimeSpec struct {
 	// podOverrides changes the runtime's pods.
 	// +optional
 	PodOverrides *PodOverrides `json:"podOverrides,omitempty"`
+	// serviceGroup names the services of its Workspace that the runtime uses. Default "default".
+	// +optional
+	ServiceGroup string `json:"serviceGroup,omitempty"`
 	// sandbox has the limits and timeouts of the runtime's sandboxes.
 	// +optional
 	Sandbox *AgentRuntimeSandbox `json:"sandbox,omitempty"`
@@ -207,53 +210,6 @@ type ToolRegistryStatus struct {
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-}
-
-// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
-// +kubebuilder:object:root=true
-// +kubebuilder:resource:path=workspaces,scope=Cluster,shortName=ws
-
-// Workspace owns one namespace.
-type Workspace struct {
-	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
-
-	Spec WorkspaceSpec `json:"spec,omitempty"`
-}
-
-// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
-// +kubebuilder:object:root=true
-
-// WorkspaceList is a list of Workspaces.
-type WorkspaceList struct {
-	metav1.TypeMeta `json:",inline"`
-	metav1.ListMeta `json:"metadata,omitempty"`
-	Items           []Workspace `json:"items"`
-}
-
-// WorkspaceSpec is what the sandbox server reads of a Workspace.
-// +kubebuilder:pruning:PreserveUnknownFields
-type WorkspaceSpec struct {
-	// namespace is the namespace that the Workspace owns.
-	Namespace WorkspaceNamespace `json:"namespace"`
-	// runtime holds defaults for the namespace's runtimes.
-	// +optional
-	Runtime *WorkspaceRuntime `json:"runtime,omitempty"`
-}
-
-// WorkspaceNamespace names a Workspace's namespace.
-// +kubebuilder:pruning:PreserveUnknownFields
-type WorkspaceNamespace struct {
-	// name is the namespace's name.
-	Name string `json:"name"`
-}
-
-// WorkspaceRuntime holds defaults for runtimes.
-// +kubebuilder:pruning:PreserveUnknownFields
-type WorkspaceRuntime struct {
-	// serviceAccountName is the ServiceAccount of runtimes that name none themselves.
-	// +optional
-	ServiceAccountName string `json:"serviceAccountName,omitempty"`
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

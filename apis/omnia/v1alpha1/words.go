@@ -12,6 +12,7 @@ const (
 	ReasonInvalidName           = "InvalidName"           // a sandbox's name is not a DNS label, so no handle can name it.
 	ReasonClassNotFound         = "ClassNotFound"         // a sandbox's class does not exist, or only as the other kind.
 	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // a sandbox has a targetPath or the session's workspace, but its class has no filesystem.workspace.
+	ReasonInvalidWorkspace      = "InvalidWorkspace"      // a sandbox's targetPath or workspace is not valid.
 	ReasonUnknownSandbox        = "UnknownSandbox"        // a handler names a sandbox that the registry does not declare.
 	ReasonUnknownPort           = "UnknownPort"           // a handler names a port that its sandbox's class does not have.
 	ReasonAmbiguousPort         = "AmbiguousPort"         // a handler names no port, but its sandbox's class has several.

@@ -31,6 +31,21 @@ func FuzzSandboxAcquire(f *testing.F)          { fuzzKind(f, "SandboxAcquire") }
 func FuzzSandboxTouch(f *testing.F)            { fuzzKind(f, "SandboxTouch") }
 func FuzzSandboxRelease(f *testing.F)          { fuzzKind(f, "SandboxRelease") }
 
+func FuzzSandboxSync(f *testing.F) {
+	f.Add([]byte(`{"spec":{"preview":true,"exclude":["a"],"waitSeconds":0},"status":{"version":"v","phase":"Completed","conflicts":1}}`))
+	fuzzKind(f, "SandboxSync")
+}
+
+func FuzzProjectVersion(f *testing.F) {
+	f.Add([]byte(`{"spec":{"project":"p","number":1,"conflicts":"KeepBoth","of":{"name":"v"}},"status":{"changes":[{"path":"a"}]}}`))
+	fuzzKind(f, "ProjectVersion")
+}
+
+func FuzzWorkspaceDirectory(f *testing.F) {
+	f.Add([]byte(`{"spec":{"mount":{"role":"session"}},"status":{"previous":{"mount":{"role":"scratch"}},"missing":{"count":1}}}`))
+	fuzzKind(f, "WorkspaceDirectory")
+}
+
 // fuzzKind decodes arbitrary JSON or YAML as the server does, and checks that nothing is lost when the object is converted and encoded.
 func fuzzKind(f *testing.F, kind string) {
 	w := newWire(kind)

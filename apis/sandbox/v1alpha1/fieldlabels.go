@@ -23,8 +23,17 @@ var SandboxFieldLabels = []string{
 // PoolFieldLabels are the field selectors that a list or watch of SandboxPools accepts.
 var PoolFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.agentRuntimeRef.name", "spec.sandbox"}
 
+// DirectoryFieldLabels are the field selectors that a list or watch of WorkspaceDirectories accepts.
+var DirectoryFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.agentRuntimeRef.name", "spec.sessionID"}
+
+// VersionFieldLabels are the field selectors that a list or watch of ProjectVersions accepts.
+var VersionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.project", "spec.claimRef.name", "status.phase"}
+
 func addFieldLabelConversions(scheme *runtime.Scheme) error {
-	for kind, accepted := range map[string][]string{"SandboxClaim": ClaimFieldLabels, "Sandbox": SandboxFieldLabels, SandboxPoolKind: PoolFieldLabels} {
+	for kind, accepted := range map[string][]string{
+		"SandboxClaim": ClaimFieldLabels, "Sandbox": SandboxFieldLabels, SandboxPoolKind: PoolFieldLabels,
+		"WorkspaceDirectory": DirectoryFieldLabels, "ProjectVersion": VersionFieldLabels,
+	} {
 		err := scheme.AddFieldLabelConversionFunc(SchemeGroupVersion.WithKind(kind), func(label, value string) (string, string, error) {
 			if !slices.Contains(accepted, label) {
 				return "", "", fmt.Errorf("field selector %q is not supported for %s: use one of %s", label, kind, strings.Join(accepted, ", "))

@@ -11,7 +11,10 @@ import (
 func TestFieldLabels_OfEachKind_AreItsOwn(t *testing.T) {
 	scheme := runtime.NewScheme()
 	require.NoError(t, AddToScheme(scheme))
-	for kind, accepted := range map[string][]string{"SandboxClaim": ClaimFieldLabels, "Sandbox": SandboxFieldLabels, "SandboxPool": PoolFieldLabels} {
+	for kind, accepted := range map[string][]string{
+		"SandboxClaim": ClaimFieldLabels, "Sandbox": SandboxFieldLabels, "SandboxPool": PoolFieldLabels,
+		"WorkspaceDirectory": DirectoryFieldLabels, "ProjectVersion": VersionFieldLabels,
+	} {
 		for _, label := range accepted {
 			got, value, err := scheme.ConvertFieldLabel(SchemeGroupVersion.WithKind(kind), label, "x")
 			require.NoError(t, err)

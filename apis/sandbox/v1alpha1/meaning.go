@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -25,6 +26,26 @@ func (p *SandboxPool) RuntimeName() string { return p.Spec.AgentRuntimeRef.Name 
 // IsFor says whether the Sandbox is bound to this claim, and not to an earlier one of the same name.
 func (s *Sandbox) IsFor(claim *SandboxClaim) bool {
 	return s.Spec.ClaimRef != nil && s.Spec.ClaimRef.UID == claim.UID
+}
+
+// Mounted is what a claim mounts, whichever of its two fields says so.
+func (s *SandboxClaimSpec) Mounted() SandboxMount {
+	mount := ptr.Deref(s.Mount, SandboxMount{})
+	if len(s.Mounts) > 0 {
+		mount = s.Mounts[0]
+	}
+	mount.Role = cmp.Or(mount.Role, MountRoleScratch)
+	return mount
+}
+
+// IsConfiguredRole says whether a mount role is neither scratch, which is the default, nor session.
+func IsConfiguredRole(role string) bool {
+	return role != "" && role != MountRoleScratch && role != MountRoleSession
+}
+
+// Ended says whether a promotion stays in this phase.
+func (p PromotionPhase) Ended() bool {
+	return p == PromotionCompleted || p == PromotionRefused || p == PromotionFailed
 }
 
 // SelectsNamespace says whether a ClusterSandboxClass's namespaceSelector selects a namespace with these labels.

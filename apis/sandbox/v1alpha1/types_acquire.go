@@ -8,6 +8,9 @@ import (
 // AnyClaim is used in a URL instead of a claim's name: sandboxclaims/-/acquire is about the claim that the body describes.
 const AnyClaim = "-"
 
+// DelegationHeader is the header of an acquire with the token that names the user for whom a mount is declared.
+const DelegationHeader = "X-Omnia-Delegation"
+
 const (
 	// MaxWaitSeconds is the limit and the default of waitSeconds. Kubernetes ends a create after 34 seconds.
 	MaxWaitSeconds = 25
@@ -44,7 +47,8 @@ type SandboxAcquireSpec struct {
 	// mustExist refuses the call with SandboxEnded if there is no claim, instead of creating one.
 	// +optional
 	MustExist bool `json:"mustExist,omitempty"`
-	// declaration says what a new sandbox mounts. Not served yet: refused with NotYetSupported.
+	// declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header
+	// X-Omnia-Delegation names.
 	// +optional
 	Declaration *Declaration `json:"declaration,omitempty"`
 	// requestedBy is recorded on a claim that this call creates. It is not a credential.
@@ -90,6 +94,9 @@ type SandboxAcquireStatus struct {
 	// addresses has a host:port for each port of the class, by the port's name. It is set if the claim is Bound.
 	// +optional
 	Addresses map[string]string `json:"addresses,omitempty"`
+	// mount is what the claim mounts; unset for scratch. Acquire such a handle with mustExist from now on.
+	// +optional
+	Mount *SandboxMount `json:"mount,omitempty"`
 	// created is true when this call created the claim.
 	Created bool `json:"created"`
 	// reason is the reason of the claim's Ready condition.

@@ -9,6 +9,7 @@ import (
 // +genclient:method=Acquire,verb=create,subresource=acquire,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxAcquire,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxAcquire
 // +genclient:method=Touch,verb=create,subresource=touch,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxTouch,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxTouch
 // +genclient:method=Release,verb=create,subresource=release,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxRelease,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxRelease
+// +genclient:method=Sync,verb=create,subresource=sync,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:supportsSubresource="/status"
 
@@ -246,10 +247,11 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	ExpiresAt *metav1.MicroTime `json:"expiresAt,omitempty"`
-	// volumeSubPath is the directory of the claim's /workspace on the workspace volume.
+	// volumeSubPath is the directory of the claim's /workspace on the workspace volume. It is a report: a scratch directory changes
+	// when the Sandbox is replaced.
 	// +optional
 	VolumeSubPath string `json:"volumeSubPath,omitempty"`
-	// lastSyncedVersion is the project version that this claim's work was last promoted to.
+	// lastSyncedVersion names the ProjectVersion that this claim's work was last promoted to.
 	// +optional
 	LastSyncedVersion string `json:"lastSyncedVersion,omitempty"`
 	// lastSyncedAt is when that promotion happened.

@@ -266,6 +266,9 @@ const (
 	ScratchMediumMemory ScratchMedium = "Memory"
 )
 
+// WorkspaceVolumeName is the name of the workspace volume in a pod. A class with a workspace may not use it for a volume of its own.
+const WorkspaceVolumeName = "sandbox-workspace"
+
 // ReservedScratchName is the name of the volume that every sandbox has at /tmp unless its class mounts one there. No class may use it.
 const ReservedScratchName = "sandbox-tmp"
 

@@ -63,6 +63,9 @@ type SandboxSpec struct {
 	// none.
 	// +optional
 	ToolsImage string `json:"toolsImage,omitempty"`
+	// workspace is the directory that it mounts; unset if the class has no filesystem.workspace.
+	// +optional
+	Workspace *SandboxWorkspace `json:"workspace,omitempty"`
 	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
 	// claim gets a used sandbox.
 	// +optional

@@ -11,6 +11,7 @@ const (
 	LabelSession      = "omnia.altairalabs.ai/sandbox-session"       // a claim's spec.sessionID.
 	LabelSandboxUID   = "sandbox.omnia/uid"                          // the Sandbox's UID, on its objects. The NetworkPolicy selects the pod by it.
 	LabelPool         = "sandbox.omnia/pool"                         // the SandboxPool that the Sandbox was created for, if any.
+	LabelVolume       = "sandbox.omnia/volume"                       // on every pod that mounts the workspace volume. If only one node can hold that, they run beside each other.
 )
 
 // Finalizers that the server sets and removes.
@@ -18,6 +19,7 @@ const (
 	FinalizerForeground = "sandbox.omnia/foreground" // on a claim that is deleted by propagationPolicy Foreground, until its Sandbox is gone.
 	FinalizerOrphan     = "sandbox.omnia/orphan"     // on a claim that is deleted by propagationPolicy Orphan, until its Sandbox is marked to stay.
 	FinalizerHost       = "sandbox.omnia/host"       // on a Sandbox, until its pod and its other objects are gone.
+	FinalizerFiles      = "sandbox.omnia/files"      // on a Sandbox, a WorkspaceDirectory or a ProjectVersion, until its directory is removed.
 )
 
 // Annotations that the server writes.
@@ -27,6 +29,8 @@ const (
 	AnnotationTraceparent = "sandbox.omnia/traceparent"
 	// AnnotationKeep is on a Sandbox whose claim was deleted by propagationPolicy Orphan: it stays until somebody deletes it.
 	AnnotationKeep = "sandbox.omnia/keep"
+	// AnnotationWorksFor is on a workspace pod: the UIDs of the objects that it works for, in the order of its task's paths.
+	AnnotationWorksFor = "sandbox.omnia/works-for"
 )
 
 // Condition types of claims and Sandboxes. Only claims have ProvenanceVerified.
@@ -66,21 +70,23 @@ const (
 
 // Reasons of the Ready condition while a claim waits or is Bound.
 const (
-	ReasonSandboxReady     = "SandboxReady"         // Bound: the addresses can be dialled.
-	ReasonCreating         = "Creating"             // the objects are being created.
-	ReasonPodNotReady      = "PodNotReady"          // the pod has not reported ready yet.
-	ReasonClearingPrevious = "ClearingPrevious"     // an earlier sandbox of the claim, or objects of its name, are being deleted.
-	ReasonNameTaken        = "NameTaken"            // an object with the sandbox's name belongs to somebody else.
-	ReasonUnschedulable    = "Unschedulable"        // the scheduler cannot place the pod; the message is its own.
-	ReasonImagePullBackOff = "ImagePullBackOff"     // the image cannot be pulled.
-	ReasonCrashLoopBackOff = "CrashLoopBackOff"     // the container ends again and again.
-	ReasonPodRefused       = "PodRefused"           // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
-	ReasonCeilingReached   = "CeilingReached"       // Queued: the runtime's maxConcurrent is full.
-	ReasonSessionLimit     = "SessionLimitReached"  // Queued: the session's maxPerSession is full.
-	ReasonInstanceLimit    = "InstanceLimitReached" // Queued: the claim's maxInstances is full.
+	ReasonSandboxReady      = "SandboxReady"         // Bound: the addresses can be dialled.
+	ReasonCreating          = "Creating"             // the objects are being created.
+	ReasonPodNotReady       = "PodNotReady"          // the pod has not reported ready yet.
+	ReasonClearingPrevious  = "ClearingPrevious"     // an earlier sandbox of the claim, or objects of its name, are being deleted.
+	ReasonNameTaken         = "NameTaken"            // an object with the sandbox's name belongs to somebody else.
+	ReasonUnschedulable     = "Unschedulable"        // the scheduler cannot place the pod; the message is its own.
+	ReasonImagePullBackOff  = "ImagePullBackOff"     // the image cannot be pulled.
+	ReasonCrashLoopBackOff  = "CrashLoopBackOff"     // the container ends again and again.
+	ReasonPodRefused        = "PodRefused"           // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
+	ReasonWaitingForStorage = "WaitingForStorage"    // the workspace volume does not exist yet, or has no StorageClass.
+	ReasonCeilingReached    = "CeilingReached"       // Queued: the runtime's maxConcurrent is full.
+	ReasonSessionLimit      = "SessionLimitReached"  // Queued: the session's maxPerSession is full.
+	ReasonInstanceLimit     = "InstanceLimitReached" // Queued: the claim's maxInstances is full.
 )
 
-// Reasons of a SandboxPool's Ready condition. It also has AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound and CeilingReached.
+// Reasons of a SandboxPool's Ready condition. It also has AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound, CeilingReached,
+// WaitingForStorage and NoWorkspaceStorage.
 const (
 	ReasonPoolFull       = "PoolFull"       // True: as many Sandboxes stand free as should.
 	ReasonFilling        = "Filling"        // Sandboxes are being created, or their pods are not ready.
@@ -103,11 +109,38 @@ const (
 	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // a mount or targetPath, and the class has no filesystem.workspace.
 	ReasonNoWorkspaceStorage    = "NoWorkspaceStorage"    // the class has a filesystem.workspace, and there is no storage for it.
 	ReasonMountNotGranted       = "MountNotGranted"       // a configured mount on a claim that acquire did not write.
+	ReasonMountNotPermitted     = "MountNotPermitted"     // the class does not declare the mount's role.
+	ReasonMountNotFound         = "MountNotFound"         // the mount's directory must exist, and does not.
+	ReasonInvalidMount          = "InvalidMount"          // a link is on the directory's path, or another claim mounts a directory around or inside it.
+	ReasonVolumeNotWritable     = "VolumeNotWritable"     // user 65532 may not write the workspace volume.
+	ReasonVolumeFull            = "VolumeFull"            // the workspace volume has no space left.
+	ReasonTooLarge              = "TooLarge"              // the project is past a limit; the message names its largest directories.
 	ReasonConnectionsNotGranted = "ConnectionsNotGranted" // Connections on a claim that acquire did not write.
 	ReasonTargetPathNotGranted  = "TargetPathNotGranted"  // a targetPath on a claim that acquire did not write.
 	ReasonEnrolmentNotGranted   = "EnrolmentNotGranted"   // an enrolment that the enrolment endpoint did not write.
 	ReasonSandboxNeverReady     = "SandboxNeverReady"     // Pending for too long.
 	ReasonQueueWaitExceeded     = "QueueWaitExceeded"     // Queued for too long.
+)
+
+// Condition types of ProjectVersions.
+const (
+	ConditionComplete = "Complete" // true once the phase is Completed.
+)
+
+// Reasons of a ProjectVersion. It also has TooLarge, VolumeFull and VolumeNotWritable.
+const (
+	ReasonInLine             = "InLine"             // Waiting: other promotions come first.
+	ReasonCannotStart        = "CannotStart"        // Waiting: its pod is refused or does not start; the message quotes the cluster.
+	ReasonInterrupted        = "Interrupted"        // Waiting: its pod ended before the promotion did, and another goes on with it.
+	ReasonPromoting          = "Promoting"          // Running.
+	ReasonPromoted           = "Promoted"           // Completed: the changes are in the project.
+	ReasonPreviewed          = "Previewed"          // Completed: the changes are listed, and nothing was written.
+	ReasonConflicts          = "Conflicts"          // Refused: files were changed on both sides.
+	ReasonPlanChanged        = "PlanChanged"        // Refused: the changes are not those of the digest in expect.
+	ReasonProjectNotWritable = "ProjectNotWritable" // Refused: a link is on the project's path, or one of its directories may not be written.
+	ReasonFilesGone          = "FilesGone"          // Failed: the work to promote, or what an undo needs, is no longer there.
+	ReasonAbandoned          = "Abandoned"          // Failed: it was deleted, or its pods died again and again, before it changed anything.
+	ReasonFileError          = "FileError"          // Failed: another error of the file system.
 )
 
 // Reasons of a refused acquire, touch or release: the reason of the metav1.Status, as the specification names it.
@@ -117,10 +150,35 @@ const (
 	StatusReasonMaxInstances        metav1.StatusReason = "MaxInstances"        // 403: the session holds the sandbox's maxInstances.
 	StatusReasonMaxWaiting          metav1.StatusReason = "MaxWaiting"          // 429: too many claims of the runtime wait for a sandbox.
 	StatusReasonUnknownSandbox      metav1.StatusReason = "UnknownSandbox"      // 422: the handle names a sandbox that the ToolRegistry does not declare.
-	StatusReasonSandboxEnded        metav1.StatusReason = "SandboxEnded"        // 410: mustExist, and there is no claim.
+	StatusReasonSandboxEnded        metav1.StatusReason = "SandboxEnded"        // 410: there is no claim, and it must exist or its mount must be declared again.
 	StatusReasonDeclarationMismatch metav1.StatusReason = "DeclarationMismatch" // 409: the handle's claim mounts something else.
 	StatusReasonSandboxFailed       metav1.StatusReason = "SandboxFailed"       // 409: the claim failed; the message is its Ready message.
 	StatusReasonNotYetSupported     metav1.StatusReason = "NotYetSupported"     // 422: the server does not support a field yet; the message names it.
+)
+
+// Reasons of an acquire whose mount is refused.
+const (
+	StatusReasonDelegationRefused  metav1.StatusReason = "DelegationRefused"  // 403: no verified user may declare the mount; the message names the check that failed.
+	StatusReasonUnknownMountRole   metav1.StatusReason = "UnknownMountRole"   // 422: neither the server nor the Workspace has the role.
+	StatusReasonInvalidMountRole   metav1.StatusReason = "InvalidMountRole"   // 422: the Workspace's role has an invalid path.
+	StatusReasonMountNotGranted    metav1.StatusReason = "MountNotGranted"    // 403: the handle's claim mounts more than scratch, and acquire did not write it.
+	StatusReasonMountNotPermitted  metav1.StatusReason = "MountNotPermitted"  // 403: the class does not declare the role.
+	StatusReasonNoWorkspaceStorage metav1.StatusReason = "NoWorkspaceStorage" // 403: the namespace has no workspace volume.
+	StatusReasonMountNotFound      metav1.StatusReason = "MountNotFound"      // 404: the directory does not exist.
+	StatusReasonInvalidMount       metav1.StatusReason = "InvalidMount"       // 409: a link is on its path, or another claim mounts a directory around or inside it.
+	StatusReasonMaxDirectories     metav1.StatusReason = "MaxDirectories"     // 403: the namespace has too many WorkspaceDirectories.
+)
+
+// Reasons of a sync, an undo or a retry that could not begin.
+const (
+	StatusReasonNoTargetPath         metav1.StatusReason = "NoTargetPath"         // 409: the sandbox has no targetPath.
+	StatusReasonNoWorkspace          metav1.StatusReason = "NoWorkspace"          // 409: its class has no filesystem.workspace.
+	StatusReasonEditedInPlace        metav1.StatusReason = "EditedInPlace"        // 409: it mounts a configured role, which needs no promotion.
+	StatusReasonSandboxNotReady      metav1.StatusReason = "SandboxNotReady"      // 409: the claim is not Bound.
+	StatusReasonTargetPathNotGranted metav1.StatusReason = "TargetPathNotGranted" // 403: acquire did not write the claim.
+	StatusReasonNotUndoable          metav1.StatusReason = "NotUndoable"          // 409: the version changed nothing, or is being deleted.
+	StatusReasonNotRetriable         metav1.StatusReason = "NotRetriable"         // 409: the version is no promotion that failed or was refused.
+	StatusReasonMaxPromotions        metav1.StatusReason = "MaxPromotions"        // 429: too many promotions of the namespace wait, or it has too many ProjectVersions.
 )
 
 // Reasons of a request for sandboxclaims/proxy that the sandbox did not answer.

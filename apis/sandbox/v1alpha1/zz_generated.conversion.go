@@ -224,6 +224,76 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*PreviousMount)(nil), (*sandbox.PreviousMount)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_PreviousMount_To_sandbox_PreviousMount(a.(*PreviousMount), b.(*sandbox.PreviousMount), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.PreviousMount)(nil), (*PreviousMount)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_PreviousMount_To_v1alpha1_PreviousMount(a.(*sandbox.PreviousMount), b.(*PreviousMount), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ProjectChange)(nil), (*sandbox.ProjectChange)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ProjectChange_To_sandbox_ProjectChange(a.(*ProjectChange), b.(*sandbox.ProjectChange), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ProjectChange)(nil), (*ProjectChange)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ProjectChange_To_v1alpha1_ProjectChange(a.(*sandbox.ProjectChange), b.(*ProjectChange), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ProjectVersion)(nil), (*sandbox.ProjectVersion)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ProjectVersion_To_sandbox_ProjectVersion(a.(*ProjectVersion), b.(*sandbox.ProjectVersion), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ProjectVersion)(nil), (*ProjectVersion)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ProjectVersion_To_v1alpha1_ProjectVersion(a.(*sandbox.ProjectVersion), b.(*ProjectVersion), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ProjectVersionList)(nil), (*sandbox.ProjectVersionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ProjectVersionList_To_sandbox_ProjectVersionList(a.(*ProjectVersionList), b.(*sandbox.ProjectVersionList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ProjectVersionList)(nil), (*ProjectVersionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ProjectVersionList_To_v1alpha1_ProjectVersionList(a.(*sandbox.ProjectVersionList), b.(*ProjectVersionList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ProjectVersionSpec)(nil), (*sandbox.ProjectVersionSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ProjectVersionSpec_To_sandbox_ProjectVersionSpec(a.(*ProjectVersionSpec), b.(*sandbox.ProjectVersionSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ProjectVersionSpec)(nil), (*ProjectVersionSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ProjectVersionSpec_To_v1alpha1_ProjectVersionSpec(a.(*sandbox.ProjectVersionSpec), b.(*ProjectVersionSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ProjectVersionStatus)(nil), (*sandbox.ProjectVersionStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ProjectVersionStatus_To_sandbox_ProjectVersionStatus(a.(*ProjectVersionStatus), b.(*sandbox.ProjectVersionStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ProjectVersionStatus)(nil), (*ProjectVersionStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ProjectVersionStatus_To_v1alpha1_ProjectVersionStatus(a.(*sandbox.ProjectVersionStatus), b.(*ProjectVersionStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*PromotionOptions)(nil), (*sandbox.PromotionOptions)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_PromotionOptions_To_sandbox_PromotionOptions(a.(*PromotionOptions), b.(*sandbox.PromotionOptions), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.PromotionOptions)(nil), (*PromotionOptions)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_PromotionOptions_To_v1alpha1_PromotionOptions(a.(*sandbox.PromotionOptions), b.(*PromotionOptions), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*Readiness)(nil), (*sandbox.Readiness)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_Readiness_To_sandbox_Readiness(a.(*Readiness), b.(*sandbox.Readiness), scope)
 	}); err != nil {
@@ -484,6 +554,36 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSync)(nil), (*sandbox.SandboxSync)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSync_To_sandbox_SandboxSync(a.(*SandboxSync), b.(*sandbox.SandboxSync), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSync)(nil), (*SandboxSync)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSync_To_v1alpha1_SandboxSync(a.(*sandbox.SandboxSync), b.(*SandboxSync), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSyncSpec)(nil), (*sandbox.SandboxSyncSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSyncSpec_To_sandbox_SandboxSyncSpec(a.(*SandboxSyncSpec), b.(*sandbox.SandboxSyncSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSyncSpec)(nil), (*SandboxSyncSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSyncSpec_To_v1alpha1_SandboxSyncSpec(a.(*sandbox.SandboxSyncSpec), b.(*SandboxSyncSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSyncStatus)(nil), (*sandbox.SandboxSyncStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSyncStatus_To_sandbox_SandboxSyncStatus(a.(*SandboxSyncStatus), b.(*sandbox.SandboxSyncStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSyncStatus)(nil), (*SandboxSyncStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSyncStatus_To_v1alpha1_SandboxSyncStatus(a.(*sandbox.SandboxSyncStatus), b.(*SandboxSyncStatus), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*SandboxTouch)(nil), (*sandbox.SandboxTouch)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_SandboxTouch_To_sandbox_SandboxTouch(a.(*SandboxTouch), b.(*sandbox.SandboxTouch), scope)
 	}); err != nil {
@@ -514,6 +614,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SandboxWorkspace)(nil), (*sandbox.SandboxWorkspace)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxWorkspace_To_sandbox_SandboxWorkspace(a.(*SandboxWorkspace), b.(*sandbox.SandboxWorkspace), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxWorkspace)(nil), (*SandboxWorkspace)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxWorkspace_To_v1alpha1_SandboxWorkspace(a.(*sandbox.SandboxWorkspace), b.(*SandboxWorkspace), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ScratchVolume)(nil), (*sandbox.ScratchVolume)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ScratchVolume_To_sandbox_ScratchVolume(a.(*ScratchVolume), b.(*sandbox.ScratchVolume), scope)
 	}); err != nil {
@@ -524,6 +634,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SessionMissing)(nil), (*sandbox.SessionMissing)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SessionMissing_To_sandbox_SessionMissing(a.(*SessionMissing), b.(*sandbox.SessionMissing), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SessionMissing)(nil), (*SessionMissing)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SessionMissing_To_v1alpha1_SessionMissing(a.(*sandbox.SessionMissing), b.(*SessionMissing), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ToolServer)(nil), (*sandbox.ToolServer)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ToolServer_To_sandbox_ToolServer(a.(*ToolServer), b.(*sandbox.ToolServer), scope)
 	}); err != nil {
@@ -531,6 +651,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.ToolServer)(nil), (*ToolServer)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_ToolServer_To_v1alpha1_ToolServer(a.(*sandbox.ToolServer), b.(*ToolServer), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*VersionReference)(nil), (*sandbox.VersionReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_VersionReference_To_sandbox_VersionReference(a.(*VersionReference), b.(*sandbox.VersionReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.VersionReference)(nil), (*VersionReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_VersionReference_To_v1alpha1_VersionReference(a.(*sandbox.VersionReference), b.(*VersionReference), scope)
 	}); err != nil {
 		return err
 	}
@@ -554,6 +684,46 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*WorkspaceDirectory)(nil), (*sandbox.WorkspaceDirectory)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_WorkspaceDirectory_To_sandbox_WorkspaceDirectory(a.(*WorkspaceDirectory), b.(*sandbox.WorkspaceDirectory), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.WorkspaceDirectory)(nil), (*WorkspaceDirectory)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_WorkspaceDirectory_To_v1alpha1_WorkspaceDirectory(a.(*sandbox.WorkspaceDirectory), b.(*WorkspaceDirectory), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*WorkspaceDirectoryList)(nil), (*sandbox.WorkspaceDirectoryList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_WorkspaceDirectoryList_To_sandbox_WorkspaceDirectoryList(a.(*WorkspaceDirectoryList), b.(*sandbox.WorkspaceDirectoryList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.WorkspaceDirectoryList)(nil), (*WorkspaceDirectoryList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_WorkspaceDirectoryList_To_v1alpha1_WorkspaceDirectoryList(a.(*sandbox.WorkspaceDirectoryList), b.(*WorkspaceDirectoryList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*WorkspaceDirectorySpec)(nil), (*sandbox.WorkspaceDirectorySpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_WorkspaceDirectorySpec_To_sandbox_WorkspaceDirectorySpec(a.(*WorkspaceDirectorySpec), b.(*sandbox.WorkspaceDirectorySpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.WorkspaceDirectorySpec)(nil), (*WorkspaceDirectorySpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_WorkspaceDirectorySpec_To_v1alpha1_WorkspaceDirectorySpec(a.(*sandbox.WorkspaceDirectorySpec), b.(*WorkspaceDirectorySpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*WorkspaceDirectoryStatus)(nil), (*sandbox.WorkspaceDirectoryStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_WorkspaceDirectoryStatus_To_sandbox_WorkspaceDirectoryStatus(a.(*WorkspaceDirectoryStatus), b.(*sandbox.WorkspaceDirectoryStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.WorkspaceDirectoryStatus)(nil), (*WorkspaceDirectoryStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_WorkspaceDirectoryStatus_To_v1alpha1_WorkspaceDirectoryStatus(a.(*sandbox.WorkspaceDirectoryStatus), b.(*WorkspaceDirectoryStatus), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*WorkspaceMount)(nil), (*sandbox.WorkspaceMount)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_WorkspaceMount_To_sandbox_WorkspaceMount(a.(*WorkspaceMount), b.(*sandbox.WorkspaceMount), scope)
 	}); err != nil {
@@ -561,6 +731,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.WorkspaceMount)(nil), (*WorkspaceMount)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_WorkspaceMount_To_v1alpha1_WorkspaceMount(a.(*sandbox.WorkspaceMount), b.(*WorkspaceMount), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*WorkspaceVolume)(nil), (*sandbox.WorkspaceVolume)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_WorkspaceVolume_To_sandbox_WorkspaceVolume(a.(*WorkspaceVolume), b.(*sandbox.WorkspaceVolume), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.WorkspaceVolume)(nil), (*WorkspaceVolume)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_WorkspaceVolume_To_v1alpha1_WorkspaceVolume(a.(*sandbox.WorkspaceVolume), b.(*WorkspaceVolume), scope)
 	}); err != nil {
 		return err
 	}
@@ -978,6 +1158,160 @@ func autoConvert_sandbox_HTTPGet_To_v1alpha1_HTTPGet(in *sandbox.HTTPGet, out *H
 // Convert_sandbox_HTTPGet_To_v1alpha1_HTTPGet is an autogenerated conversion function.
 func Convert_sandbox_HTTPGet_To_v1alpha1_HTTPGet(in *sandbox.HTTPGet, out *HTTPGet, s conversion.Scope) error {
 	return autoConvert_sandbox_HTTPGet_To_v1alpha1_HTTPGet(in, out, s)
+}
+
+func autoConvert_v1alpha1_PreviousMount_To_sandbox_PreviousMount(in *PreviousMount, out *sandbox.PreviousMount, s conversion.Scope) error {
+	*out = *(*sandbox.PreviousMount)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_PreviousMount_To_sandbox_PreviousMount is an autogenerated conversion function.
+func Convert_v1alpha1_PreviousMount_To_sandbox_PreviousMount(in *PreviousMount, out *sandbox.PreviousMount, s conversion.Scope) error {
+	return autoConvert_v1alpha1_PreviousMount_To_sandbox_PreviousMount(in, out, s)
+}
+
+func autoConvert_sandbox_PreviousMount_To_v1alpha1_PreviousMount(in *sandbox.PreviousMount, out *PreviousMount, s conversion.Scope) error {
+	*out = *(*PreviousMount)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_PreviousMount_To_v1alpha1_PreviousMount is an autogenerated conversion function.
+func Convert_sandbox_PreviousMount_To_v1alpha1_PreviousMount(in *sandbox.PreviousMount, out *PreviousMount, s conversion.Scope) error {
+	return autoConvert_sandbox_PreviousMount_To_v1alpha1_PreviousMount(in, out, s)
+}
+
+func autoConvert_v1alpha1_ProjectChange_To_sandbox_ProjectChange(in *ProjectChange, out *sandbox.ProjectChange, s conversion.Scope) error {
+	*out = *(*sandbox.ProjectChange)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_ProjectChange_To_sandbox_ProjectChange is an autogenerated conversion function.
+func Convert_v1alpha1_ProjectChange_To_sandbox_ProjectChange(in *ProjectChange, out *sandbox.ProjectChange, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ProjectChange_To_sandbox_ProjectChange(in, out, s)
+}
+
+func autoConvert_sandbox_ProjectChange_To_v1alpha1_ProjectChange(in *sandbox.ProjectChange, out *ProjectChange, s conversion.Scope) error {
+	*out = *(*ProjectChange)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_ProjectChange_To_v1alpha1_ProjectChange is an autogenerated conversion function.
+func Convert_sandbox_ProjectChange_To_v1alpha1_ProjectChange(in *sandbox.ProjectChange, out *ProjectChange, s conversion.Scope) error {
+	return autoConvert_sandbox_ProjectChange_To_v1alpha1_ProjectChange(in, out, s)
+}
+
+func autoConvert_v1alpha1_ProjectVersion_To_sandbox_ProjectVersion(in *ProjectVersion, out *sandbox.ProjectVersion, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_ProjectVersionSpec_To_sandbox_ProjectVersionSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_ProjectVersionStatus_To_sandbox_ProjectVersionStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_ProjectVersion_To_sandbox_ProjectVersion is an autogenerated conversion function.
+func Convert_v1alpha1_ProjectVersion_To_sandbox_ProjectVersion(in *ProjectVersion, out *sandbox.ProjectVersion, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ProjectVersion_To_sandbox_ProjectVersion(in, out, s)
+}
+
+func autoConvert_sandbox_ProjectVersion_To_v1alpha1_ProjectVersion(in *sandbox.ProjectVersion, out *ProjectVersion, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_ProjectVersionSpec_To_v1alpha1_ProjectVersionSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_ProjectVersionStatus_To_v1alpha1_ProjectVersionStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_ProjectVersion_To_v1alpha1_ProjectVersion is an autogenerated conversion function.
+func Convert_sandbox_ProjectVersion_To_v1alpha1_ProjectVersion(in *sandbox.ProjectVersion, out *ProjectVersion, s conversion.Scope) error {
+	return autoConvert_sandbox_ProjectVersion_To_v1alpha1_ProjectVersion(in, out, s)
+}
+
+func autoConvert_v1alpha1_ProjectVersionList_To_sandbox_ProjectVersionList(in *ProjectVersionList, out *sandbox.ProjectVersionList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.ProjectVersion)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_ProjectVersionList_To_sandbox_ProjectVersionList is an autogenerated conversion function.
+func Convert_v1alpha1_ProjectVersionList_To_sandbox_ProjectVersionList(in *ProjectVersionList, out *sandbox.ProjectVersionList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ProjectVersionList_To_sandbox_ProjectVersionList(in, out, s)
+}
+
+func autoConvert_sandbox_ProjectVersionList_To_v1alpha1_ProjectVersionList(in *sandbox.ProjectVersionList, out *ProjectVersionList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]ProjectVersion)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_ProjectVersionList_To_v1alpha1_ProjectVersionList is an autogenerated conversion function.
+func Convert_sandbox_ProjectVersionList_To_v1alpha1_ProjectVersionList(in *sandbox.ProjectVersionList, out *ProjectVersionList, s conversion.Scope) error {
+	return autoConvert_sandbox_ProjectVersionList_To_v1alpha1_ProjectVersionList(in, out, s)
+}
+
+func autoConvert_v1alpha1_ProjectVersionSpec_To_sandbox_ProjectVersionSpec(in *ProjectVersionSpec, out *sandbox.ProjectVersionSpec, s conversion.Scope) error {
+	*out = *(*sandbox.ProjectVersionSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_ProjectVersionSpec_To_sandbox_ProjectVersionSpec is an autogenerated conversion function.
+func Convert_v1alpha1_ProjectVersionSpec_To_sandbox_ProjectVersionSpec(in *ProjectVersionSpec, out *sandbox.ProjectVersionSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ProjectVersionSpec_To_sandbox_ProjectVersionSpec(in, out, s)
+}
+
+func autoConvert_sandbox_ProjectVersionSpec_To_v1alpha1_ProjectVersionSpec(in *sandbox.ProjectVersionSpec, out *ProjectVersionSpec, s conversion.Scope) error {
+	*out = *(*ProjectVersionSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_ProjectVersionSpec_To_v1alpha1_ProjectVersionSpec is an autogenerated conversion function.
+func Convert_sandbox_ProjectVersionSpec_To_v1alpha1_ProjectVersionSpec(in *sandbox.ProjectVersionSpec, out *ProjectVersionSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_ProjectVersionSpec_To_v1alpha1_ProjectVersionSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_ProjectVersionStatus_To_sandbox_ProjectVersionStatus(in *ProjectVersionStatus, out *sandbox.ProjectVersionStatus, s conversion.Scope) error {
+	*out = *(*sandbox.ProjectVersionStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_ProjectVersionStatus_To_sandbox_ProjectVersionStatus is an autogenerated conversion function.
+func Convert_v1alpha1_ProjectVersionStatus_To_sandbox_ProjectVersionStatus(in *ProjectVersionStatus, out *sandbox.ProjectVersionStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ProjectVersionStatus_To_sandbox_ProjectVersionStatus(in, out, s)
+}
+
+func autoConvert_sandbox_ProjectVersionStatus_To_v1alpha1_ProjectVersionStatus(in *sandbox.ProjectVersionStatus, out *ProjectVersionStatus, s conversion.Scope) error {
+	*out = *(*ProjectVersionStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_ProjectVersionStatus_To_v1alpha1_ProjectVersionStatus is an autogenerated conversion function.
+func Convert_sandbox_ProjectVersionStatus_To_v1alpha1_ProjectVersionStatus(in *sandbox.ProjectVersionStatus, out *ProjectVersionStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_ProjectVersionStatus_To_v1alpha1_ProjectVersionStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_PromotionOptions_To_sandbox_PromotionOptions(in *PromotionOptions, out *sandbox.PromotionOptions, s conversion.Scope) error {
+	*out = *(*sandbox.PromotionOptions)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_PromotionOptions_To_sandbox_PromotionOptions is an autogenerated conversion function.
+func Convert_v1alpha1_PromotionOptions_To_sandbox_PromotionOptions(in *PromotionOptions, out *sandbox.PromotionOptions, s conversion.Scope) error {
+	return autoConvert_v1alpha1_PromotionOptions_To_sandbox_PromotionOptions(in, out, s)
+}
+
+func autoConvert_sandbox_PromotionOptions_To_v1alpha1_PromotionOptions(in *sandbox.PromotionOptions, out *PromotionOptions, s conversion.Scope) error {
+	*out = *(*PromotionOptions)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_PromotionOptions_To_v1alpha1_PromotionOptions is an autogenerated conversion function.
+func Convert_sandbox_PromotionOptions_To_v1alpha1_PromotionOptions(in *sandbox.PromotionOptions, out *PromotionOptions, s conversion.Scope) error {
+	return autoConvert_sandbox_PromotionOptions_To_v1alpha1_PromotionOptions(in, out, s)
 }
 
 func autoConvert_v1alpha1_Readiness_To_sandbox_Readiness(in *Readiness, out *sandbox.Readiness, s conversion.Scope) error {
@@ -1592,6 +1926,78 @@ func Convert_sandbox_SandboxStatus_To_v1alpha1_SandboxStatus(in *sandbox.Sandbox
 	return autoConvert_sandbox_SandboxStatus_To_v1alpha1_SandboxStatus(in, out, s)
 }
 
+func autoConvert_v1alpha1_SandboxSync_To_sandbox_SandboxSync(in *SandboxSync, out *sandbox.SandboxSync, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SandboxSyncSpec_To_sandbox_SandboxSyncSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SandboxSyncStatus_To_sandbox_SandboxSyncStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSync_To_sandbox_SandboxSync is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSync_To_sandbox_SandboxSync(in *SandboxSync, out *sandbox.SandboxSync, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSync_To_sandbox_SandboxSync(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSync_To_v1alpha1_SandboxSync(in *sandbox.SandboxSync, out *SandboxSync, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SandboxSyncSpec_To_v1alpha1_SandboxSyncSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SandboxSyncStatus_To_v1alpha1_SandboxSyncStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SandboxSync_To_v1alpha1_SandboxSync is an autogenerated conversion function.
+func Convert_sandbox_SandboxSync_To_v1alpha1_SandboxSync(in *sandbox.SandboxSync, out *SandboxSync, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSync_To_v1alpha1_SandboxSync(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSyncSpec_To_sandbox_SandboxSyncSpec(in *SandboxSyncSpec, out *sandbox.SandboxSyncSpec, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxSyncSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSyncSpec_To_sandbox_SandboxSyncSpec is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSyncSpec_To_sandbox_SandboxSyncSpec(in *SandboxSyncSpec, out *sandbox.SandboxSyncSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSyncSpec_To_sandbox_SandboxSyncSpec(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSyncSpec_To_v1alpha1_SandboxSyncSpec(in *sandbox.SandboxSyncSpec, out *SandboxSyncSpec, s conversion.Scope) error {
+	*out = *(*SandboxSyncSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxSyncSpec_To_v1alpha1_SandboxSyncSpec is an autogenerated conversion function.
+func Convert_sandbox_SandboxSyncSpec_To_v1alpha1_SandboxSyncSpec(in *sandbox.SandboxSyncSpec, out *SandboxSyncSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSyncSpec_To_v1alpha1_SandboxSyncSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSyncStatus_To_sandbox_SandboxSyncStatus(in *SandboxSyncStatus, out *sandbox.SandboxSyncStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxSyncStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSyncStatus_To_sandbox_SandboxSyncStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSyncStatus_To_sandbox_SandboxSyncStatus(in *SandboxSyncStatus, out *sandbox.SandboxSyncStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSyncStatus_To_sandbox_SandboxSyncStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSyncStatus_To_v1alpha1_SandboxSyncStatus(in *sandbox.SandboxSyncStatus, out *SandboxSyncStatus, s conversion.Scope) error {
+	*out = *(*SandboxSyncStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxSyncStatus_To_v1alpha1_SandboxSyncStatus is an autogenerated conversion function.
+func Convert_sandbox_SandboxSyncStatus_To_v1alpha1_SandboxSyncStatus(in *sandbox.SandboxSyncStatus, out *SandboxSyncStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSyncStatus_To_v1alpha1_SandboxSyncStatus(in, out, s)
+}
+
 func autoConvert_v1alpha1_SandboxTouch_To_sandbox_SandboxTouch(in *SandboxTouch, out *sandbox.SandboxTouch, s conversion.Scope) error {
 	out.ObjectMeta = in.ObjectMeta
 	if err := Convert_v1alpha1_SandboxTouchSpec_To_sandbox_SandboxTouchSpec(&in.Spec, &out.Spec, s); err != nil {
@@ -1664,6 +2070,26 @@ func Convert_sandbox_SandboxTouchStatus_To_v1alpha1_SandboxTouchStatus(in *sandb
 	return autoConvert_sandbox_SandboxTouchStatus_To_v1alpha1_SandboxTouchStatus(in, out, s)
 }
 
+func autoConvert_v1alpha1_SandboxWorkspace_To_sandbox_SandboxWorkspace(in *SandboxWorkspace, out *sandbox.SandboxWorkspace, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxWorkspace)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxWorkspace_To_sandbox_SandboxWorkspace is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxWorkspace_To_sandbox_SandboxWorkspace(in *SandboxWorkspace, out *sandbox.SandboxWorkspace, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxWorkspace_To_sandbox_SandboxWorkspace(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxWorkspace_To_v1alpha1_SandboxWorkspace(in *sandbox.SandboxWorkspace, out *SandboxWorkspace, s conversion.Scope) error {
+	*out = *(*SandboxWorkspace)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxWorkspace_To_v1alpha1_SandboxWorkspace is an autogenerated conversion function.
+func Convert_sandbox_SandboxWorkspace_To_v1alpha1_SandboxWorkspace(in *sandbox.SandboxWorkspace, out *SandboxWorkspace, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxWorkspace_To_v1alpha1_SandboxWorkspace(in, out, s)
+}
+
 func autoConvert_v1alpha1_ScratchVolume_To_sandbox_ScratchVolume(in *ScratchVolume, out *sandbox.ScratchVolume, s conversion.Scope) error {
 	*out = *(*sandbox.ScratchVolume)(unsafe.Pointer(in))
 	return nil
@@ -1684,6 +2110,26 @@ func Convert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume(in *sandbox.Scratch
 	return autoConvert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume(in, out, s)
 }
 
+func autoConvert_v1alpha1_SessionMissing_To_sandbox_SessionMissing(in *SessionMissing, out *sandbox.SessionMissing, s conversion.Scope) error {
+	*out = *(*sandbox.SessionMissing)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SessionMissing_To_sandbox_SessionMissing is an autogenerated conversion function.
+func Convert_v1alpha1_SessionMissing_To_sandbox_SessionMissing(in *SessionMissing, out *sandbox.SessionMissing, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SessionMissing_To_sandbox_SessionMissing(in, out, s)
+}
+
+func autoConvert_sandbox_SessionMissing_To_v1alpha1_SessionMissing(in *sandbox.SessionMissing, out *SessionMissing, s conversion.Scope) error {
+	*out = *(*SessionMissing)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SessionMissing_To_v1alpha1_SessionMissing is an autogenerated conversion function.
+func Convert_sandbox_SessionMissing_To_v1alpha1_SessionMissing(in *sandbox.SessionMissing, out *SessionMissing, s conversion.Scope) error {
+	return autoConvert_sandbox_SessionMissing_To_v1alpha1_SessionMissing(in, out, s)
+}
+
 func autoConvert_v1alpha1_ToolServer_To_sandbox_ToolServer(in *ToolServer, out *sandbox.ToolServer, s conversion.Scope) error {
 	*out = *(*sandbox.ToolServer)(unsafe.Pointer(in))
 	return nil
@@ -1702,6 +2148,26 @@ func autoConvert_sandbox_ToolServer_To_v1alpha1_ToolServer(in *sandbox.ToolServe
 // Convert_sandbox_ToolServer_To_v1alpha1_ToolServer is an autogenerated conversion function.
 func Convert_sandbox_ToolServer_To_v1alpha1_ToolServer(in *sandbox.ToolServer, out *ToolServer, s conversion.Scope) error {
 	return autoConvert_sandbox_ToolServer_To_v1alpha1_ToolServer(in, out, s)
+}
+
+func autoConvert_v1alpha1_VersionReference_To_sandbox_VersionReference(in *VersionReference, out *sandbox.VersionReference, s conversion.Scope) error {
+	*out = *(*sandbox.VersionReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_VersionReference_To_sandbox_VersionReference is an autogenerated conversion function.
+func Convert_v1alpha1_VersionReference_To_sandbox_VersionReference(in *VersionReference, out *sandbox.VersionReference, s conversion.Scope) error {
+	return autoConvert_v1alpha1_VersionReference_To_sandbox_VersionReference(in, out, s)
+}
+
+func autoConvert_sandbox_VersionReference_To_v1alpha1_VersionReference(in *sandbox.VersionReference, out *VersionReference, s conversion.Scope) error {
+	*out = *(*VersionReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_VersionReference_To_v1alpha1_VersionReference is an autogenerated conversion function.
+func Convert_sandbox_VersionReference_To_v1alpha1_VersionReference(in *sandbox.VersionReference, out *VersionReference, s conversion.Scope) error {
+	return autoConvert_sandbox_VersionReference_To_v1alpha1_VersionReference(in, out, s)
 }
 
 func autoConvert_v1alpha1_View_To_sandbox_View(in *View, out *sandbox.View, s conversion.Scope) error {
@@ -1744,6 +2210,100 @@ func Convert_sandbox_WaitLease_To_v1alpha1_WaitLease(in *sandbox.WaitLease, out 
 	return autoConvert_sandbox_WaitLease_To_v1alpha1_WaitLease(in, out, s)
 }
 
+func autoConvert_v1alpha1_WorkspaceDirectory_To_sandbox_WorkspaceDirectory(in *WorkspaceDirectory, out *sandbox.WorkspaceDirectory, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_WorkspaceDirectorySpec_To_sandbox_WorkspaceDirectorySpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_WorkspaceDirectoryStatus_To_sandbox_WorkspaceDirectoryStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_WorkspaceDirectory_To_sandbox_WorkspaceDirectory is an autogenerated conversion function.
+func Convert_v1alpha1_WorkspaceDirectory_To_sandbox_WorkspaceDirectory(in *WorkspaceDirectory, out *sandbox.WorkspaceDirectory, s conversion.Scope) error {
+	return autoConvert_v1alpha1_WorkspaceDirectory_To_sandbox_WorkspaceDirectory(in, out, s)
+}
+
+func autoConvert_sandbox_WorkspaceDirectory_To_v1alpha1_WorkspaceDirectory(in *sandbox.WorkspaceDirectory, out *WorkspaceDirectory, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_WorkspaceDirectorySpec_To_v1alpha1_WorkspaceDirectorySpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_WorkspaceDirectoryStatus_To_v1alpha1_WorkspaceDirectoryStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_WorkspaceDirectory_To_v1alpha1_WorkspaceDirectory is an autogenerated conversion function.
+func Convert_sandbox_WorkspaceDirectory_To_v1alpha1_WorkspaceDirectory(in *sandbox.WorkspaceDirectory, out *WorkspaceDirectory, s conversion.Scope) error {
+	return autoConvert_sandbox_WorkspaceDirectory_To_v1alpha1_WorkspaceDirectory(in, out, s)
+}
+
+func autoConvert_v1alpha1_WorkspaceDirectoryList_To_sandbox_WorkspaceDirectoryList(in *WorkspaceDirectoryList, out *sandbox.WorkspaceDirectoryList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.WorkspaceDirectory)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_WorkspaceDirectoryList_To_sandbox_WorkspaceDirectoryList is an autogenerated conversion function.
+func Convert_v1alpha1_WorkspaceDirectoryList_To_sandbox_WorkspaceDirectoryList(in *WorkspaceDirectoryList, out *sandbox.WorkspaceDirectoryList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_WorkspaceDirectoryList_To_sandbox_WorkspaceDirectoryList(in, out, s)
+}
+
+func autoConvert_sandbox_WorkspaceDirectoryList_To_v1alpha1_WorkspaceDirectoryList(in *sandbox.WorkspaceDirectoryList, out *WorkspaceDirectoryList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]WorkspaceDirectory)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_WorkspaceDirectoryList_To_v1alpha1_WorkspaceDirectoryList is an autogenerated conversion function.
+func Convert_sandbox_WorkspaceDirectoryList_To_v1alpha1_WorkspaceDirectoryList(in *sandbox.WorkspaceDirectoryList, out *WorkspaceDirectoryList, s conversion.Scope) error {
+	return autoConvert_sandbox_WorkspaceDirectoryList_To_v1alpha1_WorkspaceDirectoryList(in, out, s)
+}
+
+func autoConvert_v1alpha1_WorkspaceDirectorySpec_To_sandbox_WorkspaceDirectorySpec(in *WorkspaceDirectorySpec, out *sandbox.WorkspaceDirectorySpec, s conversion.Scope) error {
+	*out = *(*sandbox.WorkspaceDirectorySpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_WorkspaceDirectorySpec_To_sandbox_WorkspaceDirectorySpec is an autogenerated conversion function.
+func Convert_v1alpha1_WorkspaceDirectorySpec_To_sandbox_WorkspaceDirectorySpec(in *WorkspaceDirectorySpec, out *sandbox.WorkspaceDirectorySpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_WorkspaceDirectorySpec_To_sandbox_WorkspaceDirectorySpec(in, out, s)
+}
+
+func autoConvert_sandbox_WorkspaceDirectorySpec_To_v1alpha1_WorkspaceDirectorySpec(in *sandbox.WorkspaceDirectorySpec, out *WorkspaceDirectorySpec, s conversion.Scope) error {
+	*out = *(*WorkspaceDirectorySpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_WorkspaceDirectorySpec_To_v1alpha1_WorkspaceDirectorySpec is an autogenerated conversion function.
+func Convert_sandbox_WorkspaceDirectorySpec_To_v1alpha1_WorkspaceDirectorySpec(in *sandbox.WorkspaceDirectorySpec, out *WorkspaceDirectorySpec, s conversion.Scope) error {
+	return autoConvert_sandbox_WorkspaceDirectorySpec_To_v1alpha1_WorkspaceDirectorySpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_WorkspaceDirectoryStatus_To_sandbox_WorkspaceDirectoryStatus(in *WorkspaceDirectoryStatus, out *sandbox.WorkspaceDirectoryStatus, s conversion.Scope) error {
+	*out = *(*sandbox.WorkspaceDirectoryStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_WorkspaceDirectoryStatus_To_sandbox_WorkspaceDirectoryStatus is an autogenerated conversion function.
+func Convert_v1alpha1_WorkspaceDirectoryStatus_To_sandbox_WorkspaceDirectoryStatus(in *WorkspaceDirectoryStatus, out *sandbox.WorkspaceDirectoryStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_WorkspaceDirectoryStatus_To_sandbox_WorkspaceDirectoryStatus(in, out, s)
+}
+
+func autoConvert_sandbox_WorkspaceDirectoryStatus_To_v1alpha1_WorkspaceDirectoryStatus(in *sandbox.WorkspaceDirectoryStatus, out *WorkspaceDirectoryStatus, s conversion.Scope) error {
+	*out = *(*WorkspaceDirectoryStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_WorkspaceDirectoryStatus_To_v1alpha1_WorkspaceDirectoryStatus is an autogenerated conversion function.
+func Convert_sandbox_WorkspaceDirectoryStatus_To_v1alpha1_WorkspaceDirectoryStatus(in *sandbox.WorkspaceDirectoryStatus, out *WorkspaceDirectoryStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_WorkspaceDirectoryStatus_To_v1alpha1_WorkspaceDirectoryStatus(in, out, s)
+}
+
 func autoConvert_v1alpha1_WorkspaceMount_To_sandbox_WorkspaceMount(in *WorkspaceMount, out *sandbox.WorkspaceMount, s conversion.Scope) error {
 	*out = *(*sandbox.WorkspaceMount)(unsafe.Pointer(in))
 	return nil
@@ -1762,4 +2322,24 @@ func autoConvert_sandbox_WorkspaceMount_To_v1alpha1_WorkspaceMount(in *sandbox.W
 // Convert_sandbox_WorkspaceMount_To_v1alpha1_WorkspaceMount is an autogenerated conversion function.
 func Convert_sandbox_WorkspaceMount_To_v1alpha1_WorkspaceMount(in *sandbox.WorkspaceMount, out *WorkspaceMount, s conversion.Scope) error {
 	return autoConvert_sandbox_WorkspaceMount_To_v1alpha1_WorkspaceMount(in, out, s)
+}
+
+func autoConvert_v1alpha1_WorkspaceVolume_To_sandbox_WorkspaceVolume(in *WorkspaceVolume, out *sandbox.WorkspaceVolume, s conversion.Scope) error {
+	*out = *(*sandbox.WorkspaceVolume)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_WorkspaceVolume_To_sandbox_WorkspaceVolume is an autogenerated conversion function.
+func Convert_v1alpha1_WorkspaceVolume_To_sandbox_WorkspaceVolume(in *WorkspaceVolume, out *sandbox.WorkspaceVolume, s conversion.Scope) error {
+	return autoConvert_v1alpha1_WorkspaceVolume_To_sandbox_WorkspaceVolume(in, out, s)
+}
+
+func autoConvert_sandbox_WorkspaceVolume_To_v1alpha1_WorkspaceVolume(in *sandbox.WorkspaceVolume, out *WorkspaceVolume, s conversion.Scope) error {
+	*out = *(*WorkspaceVolume)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_WorkspaceVolume_To_v1alpha1_WorkspaceVolume is an autogenerated conversion function.
+func Convert_sandbox_WorkspaceVolume_To_v1alpha1_WorkspaceVolume(in *sandbox.WorkspaceVolume, out *WorkspaceVolume, s conversion.Scope) error {
+	return autoConvert_sandbox_WorkspaceVolume_To_v1alpha1_WorkspaceVolume(in, out, s)
 }

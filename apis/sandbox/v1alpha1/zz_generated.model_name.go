@@ -109,6 +109,41 @@ func (in HTTPGet) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PreviousMount) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.PreviousMount"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ProjectChange) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ProjectChange"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ProjectVersion) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ProjectVersion"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ProjectVersionList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ProjectVersionList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ProjectVersionSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ProjectVersionSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ProjectVersionStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ProjectVersionStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PromotionOptions) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.PromotionOptions"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Readiness) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.Readiness"
 }
@@ -239,6 +274,21 @@ func (in SandboxStatus) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSync) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSync"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSyncSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSyncSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSyncStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSyncStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxTouch) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxTouch"
 }
@@ -254,13 +304,28 @@ func (in SandboxTouchStatus) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxWorkspace) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxWorkspace"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ScratchVolume) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ScratchVolume"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SessionMissing) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SessionMissing"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ToolServer) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ToolServer"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in VersionReference) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.VersionReference"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -274,6 +339,31 @@ func (in WaitLease) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in WorkspaceDirectory) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.WorkspaceDirectory"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in WorkspaceDirectoryList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.WorkspaceDirectoryList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in WorkspaceDirectorySpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.WorkspaceDirectorySpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in WorkspaceDirectoryStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.WorkspaceDirectoryStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in WorkspaceMount) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.WorkspaceMount"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in WorkspaceVolume) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.WorkspaceVolume"
 }

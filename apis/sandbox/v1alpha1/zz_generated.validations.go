@@ -2241,6 +2241,7 @@ func Validate_SandboxSpec(
 
 	// field SandboxSpec.Class has no validation
 	// field SandboxSpec.ToolsImage has no validation
+	// field SandboxSpec.Workspace has no validation
 
 	{ // field SandboxSpec.ClaimRef
 		fn := func(

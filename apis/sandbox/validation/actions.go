@@ -30,10 +30,14 @@ func ValidateSandboxAcquire(acquire *sandbox.SandboxAcquire) field.ErrorList {
 	if by := spec.RequestedBy; by != nil {
 		errs = append(errs, validateRequestedBy(by, at.Child("requestedBy"))...)
 	}
-	if spec.WaitSeconds != nil && *spec.WaitSeconds < 0 {
-		errs = append(errs, field.Invalid(at.Child("waitSeconds"), *spec.WaitSeconds, "must not be negative: set 0 not to wait, or leave it out to wait as long as a call may"))
+	return append(errs, validateWait(spec.WaitSeconds, at.Child("waitSeconds"))...)
+}
+
+func validateWait(seconds *int32, at *field.Path) field.ErrorList {
+	if seconds == nil || *seconds >= 0 {
+		return nil
 	}
-	return errs
+	return field.ErrorList{field.Invalid(at, *seconds, "must not be negative: set 0 not to wait, or leave it out to wait as long as a call may")}
 }
 
 func validateDeclaration(spec *sandbox.SandboxAcquireSpec, at *field.Path) field.ErrorList {

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
 // MaxClaimNameLength is the specification's limit. With "-sandbox" appended, a claim's name is still a DNS-1035 label.
@@ -206,9 +207,9 @@ func validateMounts(spec *sandbox.SandboxClaimSpec, at *field.Path) field.ErrorL
 func validateMount(m *sandbox.SandboxMount, at *field.Path) field.ErrorList {
 	errs := validateRoleAndID(m.Role, m.ID, at)
 	switch {
-	case isConfigured(m.Role) && m.Path == "":
+	case v1alpha1.IsConfiguredRole(m.Role) && m.Path == "":
 		errs = append(errs, field.Required(at.Child("path"), "a configured role needs the path of its directory"))
-	case isConfigured(m.Role):
+	case v1alpha1.IsConfiguredRole(m.Role):
 		errs = append(errs, validateContentPath(m.Path, at.Child("path"))...)
 	default:
 		if m.Path != "" {
@@ -223,7 +224,7 @@ func validateMount(m *sandbox.SandboxMount, at *field.Path) field.ErrorList {
 
 // validateRoleAndID checks what a claim's mount and a declared mount have in common.
 func validateRoleAndID(role, id string, at *field.Path) field.ErrorList {
-	if !isConfigured(role) {
+	if !v1alpha1.IsConfiguredRole(role) {
 		if id != "" {
 			return field.ErrorList{onlyConfigured(at.Child("id"))}
 		}
@@ -237,11 +238,6 @@ func validateRoleAndID(role, id string, at *field.Path) field.ErrorList {
 		errs = append(errs, field.Invalid(at.Child("id"), id, "is used as one segment of a path: it may not be . or .., or contain / or control characters"))
 	}
 	return errs
-}
-
-// isConfigured says whether a mount role is neither scratch, which is the default, nor session.
-func isConfigured(role string) bool {
-	return role != "" && role != sandbox.MountRoleScratch && role != sandbox.MountRoleSession
 }
 
 func onlyConfigured(at *field.Path) *field.Error {

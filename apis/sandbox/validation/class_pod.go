@@ -31,6 +31,9 @@ func validateFilesystem(fs *sandbox.Filesystem, at *field.Path) field.ErrorList 
 		if v.Name == v1alpha1.ReservedScratchName {
 			errs = append(errs, field.Invalid(volume.Child("name"), v.Name, "is reserved for the sandbox's volume at /tmp: choose another name"))
 		}
+		if v.Name == v1alpha1.WorkspaceVolumeName && fs.Workspace != nil {
+			errs = append(errs, field.Invalid(volume.Child("name"), v.Name, "is reserved for the workspace volume: choose another name"))
+		}
 		mountPath, clean := volume.Child("mountPath"), path.Clean(v.MountPath)
 		if bad := validateMountPath(v.MountPath, mountPath); len(bad) > 0 {
 			errs = append(errs, bad...)

@@ -2,6 +2,7 @@ package validation
 
 import (
 	"io"
+	"io/fs"
 	"runtime/metrics"
 	"strings"
 	"testing"
@@ -122,6 +123,22 @@ func FuzzValidateSandboxRelease(f *testing.F) {
 				require.NotEmpty(t, ValidateSandboxRelease(release, false), "a body for a session's claims is none for one claim")
 			}
 		}
+	})
+}
+
+func FuzzValidateSandboxSync(f *testing.F) {
+	f.Add([]byte(`{"spec":{"expect":"9f2c","conflicts":"KeepBoth","exclude":["node_modules","web/dist"],"version":"a-1","waitSeconds":3}}`))
+	f.Add([]byte(`{"spec":{"preview":true,"exclude":["../a"]}}`))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		defer isCheap(t)()
+		sync, ok := decode[*sandbox.SandboxSync](body, "SandboxSync")
+		if !ok || len(ValidateSandboxSync(sync)) > 0 {
+			return
+		}
+		for _, excluded := range sync.Spec.Exclude {
+			require.True(t, fs.ValidPath(excluded), "%q is no path in a project", excluded)
+		}
+		requireStorable(t, &sandbox.ProjectVersion{Spec: sandbox.ProjectVersionSpec{PromotionOptions: sync.Spec.PromotionOptions}})
 	})
 }
 

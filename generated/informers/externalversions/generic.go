@@ -42,6 +42,8 @@ func (f *sharedInformerFactory) ForResource(resource schema.GroupVersionResource
 	// Group=sandbox.omnia, Version=v1alpha1
 	case v1alpha1.SchemeGroupVersion.WithResource("clustersandboxclasses"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().ClusterSandboxClasses().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("projectversions"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().ProjectVersions().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxes"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().Sandboxes().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxclaims"):
@@ -50,6 +52,8 @@ func (f *sharedInformerFactory) ForResource(resource schema.GroupVersionResource
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxClasses().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxpools"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxPools().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("workspacedirectories"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().WorkspaceDirectories().Informer()}, nil
 
 	}
 

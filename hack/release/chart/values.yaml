@@ -38,5 +38,10 @@ securePort: 8443
 # sandbox-system becomes "privileged", and most network plugins do not apply the server's NetworkPolicy.
 hostNetwork: false
 
+# The mount roles that an acquire may declare in every Workspace. [] means none. If null, there is this one:
+#   - {name: project, path: "arena/workspaces/{id}/{user}", mustExist: true, minRole: editor}
+# The server does not start if two paths overlap, or if one reaches a reserved directory.
+mountRoles: null
+
 # Further flags of the server, such as --max-waiters=300.
 extraArgs: []

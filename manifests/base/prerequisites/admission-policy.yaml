@@ -10,7 +10,7 @@ metadata:
 spec:
   matchConstraints:
     resourceRules:
-      - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [pods, services]}
+      - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [pods, services, persistentvolumeclaims]}
       - {apiGroups: [discovery.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [endpointslices]}
       - {apiGroups: [networking.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [networkpolicies]}
   matchConditions:
@@ -27,13 +27,16 @@ spec:
       expression: variables.spec.containers + variables.spec.?initContainers.orValue([])
     - name: service
       expression: dyn(object).metadata.?labels[?'kubernetes.io/service-name'].orValue('')
+    - name: volume
+      expression: "'workspace-' + request.namespace + '-content'"
   validations:
     - expression: "request.operation == 'DELETE' || !(request.namespace in ['kube-system', 'sandbox-system'])"
       message: there are no sandboxes in kube-system and sandbox-system
       reason: Forbidden
     # It restores one of the two labels, and deletes a pod that has lost both.
     - expression: >-
-        variables.before.metadata.?labels[?'sandbox.omnia/uid'].hasValue()
+        variables.written == 'persistentvolumeclaims'
+        || variables.before.metadata.?labels[?'sandbox.omnia/uid'].hasValue()
         || variables.before.metadata.?labels[?'app.kubernetes.io/managed-by'].orValue('') == 'sandbox-apiserver'
         || variables.before.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Sandbox' && o.apiVersion.startsWith('sandbox.omnia/'))
       message: this is no sandbox's object
@@ -72,9 +75,15 @@ spec:
         variables.written != 'pods'
         || variables.spec.?serviceAccountName.orValue('default') == 'default'
         && !variables.spec.?automountServiceAccountToken.orValue(true)
-        && variables.spec.?volumes.orValue([]).all(v, has(v.emptyDir))
+        && variables.spec.?volumes.orValue([]).all(v, has(v.emptyDir) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
         && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, !has(e.valueFrom)))
-      message: a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes
+      message: a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes beside its namespace's workspace volume
+      reason: Forbidden
+    - expression: >-
+        variables.written != 'persistentvolumeclaims'
+        || dyn(object).metadata.name == variables.volume
+        && !has(variables.spec.volumeName) && !has(variables.spec.selector) && !has(variables.spec.dataSource) && !has(variables.spec.dataSourceRef)
+      message: the only volume that the server may create is its namespace's workspace volume, and that is new and empty
       reason: Forbidden
     - expression: >-
         variables.written != 'services'

@@ -22,6 +22,15 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [get, list, watch, create, patch, delete]
+  # A namespace gets its workspace volume when a sandbox first needs it. The server never changes or deletes one.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get, list, watch, create]
+  # Two kinds of workspace pod list in their logs what they have done. It reads no other pod's.
+  - apiGroups: [""]
+    resources: [pods/log]
+    resourceNames: [sandbox-workspace-promote, sandbox-workspace-remove]
+    verbs: [get]
   # Sandboxes get a user namespace of their own if the nodes support it, which their status says.
   - apiGroups: [""]
     resources: [nodes]

@@ -1,4 +1,4 @@
-# Roles for people and agents. Whoever may view, edit or administer a namespace sees the claims, Sandboxes, pools and classes in it, and with
+# Roles for people and agents. Whoever may view, edit or administer a namespace sees all objects of this group in it, and with
 # view cluster-wide ClusterSandboxClasses. Whoever may edit or administer it may also create, change and delete its pools. The other roles
 # are bound to nobody.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -11,6 +11,9 @@ metadata:
 rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims, sandboxclaims/status, sandboxes, sandboxes/status, sandboxpools, sandboxpools/status, sandboxclasses, clustersandboxclasses]
+    verbs: [get, list, watch]
+  - apiGroups: [sandbox.omnia]
+    resources: [workspacedirectories, projectversions]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxes/scale, sandboxpools/scale]
@@ -52,7 +55,14 @@ rules:
     resources: [sandboxes]
     verbs: [delete]
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release]
+    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync]
+    verbs: [create]
+  # Deleting a record removes the session's files, or what is kept for an undo or a retry.
+  - apiGroups: [sandbox.omnia]
+    resources: [workspacedirectories, projectversions]
+    verbs: [get, list, watch, delete]
+  - apiGroups: [sandbox.omnia]
+    resources: [projectversions/undo, projectversions/retry]
     verbs: [create]
   # Every verb, because Kubernetes has none for the method OPTIONS.
   - apiGroups: [sandbox.omnia]
@@ -103,5 +113,5 @@ rules:
   # This alone gives nobody a sandbox: the server refuses a caller who is neither the runtime's own ServiceAccount nor
   # allowed the verb acquire on that AgentRuntime. Nothing here reads, lists or writes claims themselves.
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release]
+    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync]
     verbs: [create]

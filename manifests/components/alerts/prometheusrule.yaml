@@ -103,8 +103,8 @@ spec:
           annotations:
             summary: "{{ $value | humanizePercentage }} of the acquires fail"
             description: >-
-              These are errors, not refusals: the storage, the host's API server, or an admission policy. The server's log has
-              the error of each: docs/monitoring.md, "Logs and audit".
+              These are errors, not refusals: the storage, the host's API server, an admission policy, or the keys at
+              --delegation-jwks. The server's log has the error of each: docs/monitoring.md, "Logs and audit".
         - alert: SandboxAcquiresSlow
           expr: histogram_quantile(0.9, sum by (le) (rate(sandbox_omnia_acquire_duration_seconds_bucket{outcome="bound"}[10m]))) > 10
           for: 15m
@@ -153,7 +153,7 @@ spec:
             summary: One in ten claims takes longer than {{ $value | humanizeDuration }} to become Bound
             description: >-
               From a claim's creation, its time in the queue included. If the queue is empty, it is the pods: no room on the
-              nodes, slow pulls, readiness that comes late: docs/messages.md, "Pending claims".
+              nodes, slow pulls, large projects to copy, readiness that comes late: docs/messages.md, "Pending claims".
         - alert: SandboxQueueOld
           expr: max(sandbox_omnia_queue_oldest_age_seconds) > 600
           for: 5m
@@ -237,6 +237,67 @@ spec:
               New conversations wait until a sandbox has started for them. kubectl get sbp -A shows the pools with READY 0, and the
               reason; with -o wide, the message says what to do: docs/pools.md, "Reasons".
 
+    - name: sandbox-omnia.workspaces
+      rules:
+        - alert: SandboxWorkspaceVolumeFull
+          # Each kubelet whose pods mount a volume reports it, if its driver gives figures. One without inodes gives NaN.
+          expr: |-
+            min by (namespace, persistentvolumeclaim) (
+              kubelet_volume_stats_available_bytes{persistentvolumeclaim=~"workspace-.+-content"}
+                / kubelet_volume_stats_capacity_bytes{persistentvolumeclaim=~"workspace-.+-content"} < 0.1
+              or kubelet_volume_stats_inodes_free{persistentvolumeclaim=~"workspace-.+-content"}
+                / kubelet_volume_stats_inodes{persistentvolumeclaim=~"workspace-.+-content"} < 0.1
+            )
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The workspace volume of {{ $labels.namespace }} has {{ $value | humanizePercentage }} of its space or inodes left
+            description: >-
+              When it is full, the namespace's agents cannot write, and new sandboxes and promotions fail. Enlarge
+              {{ $labels.persistentvolumeclaim }}, or free space: docs/volumes.md, "A full volume".
+        - alert: SandboxWorkNotPromoted
+          # Any other promotion has a caller, who is told.
+          expr: sum by (phase) (increase(sandbox_omnia_promotions_total{cause=~"Idle|Released", phase!="Completed"}[1h])) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value | humanize }} promotions before the end of a claim ended as {{ $labels.phase }} in the last hour"
+            description: >-
+              An agent's work is not in its project, and is kept for seven days. This alert ends after an hour, even if nobody
+              has retried. kubectl get pver -A -o wide says why: docs/promotion.md, "Retry".
+        - alert: SandboxPromotionsOverdue
+          # The pod of a large promotion may run for 15 minutes.
+          expr: sum(sandbox_omnia_workspace_overdue{command="promote"}) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value }} promotions have not ended after five minutes"
+            description: >-
+              Their projects lack the work, or have only a part of it if the promotion was interrupted. kubectl get pver -A -o wide
+              says what they wait for: docs/volumes.md, "Workspace pods".
+        - alert: SandboxRemovalsOverdue
+          expr: sum(sandbox_omnia_workspace_overdue{command="remove"}) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value }} directories of deleted objects have not been removed after five minutes"
+            description: >-
+              They take space, and their objects stay Terminating. The Event FilesNotRemoved on the PersistentVolumeClaim says why:
+              docs/volumes.md, "Workspace pods".
+        - alert: SandboxDirectoriesUnowned
+          expr: sum(sandbox_omnia_workspace_unowned_directories) > 0
+          for: 1h
+          labels:
+            severity: info
+          annotations:
+            summary: "{{ $value }} directories on workspace volumes belong to no object"
+            description: >-
+              The store was lost or restored, or somebody removed a finalizer. They may hold work, so the server never removes
+              them. The leader's log names them: docs/volumes.md, "Unowned directories".
+
     - name: sandbox-omnia.isolation
       rules:
         - alert: SandboxIsolationWeakened
@@ -317,8 +378,8 @@ spec:
           annotations:
             summary: "{{ $value }} objects wait to be reconciled by {{ $labels.controller }}"
             description: >-
-              The controllers do not keep up: the host's API server is slow, or --kube-api-qps is too low for so many claims:
-              docs/operations.md, "Flags".
+              The controllers do not keep up: the host's API server is slow, or --kube-api-qps is too low for so many claims.
+              The sweeper waits for session-api instead: docs/operations.md, "Flags".
         - alert: SandboxHostRequestsFail
           expr: |-
             sum by (host) (rate(rest_client_requests_total{job="sandbox-apiserver", code=~"5..|429|<error>"}[5m]))

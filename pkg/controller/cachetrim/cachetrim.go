@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/interned"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
 
@@ -36,6 +37,12 @@ func Trim(object any) (any, error) {
 		trimPod(o)
 	case *discoveryv1.EndpointSlice:
 		trimSlice(o)
+	case *corev1.PersistentVolumeClaim:
+		trimVolume(o)
+	case *v1alpha1.WorkspaceDirectory:
+		o.ObjectMeta = trimMeta(&o.ObjectMeta)
+	case *v1alpha1.ProjectVersion:
+		o.ObjectMeta, o.Status.Changes = trimMeta(&o.ObjectMeta), nil
 	default:
 		return stripManagedFields(object)
 	}
@@ -52,7 +59,9 @@ func trimClaim(claim *v1alpha1.SandboxClaim) {
 	spec, status := &claim.Spec, &claim.Status
 	spec.AgentRuntimeRef = interned.Of(spec.AgentRuntimeRef)
 	spec.ClassRef = interned.Of(spec.ClassRef)
-	spec.RequestedBy = nil
+	if spec.TargetPath == "" { // only a promotion records it
+		spec.RequestedBy = nil
+	}
 	status.Addresses = interned.Of(status.Addresses)
 	interned.Conditions(status.Conditions)
 }
@@ -98,18 +107,33 @@ func trimService(service *corev1.Service) {
 	}
 }
 
+// trimVolume keeps whether a workspace volume is bound and shared, and of all others only the name.
+func trimVolume(volume *corev1.PersistentVolumeClaim) {
+	spec := volume.Spec
+	volume.Labels, volume.OwnerReferences = nil, nil
+	*volume = corev1.PersistentVolumeClaim{ObjectMeta: trimMeta(&volume.ObjectMeta)}
+	if volume.Name == lifecycle.VolumeName(volume.Namespace) {
+		volume.Spec = corev1.PersistentVolumeClaimSpec{AccessModes: spec.AccessModes, StorageClassName: spec.StorageClassName, VolumeName: spec.VolumeName}
+	}
+}
+
 // ready is the condition that all ready pods share. It has no spare capacity, so append copies it.
 var ready = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}[:1:1]
 
 // evictable are the annotations of pods that the cluster autoscaler may evict. All of them share the map.
 var evictable = map[string]string{hostobjects.SafeToEvict: "true"}
 
-// trimPod keeps the node, the IPs, the phase, whether the pod is ready and, if it is not, why. It also keeps whether the pod may be evicted.
+// trimPod keeps the node, the IPs, the phase, whether the pod is ready and, if it is not, why. It also keeps whether the pod may be evicted, and whom
+// a workspace pod works for.
 func trimPod(pod *corev1.Pod) {
 	old, mayBeEvicted := pod.Status, pod.Annotations[hostobjects.SafeToEvict] == evictable[hostobjects.SafeToEvict]
+	worksFor := pod.Annotations[v1alpha1.AnnotationWorksFor]
 	pod.ObjectMeta = trimMeta(&pod.ObjectMeta)
 	if mayBeEvicted {
 		pod.Annotations = evictable
+	}
+	if hostobjects.IsWorkspacePod(pod) {
+		pod.Annotations = map[string]string{v1alpha1.AnnotationWorksFor: worksFor}
 	}
 	pod.Spec = corev1.PodSpec{NodeName: interned.Text(pod.Spec.NodeName)}
 	pod.Status = corev1.PodStatus{Phase: corev1.PodPhase(interned.Text(string(old.Phase))), Reason: old.Reason, Message: old.Message, PodIPs: old.PodIPs}

@@ -39,6 +39,9 @@ func (r *Reconciler) expire(ctx context.Context, cached *v1alpha1.SandboxClaim) 
 	if !expiry.Delete {
 		return reconcile.Result{RequeueAfter: setup.Soonest(after, setup.Soon)}, nil // it was used meanwhile
 	}
+	if wait, err := r.promoteFirst(ctx, claim, runtime, expiry); err != nil || wait > 0 {
+		return reconcile.Result{RequeueAfter: wait}, err
+	}
 	err = r.Own.Delete(ctx, claim, setup.AsRead(claim))
 	switch {
 	case apierrors.IsNotFound(err):
@@ -58,7 +61,7 @@ func (r *Reconciler) expire(ctx context.Context, cached *v1alpha1.SandboxClaim) 
 func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, expiry lifecycle.Expiry) {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	event := setup.Event{
-		Regarding: setup.ClaimRef(claim), Related: setup.RuntimeRef(runtime), Type: corev1.EventTypeNormal, Reason: reasonReaped, Action: setup.ActionDelete,
+		Regarding: setup.Ref(claim), Related: setup.RuntimeRef(runtime), Type: corev1.EventTypeNormal, Reason: reasonReaped, Action: setup.ActionDelete,
 		Note: fmt.Sprintf("claim %s was deleted, because nobody has used it since %s", claim.Name, at(claim.Status.LastUsedAt.Time)),
 	}
 	if expiry.Cause == lifecycle.ExpiredRelease {
@@ -68,19 +71,6 @@ func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav
 	r.Events.Tell(event)
 	event.Regarding, event.Related = event.Related, event.Regarding
 	r.Events.Tell(event)
-}
-
-// maxEvents is how many Events of a pod are read. A pod has about ten, but a tenant can create more.
-const maxEvents = 30
-
-// podEvents reads the Events of a Sandbox's pod. They only explain a failure, so it does without them if they cannot be read.
-func (r *Reconciler) podEvents(ctx context.Context, s *v1alpha1.Sandbox) []corev1.Event {
-	var events corev1.EventList
-	err := r.Host.Live.List(ctx, &events, client.InNamespace(s.Namespace), client.MatchingFields{"involvedObject.name": s.Status.PodName}, client.Limit(maxEvents))
-	if err != nil {
-		klog.FromContext(ctx).Error(err, "Reading why a pod never became ready", "sandbox", klog.KObj(s))
-	}
-	return events.Items
 }
 
 // abandoned says whether the claim must be withdrawn because no acquire waits for it any more. If an acquire may still wait, it returns when

@@ -2,17 +2,16 @@ package claim
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/component-base/metrics"
 	"k8s.io/component-base/metrics/legacyregistry"
 	"k8s.io/klog/v2"
-	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	shared "github.com/altairalabs/omnia-sandboxes/pkg/metrics"
 )
@@ -34,7 +33,6 @@ var (
 
 func init() {
 	legacyregistry.MustRegister(reconciles)
-	legacyregistry.CustomMustRegister(collector)
 }
 
 func observeReconcile(took time.Duration, err error) {
@@ -53,17 +51,6 @@ func observeExpiry(before, after *v1alpha1.SandboxClaimStatus, expiry lifecycle.
 	}
 }
 
-// gauges count the claims whenever the metrics are scraped. Only the leader has them, so that a sum over all replicas is right.
-type gauges struct {
-	metrics.BaseStableCollector
-	source atomic.Pointer[gaugeSource] // nil on the other replicas
-}
-
-type gaugeSource struct {
-	claims client.Reader
-	clock  clock.PassiveClock
-}
-
 var (
 	claimsDesc = metrics.NewDesc(metricsNamespace+"_claims", "Claims by phase and by the reason of their Ready condition.",
 		[]string{"phase", "reason"}, nil, metrics.ALPHA, "")
@@ -75,33 +62,13 @@ var (
 	queueAgeDesc   = metrics.NewDesc(metricsNamespace+"_queue_oldest_age_seconds", "How long ago the oldest Queued claim was created; 0 if there is none.",
 		nil, nil, metrics.ALPHA, "")
 
-	// collector is registered once, although a process may build its controllers several times.
-	collector = &gauges{}
+	gauges = setup.NewGauges(claimsDesc, weakenedDesc, unresolvedDesc, queueDepthDesc, queueAgeDesc)
 )
 
-// Start counts these claims until ctx ends. The manager calls it when this replica becomes the leader.
-func (s *gaugeSource) Start(ctx context.Context) error {
-	collector.source.Store(s)
-	<-ctx.Done()
-	collector.source.CompareAndSwap(s, nil)
-	return nil
-}
-
-// DescribeWithStability describes the metrics.
-func (*gauges) DescribeWithStability(ch chan<- *metrics.Desc) {
-	for _, desc := range []*metrics.Desc{claimsDesc, weakenedDesc, unresolvedDesc, queueDepthDesc, queueAgeDesc} {
-		ch <- desc
-	}
-}
-
-// CollectWithStability counts the claims.
-func (g *gauges) CollectWithStability(ch chan<- metrics.Metric) {
-	s := g.source.Load()
-	if s == nil {
-		return
-	}
+// collect counts the claims.
+func (r *Reconciler) collect(set setup.SetGauge) {
 	var claims v1alpha1.SandboxClaimList
-	if err := s.claims.List(context.Background(), &claims, client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency); err != nil {
+	if err := r.Own.List(context.Background(), &claims, client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency); err != nil {
 		klog.Background().Error(err, "Listing claims for the metrics")
 		return
 	}
@@ -121,15 +88,15 @@ func (g *gauges) CollectWithStability(ch chan<- metrics.Metric) {
 		if status.Phase == v1alpha1.PhaseQueued {
 			queued++
 			if status.QueuedAt != nil {
-				oldest = max(oldest, s.clock.Since(status.QueuedAt.Time))
+				oldest = max(oldest, r.Clock.Since(status.QueuedAt.Time))
 			}
 		}
 	}
 	for k, n := range counts {
-		ch <- metrics.NewLazyConstMetric(claimsDesc, metrics.GaugeValue, float64(n), k.phase, k.reason)
+		set(claimsDesc, float64(n), k.phase, k.reason)
 	}
-	ch <- metrics.NewLazyConstMetric(weakenedDesc, metrics.GaugeValue, float64(weakened))
-	ch <- metrics.NewLazyConstMetric(unresolvedDesc, metrics.GaugeValue, float64(unresolved))
-	ch <- metrics.NewLazyConstMetric(queueDepthDesc, metrics.GaugeValue, float64(queued))
-	ch <- metrics.NewLazyConstMetric(queueAgeDesc, metrics.GaugeValue, oldest.Seconds())
+	set(weakenedDesc, float64(weakened))
+	set(unresolvedDesc, float64(unresolved))
+	set(queueDepthDesc, float64(queued))
+	set(queueAgeDesc, oldest.Seconds())
 }

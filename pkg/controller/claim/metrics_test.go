@@ -63,7 +63,7 @@ func TestGauges(t *testing.T) {
 	assert.Empty(t, gathered(t, "claims"), "only the leader counts")
 	w.Now.Step(time.Minute)
 	ctx, end := context.WithCancel(t.Context())
-	source, done := &gaugeSource{claims: w.Own, clock: w.Now}, make(chan error)
+	source, done := gauges.CountedBy((&Reconciler{Clusters: w.Clusters}).collect), make(chan error)
 	go func() { done <- source.Start(ctx) }()
 	require.Eventually(t, func() bool { return len(gathered(t, "claims")) == 2 }, time.Minute, time.Millisecond)
 	for name, want := range map[string]float64{"queue_depth": 1, "queue_oldest_age_seconds": 60, "claims_weakened": 1, "claims_egress_unresolved": 1} {

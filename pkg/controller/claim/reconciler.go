@@ -1,10 +1,11 @@
-// Package claim copies the status of each Sandbox to its SandboxClaim, and deletes claims that have expired. It does not decide which claims get
-// a Sandbox (controller/places does), and never writes to the host cluster (controller/sandboxes does).
+// Package claim copies the status of each Sandbox to its SandboxClaim, and deletes claims that have expired, after their work was promoted. It does not
+// decide which claims get a Sandbox (controller/places does), and never writes to the host cluster (controller/sandboxes does).
 package claim
 
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -28,6 +29,8 @@ const atOnce = time.Millisecond
 type Reconciler struct {
 	setup.Clusters
 	leases leases
+	// refusedSince has the time since when the promotion before a claim's end cannot be created, by the claim's namespace and name.
+	refusedSince sync.Map
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -45,6 +48,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	err = r.Own.Get(ctx, request.NamespacedName, claim)
 	switch {
 	case apierrors.IsNotFound(err):
+		r.refusedSince.Delete(request.NamespacedName)
 		r.leases.forget(request.NamespacedName)
 		return reconcile.Result{}, nil
 	case err != nil:
@@ -64,6 +68,9 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	if expiry.Delete {
 		return r.expire(ctx, claim)
 	}
+	if wait, err := r.promoteFirst(ctx, claim, runtime, expiry); err != nil || wait > 0 {
+		return reconcile.Result{RequeueAfter: wait}, err
+	}
 	s, err := r.sandboxOf(ctx, claim)
 	if err != nil {
 		return reconcile.Result{}, err
@@ -75,7 +82,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	}()
 	before := claim.DeepCopy()
 	if expiry.Cause == lifecycle.ExpiredPending && s != nil {
-		expiry = expiry.Quoting(r.podEvents(ctx, s))
+		expiry = expiry.Quoting(r.PodEvents(ctx, s.Namespace, client.MatchingFields{"involvedObject.name": s.Status.PodName}))
 	}
 	r.follow(claim, s, expiry)
 	written, err := claimstatus.Write(ctx, r.Clusters, before, claim, runtime)
@@ -105,7 +112,7 @@ func (r *Reconciler) sandboxOf(ctx context.Context, claim *v1alpha1.SandboxClaim
 	}
 	s := &v1alpha1.Sandbox{}
 	err := r.Own.Get(ctx, client.ObjectKey{Namespace: claim.Namespace, Name: claim.Status.SandboxName}, s, client.UnsafeDisableDeepCopy)
-	if apierrors.IsNotFound(err) || err == nil && !s.IsFor(claim) {
+	if apierrors.IsNotFound(err) || err == nil && (!s.IsFor(claim) || lifecycle.OnlyFilesLeft(s)) {
 		return nil, nil
 	}
 	if err != nil {

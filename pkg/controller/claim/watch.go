@@ -27,15 +27,13 @@ func Add(to setup.Clusters) error {
 	err := builder.ControllerManagedBy(to.Manager).Named("sandboxclaim").WithOptions(to.Options(workers)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, setup.Itself, waitedForFirst)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, boundClaim, readyFirst, affectsClaim())).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.ProjectVersion{}, waitingToEnd, nil)).
 		WatchesRawSource(setup.WatchRuntimes(to.Host.Cache, r.claimsOf)).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("building the controller of claims: %w", err)
 	}
-	if err := to.Manager.Add(&gaugeSource{claims: to.Own, clock: to.Clock}); err != nil {
-		return fmt.Errorf("adding the metrics of claims: %w", err)
-	}
-	return nil
+	return to.Manager.Add(gauges.CountedBy(r.collect))
 }
 
 // waitedForFirst makes a new leader begin with the claims that an acquire may wait for.
@@ -73,7 +71,7 @@ func affectsClaim() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 		},
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
 			before, after := e.ObjectOld, e.ObjectNew
-			return (before.DeletionTimestamp == nil) != (after.DeletionTimestamp == nil) || !equality.Semantic.DeepEqual(before.Status, after.Status)
+			return after.DeletionTimestamp != nil || !equality.Semantic.DeepEqual(before.Status, after.Status)
 		},
 	}
 }

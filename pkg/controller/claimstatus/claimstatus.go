@@ -29,7 +29,7 @@ const (
 
 // needsAction are the reasons of a Pending claim that a person may have to resolve.
 var needsAction = sets.New(v1alpha1.ReasonNameTaken, v1alpha1.ReasonUnschedulable, v1alpha1.ReasonImagePullBackOff,
-	v1alpha1.ReasonCrashLoopBackOff, v1alpha1.ReasonPodRefused)
+	v1alpha1.ReasonCrashLoopBackOff, v1alpha1.ReasonPodRefused, v1alpha1.ReasonWaitingForStorage)
 
 // Write writes the claim's status if it differs from before, which is the claim as it was read. It returns false if the claim has been changed
 // or deleted since then. The event of that change queues the claim again.
@@ -59,7 +59,7 @@ func recordPhase(to setup.Events, before, claim *v1alpha1.SandboxClaim, runtime 
 		return
 	}
 	event := setup.Event{
-		Regarding: setup.ClaimRef(claim), Related: setup.RuntimeRef(runtime), Type: corev1.EventTypeNormal,
+		Regarding: setup.Ref(claim), Related: setup.RuntimeRef(runtime), Type: corev1.EventTypeNormal,
 		Reason: is.Reason, Action: setup.ActionReconcile, Note: is.Message,
 	}
 	switch claim.Status.Phase {
@@ -96,7 +96,7 @@ func recordIsolation(to setup.Events, before, claim *v1alpha1.SandboxClaim, runt
 		{v1alpha1.ConditionIsolationWeakened, metav1.ConditionTrue, reasonIsolationRestored},
 	} {
 		was, is := whileBad(before, one.condition, one.bad), whileBad(claim, one.condition, one.bad)
-		event := setup.Event{Regarding: setup.ClaimRef(claim), Related: setup.RuntimeRef(runtime), Action: setup.ActionReconcile}
+		event := setup.Event{Regarding: setup.Ref(claim), Related: setup.RuntimeRef(runtime), Action: setup.ActionReconcile}
 		switch {
 		case is != nil && (was == nil || was.Message != is.Message):
 			event.Type, event.Reason, event.Note = corev1.EventTypeWarning, is.Reason, is.Message

@@ -4,16 +4,15 @@ import (
 	"context"
 	"maps"
 	"sync"
-	"sync/atomic"
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 )
 
 // targets has how many Sandboxes of each pool should stand free, as it was last decided. The zero value is empty.
@@ -45,18 +44,7 @@ func (t *targets) of(pools []v1alpha1.SandboxPool) map[types.UID]int {
 	return maps.Clone(exist)
 }
 
-// gauges count the pools whenever the metrics are scraped. Only the leader has them, so that a sum over all replicas is right. None has a label with a
-// pool's name, because whoever may create pools could make any number of series.
-type gauges struct {
-	metrics.BaseStableCollector
-	source atomic.Pointer[gaugeSource] // nil on the other replicas
-}
-
-type gaugeSource struct {
-	pools   client.Reader
-	targets *targets
-}
-
+// No gauge has a label with a pool's name, because whoever may create pools could make any number of series.
 var (
 	poolsDesc = metrics.NewDesc("sandbox_omnia_pools", "SandboxPools by the reason of their Ready condition.", []string{"reason"}, nil, metrics.ALPHA, "")
 	emptyDesc = metrics.NewDesc("sandbox_omnia_pools_empty", "SandboxPools of which no Sandbox stands free and Ready, although some should.",
@@ -64,39 +52,17 @@ var (
 	freeDesc   = metrics.NewDesc("sandbox_omnia_free_sandboxes", "Sandboxes that stand free and Ready.", nil, nil, metrics.ALPHA, "")
 	targetDesc = metrics.NewDesc("sandbox_omnia_free_sandboxes_target", "How many Sandboxes should stand free.", nil, nil, metrics.ALPHA, "")
 
-	// collector is registered once, although a process may build its controllers several times.
-	collector = &gauges{}
+	gauges = setup.NewGauges(poolsDesc, emptyDesc, freeDesc, targetDesc)
 )
 
-func init() { legacyregistry.CustomMustRegister(collector) }
-
-// Start counts these pools until ctx ends. The manager calls it when this replica becomes the leader.
-func (s *gaugeSource) Start(ctx context.Context) error {
-	collector.source.Store(s)
-	<-ctx.Done()
-	collector.source.CompareAndSwap(s, nil)
-	return nil
-}
-
-// DescribeWithStability describes the metrics.
-func (*gauges) DescribeWithStability(ch chan<- *metrics.Desc) {
-	for _, desc := range []*metrics.Desc{poolsDesc, emptyDesc, freeDesc, targetDesc} {
-		ch <- desc
-	}
-}
-
-// CollectWithStability counts the pools.
-func (g *gauges) CollectWithStability(ch chan<- metrics.Metric) {
-	s := g.source.Load()
-	if s == nil {
-		return
-	}
+// collect counts the pools.
+func (r *Reconciler) collect(set setup.SetGauge) {
 	var pools v1alpha1.SandboxPoolList
-	if err := s.pools.List(context.Background(), &pools, client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency); err != nil {
+	if err := r.Own.List(context.Background(), &pools, client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency); err != nil {
 		klog.Background().Error(err, "Listing SandboxPools for the metrics")
 		return
 	}
-	reasons, targets := map[string]int{}, s.targets.of(pools.Items)
+	reasons, targets := map[string]int{}, r.targets.of(pools.Items)
 	empty, free, target := 0, 0, 0
 	for i := range pools.Items {
 		pool := &pools.Items[i]
@@ -109,9 +75,9 @@ func (g *gauges) CollectWithStability(ch chan<- metrics.Metric) {
 		}
 	}
 	for reason, count := range reasons {
-		ch <- metrics.NewLazyConstMetric(poolsDesc, metrics.GaugeValue, float64(count), reason)
+		set(poolsDesc, float64(count), reason)
 	}
-	ch <- metrics.NewLazyConstMetric(emptyDesc, metrics.GaugeValue, float64(empty))
-	ch <- metrics.NewLazyConstMetric(freeDesc, metrics.GaugeValue, float64(free))
-	ch <- metrics.NewLazyConstMetric(targetDesc, metrics.GaugeValue, float64(target))
+	set(emptyDesc, float64(empty))
+	set(freeDesc, float64(free))
+	set(targetDesc, float64(target))
 }

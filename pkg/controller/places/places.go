@@ -1,6 +1,6 @@
 // Package places creates the Sandboxes of claims and of SandboxPools. It reconciles one AgentRuntime at a time, because they compete for the runtime's
 // places: it reads the runtime's claims, pools and Sandboxes, lets pkg/lifecycle decide, creates, binds and deletes Sandboxes, and writes the status of
-// claims and pools. It does not decide itself, and never writes to the host cluster.
+// claims and pools. It does not decide itself, and writes nothing to the host cluster but a workspace volume that is missing.
 //
 // It needs no lock and remembers no decision. The leader runs only one reconcile of a runtime at a time, which reads what earlier ones wrote.
 package places
@@ -26,7 +26,6 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claimstatus"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/classes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -130,25 +129,23 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 	if err := r.Own.List(ctx, &claims, ofRuntime...); err != nil {
 		return nil, fmt.Errorf("listing the claims of AgentRuntime %s: %w", key, err)
 	}
-	read := map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec{}
-	classOf := func(ref v1alpha1.ClassReference) *v1alpha1.SandboxClassSpec {
-		if _, known := read[ref]; !known && err == nil { // after an error, the decisions are not used
-			read[ref], err = classes.Read(ctx, r.Clusters, key.Namespace, ref)
-		}
-		return read[ref]
-	}
+	needed := &onDemand{Clusters: r.Clusters, ctx: ctx, namespace: key.Namespace, classes: map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec{}}
 	places := lifecycle.Places{
-		Runtime: runtime, Claims: pointers(claims.Items), Now: r.Clock.Now(), StoreSince: r.StoreSince, ToolsImage: r.ToolsImage,
-		ClassOf: func(claim *v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec { return classOf(claim.Spec.ClassRef) },
+		Runtime: runtime, Claims: setup.Pointers(claims.Items), Now: r.Clock.Now(), StoreSince: r.StoreSince, ToolsImage: r.ToolsImage,
+		Limits: r.Workspaces.Limits, Storage: sync.OnceValue(needed.storage), OfNamespace: sync.OnceValue(needed.claims),
+		ClassOf: func(claim *v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec {
+			return needed.class(claim.Spec.ClassRef)
+		},
 	}
-	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, pointers(sandboxes.Items)); err != nil {
+	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, setup.Pointers(sandboxes.Items)); err != nil {
 		return nil, err
 	}
 	p := &pass{runtime: runtime, surplus: places.Surplus(), waited: slices.ContainsFunc(places.Claims, lifecycle.WaitsForPlace)}
-	pools, next, errOfPools := r.pools(ctx, key, runtime, places.Claims, classOf)
-	places.Pools, p.requeueAfter = pools, next
+	if places.Pools, p.requeueAfter, err = r.pools(ctx, key, runtime, places.Claims, needed.class); err != nil {
+		return nil, err
+	}
 	p.Decision = places.Decide()
-	return p, errors.Join(err, errOfPools)
+	return p, needed.err
 }
 
 // withJustBound returns the Sandboxes, of which those that an acquire has just bound are read live: the cache may have the claim already, but not yet
@@ -179,14 +176,6 @@ func (r *Reconciler) withJustBound(ctx context.Context, claims []*v1alpha1.Sandb
 		}
 	}
 	return cached, nil
-}
-
-func pointers[T any](items []T) []*T {
-	out := make([]*T, len(items))
-	for i := range items {
-		out[i] = &items[i]
-	}
-	return out
 }
 
 // runtime reads an AgentRuntime. If it is not in the cache or does not allow sandboxes, it is read live: the cache may lag behind, and a claim
@@ -235,7 +224,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 		lifecycle.CopyIsolation(claim, decided.Sandbox)
 	}
 	if decided.Sandbox != nil {
-		claim.Status.SandboxName = decided.Sandbox.Name
+		lifecycle.NameSandbox(claim, decided.Sandbox)
 	}
 	lifecycle.SetStatus(claim, decided.Verdict, metav1.MicroTime{Time: r.Clock.Now()})
 	span.Stands(string(claim.UID), string(claim.Status.Phase), decided.Verdict.Reason)
@@ -246,7 +235,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 	case lifecycle.WaitsForPlace(claim) && !p.waited:
 		p.firstWaiter.Do(func() {
 			r.Events.Tell(setup.Event{
-				Regarding: setup.RuntimeRef(p.runtime), Related: setup.ClaimRef(claim), Type: corev1.EventTypeWarning,
+				Regarding: setup.RuntimeRef(p.runtime), Related: setup.Ref(claim), Type: corev1.EventTypeWarning,
 				Reason: decided.Verdict.Reason, Action: setup.ActionReconcile, Note: decided.Verdict.Message,
 			})
 		})
@@ -275,7 +264,11 @@ func claimRef(claim *v1alpha1.SandboxClaim) *v1alpha1.ClaimReference {
 
 // createFor creates the Sandbox of a claim. Its name is derived from the claim's UID, so a claim cannot get two.
 func (r *Reconciler) createFor(ctx context.Context, claim *v1alpha1.SandboxClaim, spec *v1alpha1.SandboxSpec) (*v1alpha1.Sandbox, error) {
-	s := newSandbox(claim.Namespace, claim.UID, spec)
+	id := claim.UID
+	if lifecycle.HasOwnDirectory(spec) {
+		id += types.UID(claim.Status.SandboxName) // a Sandbox that it has lost keeps its name until its directory is removed
+	}
+	s := newSandbox(claim.Namespace, id, spec)
 	s.Spec.ClaimRef = claimRef(claim)
 	if traceparent := setup.Traceparent(claim); traceparent != "" {
 		s.Annotations = map[string]string{v1alpha1.AnnotationTraceparent: traceparent}
@@ -291,12 +284,16 @@ func (r *Reconciler) createFor(ctx context.Context, claim *v1alpha1.SandboxClaim
 // newSandbox builds a Sandbox, whose name is derived from a UID.
 func newSandbox(namespace string, uid types.UID, spec *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 	runtime := spec.AgentRuntimeRef.Name
-	return &v1alpha1.Sandbox{
+	s := &v1alpha1.Sandbox{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace, Name: hostobjects.Name(runtime, uid), Labels: map[string]string{v1alpha1.LabelAgentRuntime: runtime},
 		},
 		Spec: *spec.DeepCopy(), // the response is decoded into it, and other goroutines use the same class
 	}
+	if lifecycle.HasOwnDirectory(spec) {
+		s.Finalizers = []string{v1alpha1.FinalizerFiles}
+	}
+	return s
 }
 
 func (r *Reconciler) create(ctx context.Context, s *v1alpha1.Sandbox) error {

@@ -31,7 +31,7 @@ func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, runtim
 	if err := r.Own.List(ctx, &pools, client.InNamespace(key.Namespace), client.MatchingFields{setup.ByRuntime: key.Name}, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, 0, fmt.Errorf("listing the pools of AgentRuntime %s: %w", key, err)
 	}
-	items := slices.DeleteFunc(pointers(pools.Items), func(pool *v1alpha1.SandboxPool) bool { return pool.DeletionTimestamp != nil })
+	items := slices.DeleteFunc(setup.Pointers(pools.Items), func(pool *v1alpha1.SandboxPool) bool { return pool.DeletionTimestamp != nil })
 	if len(items) == 0 {
 		r.arrivals.forget(key)
 		return nil, 0, nil
@@ -101,7 +101,8 @@ func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbo
 
 // needsPerson are the reasons of a pool that a person may have to resolve.
 var needsPerson = sets.New(v1alpha1.ReasonBackOff, v1alpha1.ReasonAgentRuntimeNotFound, v1alpha1.ReasonSandboxesDisabled, v1alpha1.ReasonUnknownSandbox,
-	v1alpha1.ReasonClassNotFound, v1alpha1.ReasonNotPoolable, v1alpha1.ReasonPoolExists, v1alpha1.ReasonPodRefused)
+	v1alpha1.ReasonClassNotFound, v1alpha1.ReasonNotPoolable, v1alpha1.ReasonPoolExists, v1alpha1.ReasonPodRefused,
+	v1alpha1.ReasonWaitingForStorage, v1alpha1.ReasonNoWorkspaceStorage)
 
 // writePool writes the pool's status if it changed, and records an Event when the pool begins to need a person.
 func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *lifecycle.PoolPlan) error {
@@ -120,7 +121,7 @@ func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *lifecycle.Poo
 		return fmt.Errorf("writing the status of SandboxPool %s/%s: %w", before.Namespace, before.Name, err)
 	}
 	if needsPerson.Has(ready.Reason) && ready.Reason != v1alpha1.ReadyCondition(before.Status.Conditions).Reason {
-		r.Events.Tell(setup.Event{Regarding: setup.PoolRef(before), Related: setup.RuntimeRef(p.runtime), Type: corev1.EventTypeWarning,
+		r.Events.Tell(setup.Event{Regarding: setup.Ref(before), Related: setup.RuntimeRef(p.runtime), Type: corev1.EventTypeWarning,
 			Reason: ready.Reason, Action: setup.ActionReconcile, Note: ready.Message})
 	}
 	return nil

@@ -274,8 +274,7 @@ func TestGauges(t *testing.T) {
 	w.Settle(w.r, setuptest.RuntimeName)
 	ctx, end := context.WithCancel(t.Context())
 	done := make(chan error)
-	go func() { done <- (&gaugeSource{pools: w.Own, targets: &w.r.targets}).Start(ctx) }()
-	require.Eventually(t, func() bool { return collector.source.Load() != nil }, time.Minute, time.Millisecond)
+	go func() { done <- gauges.CountedBy(w.r.collect).Start(ctx) }()
 	expected := `
 		# HELP sandbox_omnia_free_sandboxes [ALPHA] Sandboxes that stand free and Ready.
 		# TYPE sandbox_omnia_free_sandboxes gauge
@@ -291,8 +290,10 @@ func TestGauges(t *testing.T) {
 		# TYPE sandbox_omnia_pools_empty gauge
 		sandbox_omnia_pools_empty 1
 	`
-	require.NoError(t, testutil.GatherAndCompare(legacyregistry.DefaultGatherer, strings.NewReader(expected),
-		"sandbox_omnia_pools", "sandbox_omnia_pools_empty", "sandbox_omnia_free_sandboxes", "sandbox_omnia_free_sandboxes_target"))
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		require.NoError(t, testutil.GatherAndCompare(legacyregistry.DefaultGatherer, strings.NewReader(expected),
+			"sandbox_omnia_pools", "sandbox_omnia_pools_empty", "sandbox_omnia_free_sandboxes", "sandbox_omnia_free_sandboxes_target"))
+	}, time.Minute, time.Millisecond)
 	end()
 	require.NoError(t, <-done)
 }

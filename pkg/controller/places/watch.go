@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
@@ -29,7 +30,7 @@ const takenDelay = 250 * time.Millisecond
 
 // Add adds the controller to the manager.
 func Add(ctx context.Context, to setup.Clusters) error {
-	if err := setup.Fill(ctx, to.Host.Cache, &omniav1alpha1.ToolRegistry{}); err != nil {
+	if err := setup.Fill(ctx, to.Host.Cache, &omniav1alpha1.ToolRegistry{}, &omniav1alpha1.Workspace{}, &corev1.PersistentVolumeClaim{}); err != nil {
 		return err
 	}
 	r := &Reconciler{Clusters: to}
@@ -44,14 +45,13 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.ClusterSandboxClass{}, withPools[*v1alpha1.ClusterSandboxClass](r), nil, specChanged[*v1alpha1.ClusterSandboxClass]())).
 		WatchesRawSource(setup.WatchCRD(to.Host.Cache, &omniav1alpha1.ToolRegistry{}, withPools[*omniav1alpha1.ToolRegistry](r), specChanged[*omniav1alpha1.ToolRegistry]())).
 		WatchesRawSource(setup.Watch(to.Host.Cache, setup.Namespace(), withPools[*metav1.PartialObjectMetadata](r), nil, labelsChanged())).
+		WatchesRawSource(setup.WatchCRD(to.Host.Cache, &omniav1alpha1.Workspace{}, r.ofWorkspace, specChanged[*omniav1alpha1.Workspace]())).
+		WatchesRawSource(setup.Watch(to.Host.Cache, &corev1.PersistentVolumeClaim{}, r.onVolume, nil)).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("building the controller of places: %w", err)
 	}
-	if err := to.Manager.Add(&gaugeSource{pools: to.Own, targets: &r.targets}); err != nil {
-		return fmt.Errorf("adding the metrics of pools: %w", err)
-	}
-	return nil
+	return to.Manager.Add(gauges.CountedBy(r.collect))
 }
 
 // runtimeOfClaim returns a request even if the claim names no runtime: such a claim must fail.
@@ -82,7 +82,7 @@ func competes() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 	}
 }
 
-// affectsPlaces passes a Sandbox that no longer exists: its place is free, and its claim may need another Sandbox. It also passes a Sandbox of a pool
+// affectsPlaces passes a Sandbox whose pod has gone: its place is free, and its claim may need another Sandbox. It also passes a Sandbox of a pool
 // that changes what stands free, and those that a new leader finds free: their pool may have been deleted while nobody led.
 func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	return predicate.TypedFuncs[*v1alpha1.Sandbox]{
@@ -91,7 +91,10 @@ func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 		},
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
 			before, after := e.ObjectOld, e.ObjectNew
-			return before.UID != after.UID || lifecycle.IsFree(before) && (!lifecycle.IsFree(after) || before.Status.Phase != after.Status.Phase ||
+			if before.UID != after.UID || lifecycle.OnlyFilesLeft(before) != lifecycle.OnlyFilesLeft(after) {
+				return true
+			}
+			return lifecycle.IsFree(before) && (!lifecycle.IsFree(after) || before.Status.Phase != after.Status.Phase ||
 				v1alpha1.ReadyCondition(before.Status.Conditions).Reason != v1alpha1.ReadyCondition(after.Status.Conditions).Reason)
 		},
 	}
@@ -127,17 +130,47 @@ func withPools[T client.Object](r *Reconciler) func(context.Context, T) []reconc
 		if _, isNamespace := client.Object(object).(*metav1.PartialObjectMetadata); isNamespace {
 			namespace = object.GetName()
 		}
-		var pools v1alpha1.SandboxPoolList
-		if err := r.Own.List(ctx, &pools, client.InNamespace(namespace), client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency); err != nil {
-			klog.FromContext(ctx).Error(err, "Listing the SandboxPools that an event may affect", "namespace", namespace)
-			return nil
-		}
-		var out []reconcile.Request
-		for i := range pools.Items {
-			out = append(out, runtimeOfPool(ctx, &pools.Items[i])...)
-		}
-		return out
+		return r.poolsIn(ctx, namespace)
 	}
+}
+
+func (r *Reconciler) poolsIn(ctx context.Context, namespace string) []reconcile.Request {
+	var pools v1alpha1.SandboxPoolList
+	if err := r.Own.List(ctx, &pools, client.InNamespace(namespace), client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency); err != nil {
+		klog.FromContext(ctx).Error(err, "Listing the SandboxPools that an event may affect", "namespace", namespace)
+		return nil
+	}
+	var out []reconcile.Request
+	for i := range pools.Items {
+		out = append(out, runtimeOfPool(ctx, &pools.Items[i])...)
+	}
+	return out
+}
+
+func (r *Reconciler) ofWorkspace(ctx context.Context, workspace *omniav1alpha1.Workspace) []reconcile.Request {
+	return r.needingStorage(ctx, workspace.Spec.Namespace.Name)
+}
+
+func (r *Reconciler) onVolume(ctx context.Context, volume *corev1.PersistentVolumeClaim) []reconcile.Request {
+	if volume.Name != lifecycle.VolumeName(volume.Namespace) {
+		return nil
+	}
+	return r.needingStorage(ctx, volume.Namespace)
+}
+
+// needingStorage returns the requests for the AgentRuntimes of a namespace that have pools, or claims without a Sandbox.
+func (r *Reconciler) needingStorage(ctx context.Context, namespace string) []reconcile.Request {
+	var claims v1alpha1.SandboxClaimList
+	if err := r.Own.List(ctx, &claims, client.InNamespace(namespace), client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency); err != nil {
+		klog.FromContext(ctx).Error(err, "Listing the claims that may wait for a volume", "namespace", namespace)
+	}
+	out := r.poolsIn(ctx, namespace)
+	for i := range claims.Items {
+		if !lifecycle.Admitted(&claims.Items[i]) {
+			out = append(out, runtimeOfClaim(ctx, &claims.Items[i])...)
+		}
+	}
+	return out
 }
 
 // specChanged passes objects that are new, have another spec, or were deleted. Those that exist when the controller starts come with the pools.

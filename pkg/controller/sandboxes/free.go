@@ -40,8 +40,8 @@ func (r *Reconciler) protect(ctx context.Context, w *work, pod *corev1.Pod) erro
 // drain, the Sandbox is deleted, and its pool creates another at once. Otherwise the next pod may be lost for the same reason, so the Sandbox fails, and
 // its pool pauses.
 func (r *Reconciler) endFree(ctx context.Context, s *v1alpha1.Sandbox, lost *corev1.Pod) (lifecycle.Obstacle, error) {
-	if lost != nil && (s.Status.Phase != v1alpha1.SandboxReady || ended(lost) && lost.DeletionTimestamp == nil) {
-		return lifecycle.PodLost(observedPod(lost)), r.deleteObject(ctx, lost)
+	if lost != nil && (s.Status.Phase != v1alpha1.SandboxReady || hostobjects.PodEnded(lost) && lost.DeletionTimestamp == nil) {
+		return lifecycle.PodLost(hostobjects.ObservePod(lost)), r.deleteObject(ctx, lost)
 	}
 	err := r.Own.Delete(ctx, s.DeepCopy(), setup.AsRead(s)) // if it has changed, a claim may have it by now
 	if err == nil || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {

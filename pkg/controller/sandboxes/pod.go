@@ -1,18 +1,14 @@
 package sandboxes
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -108,7 +104,9 @@ func (r *Reconciler) checkPod(ctx context.Context, w *work, pod *corev1.Pod) (*c
 	switch {
 	case err != nil:
 		return nil, lifecycle.Obstacle{}, err
-	case pod.DeletionTimestamp != nil, ended(pod):
+	case hostobjects.PodEnded(pod) && refusedByPrepare(w.sandbox, pod):
+		return pod, lifecycle.Obstacle{}, nil
+	case pod.DeletionTimestamp != nil, hostobjects.PodEnded(pod):
 		return r.replacePod(ctx, w, pod)
 	case !hostobjects.HasLabels(built, pod):
 		r.recordRepaired(w.sandbox, "Pod", pod, "has lost a label and is replaced")
@@ -117,15 +115,16 @@ func (r *Reconciler) checkPod(ctx context.Context, w *work, pod *corev1.Pod) (*c
 	return pod, lifecycle.Obstacle{}, errors.Join(r.restoreOwners(ctx, w, built, pod), r.protect(ctx, w, pod))
 }
 
-// ended says whether a pod's containers have ended for good, also by eviction.
-func ended(pod *corev1.Pod) bool {
-	return pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
+// refusedByPrepare says whether a pod has ended for a reason that fails its Sandbox, so that no other pod is tried.
+func refusedByPrepare(s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
+	seen := lifecycle.Observed{Pod: hostobjects.ObservePod(pod), HoldsWork: lifecycle.HoldsWork(s)}
+	return lifecycle.Assess(seen).Phase == v1alpha1.SandboxFailed
 }
 
 // replacePod creates another pod in place of a lost one, which is nil if it no longer exists. The Sandbox's status names the new pod before it is
 // created: so the claim becomes Pending at once, and after a crash the same pod is created.
 func (r *Reconciler) replacePod(ctx context.Context, w *work, lost *corev1.Pod) (*corev1.Pod, lifecycle.Obstacle, error) {
-	s, hasEnded, exists := w.sandbox, lost != nil && ended(lost), lost != nil && lost.DeletionTimestamp == nil
+	s, hasEnded, exists := w.sandbox, lost != nil && hostobjects.PodEnded(lost), lost != nil && lost.DeletionTimestamp == nil
 	if lifecycle.IsFree(s) {
 		obstacle, err := r.endFree(ctx, s, lost)
 		return nil, obstacle, err
@@ -205,46 +204,4 @@ func (r *Reconciler) route(ctx context.Context, w *work, pod *corev1.Pod) (bool,
 	}
 	obstacle, err := r.ensure(ctx, w, slicePart(slice))
 	return ready && !obstacle.Exists(), obstacle, err
-}
-
-// normalWaits are the reasons with which every container waits while it starts.
-var normalWaits = sets.New("ContainerCreating", "PodInitializing")
-
-// observedPod returns why a pod is not ready.
-func observedPod(pod *corev1.Pod) lifecycle.PodObserved {
-	out := lifecycle.PodObserved{Name: pod.Name}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			out.Unschedulable = c.Message
-		}
-	}
-	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		if c.Ready {
-			continue
-		}
-		if w := c.State.Waiting; w != nil && !normalWaits.Has(w.Reason) {
-			out.WaitingReason, out.WaitingMessage = w.Reason, w.Message
-		}
-		if exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); exit != nil {
-			observeExit(&out, c.Name, exit)
-		}
-	}
-	if out.LastExit == "" && ended(pod) {
-		out.LastExit = fmt.Sprintf("it has ended (%s) %s", pod.Status.Reason, pod.Status.Message)
-	}
-	return out
-}
-
-// observeExit notes how a container ended. Only the init container's termination message is read: the sandbox can write anything into its own.
-func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.ContainerStateTerminated) {
-	which := "container"
-	if container == v1alpha1.PrepareContainer {
-		if exit.ExitCode == 0 {
-			return
-		}
-		var said struct{ Message string }
-		_ = json.Unmarshal([]byte(exit.Message), &said) // if it was killed, it said nothing, and is started again
-		which, out.PrepareFailure = "init container", said.Message
-	}
-	out.LastExit = fmt.Sprintf("its %s ended with exit code %d (%s)", which, exit.ExitCode, exit.Reason)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
 
 func TestNewSandbox_ItsPolicyExistsBeforeItsPod_AndItsEndpointSliceOnceThatIsReady(t *testing.T) {
@@ -221,7 +222,7 @@ func TestObservedPod_QuotesTheScheduler(t *testing.T) {
 	for _, reason := range []string{corev1.PodReasonUnschedulable, corev1.PodReasonSchedulingGated} {
 		pod := &corev1.Pod{Status: corev1.PodStatus{Conditions: []corev1.PodCondition{
 			{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: reason, Message: "in the scheduler's words"}}}}
-		assert.Equal(t, "in the scheduler's words", observedPod(pod).Unschedulable, reason)
+		assert.Equal(t, "in the scheduler's words", hostobjects.ObservePod(pod).Unschedulable, reason)
 	}
 }
 

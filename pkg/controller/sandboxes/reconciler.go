@@ -82,7 +82,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	if claim != nil && claim.Status.BoundAt != nil {
 		w.boundAt = claim.Status.BoundAt.Time
 	}
-	if claim != nil && s.Spec.PoolName != "" && claim.Status.SandboxName != s.Name {
+	if claim != nil && (s.Spec.PoolName != "" || lifecycle.Admitted(claim)) && claim.Status.SandboxName != s.Name {
 		w.requeueAfter = setup.Recheck // if the claim ends before it names this Sandbox, no event leads here
 	}
 	defer func() {
@@ -109,7 +109,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 // without its NetworkPolicy, a sandbox neither starts nor becomes Ready.
 func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, error) {
 	s := w.sandbox
-	seen := lifecycle.Observed{Starting: lifecycle.Starting(s, r.Clock.Now()) > 0}
+	seen := lifecycle.Observed{Starting: lifecycle.Starting(s, r.Clock.Now()) > 0, HoldsWork: lifecycle.HoldsWork(s)}
 	var err error
 	if w.egress, err = r.egressOf(ctx, r.Host, s); err != nil {
 		return seen, err
@@ -123,7 +123,7 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 		return seen, err
 	}
 	if pod != nil && !seen.Obstacle.Exists() {
-		seen.Pod = observedPod(pod)
+		seen.Pod = hostobjects.ObservePod(pod)
 		if seen.Routed, seen.Obstacle, err = r.route(ctx, w, pod); err != nil {
 			return seen, err
 		}
@@ -155,17 +155,10 @@ func (r *Reconciler) ensurePodAndService(ctx context.Context, w *work, seen *lif
 
 // report sets the Sandbox's status to an assessment. It does not write it.
 func (r *Reconciler) report(w *work, assessed lifecycle.Assessment) {
-	now, status := r.Clock.Now(), &w.sandbox.Status
-	status.Phase = assessed.Phase
-	ready := metav1.ConditionFalse
+	lifecycle.SetAssessment(w.sandbox, assessed, r.Clock.Now())
 	if assessed.Phase == v1alpha1.SandboxReady {
-		ready = metav1.ConditionTrue
-		status.Addresses = hostobjects.Addresses(w.sandbox, w.clusterIP)
-		if status.ReadyAt == nil {
-			status.ReadyAt = &metav1.MicroTime{Time: now}
-		}
+		w.sandbox.Status.Addresses = hostobjects.Addresses(w.sandbox, w.clusterIP)
 	}
-	r.setCondition(w.sandbox, metav1.Condition{Type: v1alpha1.ConditionReady, Status: ready, Reason: assessed.Reason, Message: assessed.Message})
 }
 
 func (r *Reconciler) setCondition(s *v1alpha1.Sandbox, condition metav1.Condition) {

@@ -236,7 +236,7 @@ type podState struct {
 }
 
 func stateOf(pod *corev1.Pod) podState {
-	state := podState{ended: ended(pod), deleted: pod.DeletionTimestamp != nil, observed: observedPod(pod)}
+	state := podState{ended: hostobjects.PodEnded(pod), deleted: pod.DeletionTimestamp != nil, observed: hostobjects.ObservePod(pod)}
 	if hostobjects.PodReady(pod) {
 		state.readyIPs = fmt.Sprint(pod.Status.PodIPs)
 	}

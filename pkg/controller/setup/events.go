@@ -1,7 +1,10 @@
 package setup
 
 import (
+	"reflect"
+
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/events"
 
@@ -43,11 +46,11 @@ func (e Events) Tell(event Event) {
 	e.Recorder.Eventf(event.Regarding, related, event.Type, event.Reason, event.Action, "%s", lifecycle.Clip(event.Note, maxNoteBytes))
 }
 
-// ClaimRef refers to a claim. The recorder cannot do so itself, because the host's scheme does not have our group.
-func ClaimRef(claim *v1alpha1.SandboxClaim) *corev1.ObjectReference {
+// Ref refers to an object of our own group. The recorder cannot do so itself, because the host's scheme does not have the group.
+func Ref(object metav1.Object) *corev1.ObjectReference {
 	return &corev1.ObjectReference{
-		APIVersion: v1alpha1.SchemeGroupVersion.String(), Kind: v1alpha1.SandboxClaimKind,
-		Namespace: claim.Namespace, Name: claim.Name, UID: claim.UID,
+		APIVersion: v1alpha1.SchemeGroupVersion.String(), Kind: reflect.TypeOf(object).Elem().Name(),
+		Namespace: object.GetNamespace(), Name: object.GetName(), UID: object.GetUID(),
 	}
 }
 
@@ -59,13 +62,6 @@ func BoundClaimRef(s *v1alpha1.Sandbox) *corev1.ObjectReference {
 	return &corev1.ObjectReference{
 		APIVersion: v1alpha1.SchemeGroupVersion.String(), Kind: s.Spec.ClaimRef.Kind,
 		Namespace: s.Namespace, Name: s.Spec.ClaimRef.Name, UID: s.Spec.ClaimRef.UID,
-	}
-}
-
-// PoolRef refers to a SandboxPool.
-func PoolRef(pool *v1alpha1.SandboxPool) *corev1.ObjectReference {
-	return &corev1.ObjectReference{
-		APIVersion: v1alpha1.SchemeGroupVersion.String(), Kind: v1alpha1.SandboxPoolKind, Namespace: pool.Namespace, Name: pool.Name, UID: pool.UID,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -81,4 +82,25 @@ func Namespace() *metav1.PartialObjectMetadata {
 // AsRead is the precondition that the object has not changed since it was read.
 func AsRead(object client.Object) client.Preconditions {
 	return client.Preconditions{UID: ptr.To(object.GetUID()), ResourceVersion: ptr.To(object.GetResourceVersion())}
+}
+
+// Pointers returns pointers to the items of a list.
+func Pointers[T any](items []T) []*T {
+	out := make([]*T, len(items))
+	for i := range items {
+		out[i] = &items[i]
+	}
+	return out
+}
+
+// maxEvents is how many Events of a pod are read. A pod has about ten, but a tenant can create more.
+const maxEvents = 30
+
+// PodEvents reads the Events of a pod, which the fields select. They only explain a delay, so it does without them if they cannot be read.
+func (c Clusters) PodEvents(ctx context.Context, namespace string, pod client.MatchingFields) []corev1.Event {
+	var events corev1.EventList
+	if err := c.Host.Live.List(ctx, &events, client.InNamespace(namespace), pod, client.Limit(maxEvents)); err != nil {
+		klog.FromContext(ctx).Error(err, "Reading why a pod does not start", "namespace", namespace, "pod", pod)
+	}
+	return events.Items
 }

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
 
@@ -57,6 +58,16 @@ type Clusters struct {
 	StoreSince time.Time
 	// ServerNamespace is where this server runs, and ToolsImage is its --tools-image.
 	ServerNamespace, ToolsImage string
+	Workspaces                  Workspaces
+}
+
+// Workspaces has what the server's flags say about workspaces.
+type Workspaces struct {
+	Provision, ContentScoped        bool
+	StorageClass                    string
+	SessionRetention, CheckInterval time.Duration
+	VersionsKept, MaxPods           int
+	Limits                          task.Limits
 }
 
 // Options returns the options of a controller.

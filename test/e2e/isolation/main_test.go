@@ -45,7 +45,8 @@ var shared struct {
 }
 
 func TestMain(m *testing.M) {
-	code := framework.Main(m, framework.ServerOptions{Storage: framework.EmbeddedEtcd}, func(c *framework.Cluster, _ *framework.Servers) {
+	options := framework.ServerOptions{Storage: framework.EmbeddedEtcd, ExtraArgs: []string{"--mount-check-interval=5s"}}
+	code := framework.Main(m, options, func(c *framework.Cluster, _ *framework.Servers) {
 		shared.cluster, shared.prepared = c, prepare(context.Background(), c)
 	})
 	shared.rows.print(os.Stdout)
@@ -56,7 +57,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// prepare sets the stage: the attacker's image on the node, the host beyond the cluster, the cluster's resolver.
+// prepare sets the stage: the images on the node, the host beyond the cluster, the cluster's resolver.
 func prepare(ctx context.Context, c *framework.Cluster) error {
 	if err := unmark(ctx, c); err != nil {
 		return err
@@ -65,7 +66,7 @@ func prepare(ctx context.Context, c *framework.Cluster) error {
 	for _, port := range registryPorts {
 		aliases = append(aliases, registryImage(port))
 	}
-	if err := c.LoadAttackerImage(ctx, aliases...); err != nil {
+	if err := errors.Join(c.LoadAttackerImage(ctx, aliases...), c.LoadSampleImages(ctx)); err != nil {
 		return err
 	}
 	var err error

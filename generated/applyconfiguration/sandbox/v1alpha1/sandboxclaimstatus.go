@@ -41,9 +41,10 @@ type SandboxClaimStatusApplyConfiguration struct {
 	ViewAddress *string `json:"viewAddress,omitempty"`
 	// expiresAt is when an enrolment ends if its session was not stored.
 	ExpiresAt *v1.MicroTime `json:"expiresAt,omitempty"`
-	// volumeSubPath is the directory of the claim's /workspace on the workspace volume.
+	// volumeSubPath is the directory of the claim's /workspace on the workspace volume. It is a report: a scratch directory changes
+	// when the Sandbox is replaced.
 	VolumeSubPath *string `json:"volumeSubPath,omitempty"`
-	// lastSyncedVersion is the project version that this claim's work was last promoted to.
+	// lastSyncedVersion names the ProjectVersion that this claim's work was last promoted to.
 	LastSyncedVersion *string `json:"lastSyncedVersion,omitempty"`
 	// lastSyncedAt is when that promotion happened.
 	LastSyncedAt *v1.MicroTime `json:"lastSyncedAt,omitempty"`

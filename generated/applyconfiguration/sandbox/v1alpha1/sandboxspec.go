@@ -24,6 +24,8 @@ type SandboxSpecApplyConfiguration struct {
 	// toolsImage is the image of the init container, as the server's --tools-image was when the Sandbox was created; empty if the class needs
 	// none.
 	ToolsImage *string `json:"toolsImage,omitempty"`
+	// workspace is the directory that it mounts; unset if the class has no filesystem.workspace.
+	Workspace *SandboxWorkspaceApplyConfiguration `json:"workspace,omitempty"`
 	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
 	// claim gets a used sandbox.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
@@ -80,6 +82,14 @@ func (b *SandboxSpecApplyConfiguration) WithClass(value *SandboxClassSpecApplyCo
 // If called multiple times, the ToolsImage field is set to the value of the last call.
 func (b *SandboxSpecApplyConfiguration) WithToolsImage(value string) *SandboxSpecApplyConfiguration {
 	b.ToolsImage = &value
+	return b
+}
+
+// WithWorkspace sets the Workspace field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Workspace field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithWorkspace(value *SandboxWorkspaceApplyConfiguration) *SandboxSpecApplyConfiguration {
+	b.Workspace = value
 	return b
 }
 

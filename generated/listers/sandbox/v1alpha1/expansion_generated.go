@@ -9,6 +9,14 @@ package v1alpha1
 // ClusterSandboxClassLister.
 type ClusterSandboxClassListerExpansion interface{}
 
+// ProjectVersionListerExpansion allows custom methods to be added to
+// ProjectVersionLister.
+type ProjectVersionListerExpansion interface{}
+
+// ProjectVersionNamespaceListerExpansion allows custom methods to be added to
+// ProjectVersionNamespaceLister.
+type ProjectVersionNamespaceListerExpansion interface{}
+
 // SandboxListerExpansion allows custom methods to be added to
 // SandboxLister.
 type SandboxListerExpansion interface{}
@@ -40,3 +48,11 @@ type SandboxPoolListerExpansion interface{}
 // SandboxPoolNamespaceListerExpansion allows custom methods to be added to
 // SandboxPoolNamespaceLister.
 type SandboxPoolNamespaceListerExpansion interface{}
+
+// WorkspaceDirectoryListerExpansion allows custom methods to be added to
+// WorkspaceDirectoryLister.
+type WorkspaceDirectoryListerExpansion interface{}
+
+// WorkspaceDirectoryNamespaceListerExpansion allows custom methods to be added to
+// WorkspaceDirectoryNamespaceLister.
+type WorkspaceDirectoryNamespaceListerExpansion interface{}

@@ -19,9 +19,14 @@
     {{- if and .hostNetwork (eq (int .securePort) 10250) }}
       {{- fail "with hostNetwork the port 10250 belongs to the kubelet: choose another securePort" }}
     {{- end }}
+    {{- range .mountRoles }}
+      {{- if eq .name "scratch" "session" }}
+        {{- fail (printf "the mount role %s is built in: leave it out of mountRoles" .name) }}
+      {{- end }}
+    {{- end }}
     {{- range .extraArgs }}
       {{- $flag := splitList "=" . | first }}
-      {{- with get (dict "--secure-port" "securePort" "--tools-image" "images.tools" "--etcd-servers" "etcd.external") $flag }}
+      {{- with get (dict "--secure-port" "securePort" "--tools-image" "images.tools" "--etcd-servers" "etcd.external" "--sandbox-mount-roles" "mountRoles") $flag }}
         {{- fail (printf "extraArgs must not have %s: use the value %s" $flag .) }}
       {{- end }}
     {{- end }}

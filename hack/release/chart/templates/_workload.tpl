@@ -11,6 +11,10 @@
   {{- range $server.args }}
     {{- $args = append $args (hasPrefix "--secure-port=" . | ternary (printf "--secure-port=%d" $port) .) }}
   {{- end }}
+  {{- if kindIs "slice" .values.mountRoles }}
+    {{- /* An empty list gives the flag too, because the server has a role without it. */}}
+    {{- $args = append $args (printf "--sandbox-mount-roles=%s" (toJson .values.mountRoles)) }}
+  {{- end }}
   {{- $_ = set $server "args" (concat $args .values.extraArgs) }}
   {{- $_ = set (first $server.ports) "containerPort" $port }}
   {{- if lt $port 1024 }}

@@ -79,7 +79,7 @@ func (w *World) complete(object client.Object) {
 	}
 	switch o := object.(type) {
 	case *corev1.Pod:
-		o.Finalizers = append(o.Finalizers, kubelet)
+		o.CreationTimestamp, o.Finalizers = metav1.Time{Time: w.Now.Now()}, append(o.Finalizers, kubelet)
 	case *corev1.Service:
 		if o.Spec.ClusterIP == "" {
 			o.Spec.ClusterIP = fmt.Sprintf("10.0.0.%d", w.created)
@@ -136,6 +136,7 @@ func Update[T client.Object](w *World, name string, into T, change func(T)) T {
 func (w *World) Delete(name string, object client.Object) {
 	w.Helper()
 	require.True(w, w.Read(name, object), "%T %s", object, name)
+	w.deletedAt.LoadOrStore(object.GetUID(), w.Now.Now())
 	require.NoError(w, w.api(object).Delete(w.Context(), object))
 }
 

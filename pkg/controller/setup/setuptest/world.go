@@ -55,6 +55,7 @@ type World struct {
 	host, own client.WithWatch // the test's own clients
 	told      *events.FakeRecorder
 	indexes   map[string]client.IndexerFunc // by kind and field
+	deletedAt sync.Map                      // by UID, because the fake client dates a deletion by the machine's clock
 
 	mu      sync.Mutex
 	created int
@@ -72,6 +73,7 @@ func New(t *testing.T, objects ...client.Object) *World {
 	w := &World{
 		T: t, Now: clocktesting.NewFakeClock(Began), Fails: map[string]error{}, Before: map[string]func(client.Object){}, Lags: map[string]client.Object{},
 		host: fake.NewClientBuilder().WithScheme(hostScheme).WithIndex(&corev1.Pod{}, "spec.hostNetwork", onHostNetwork).
+			WithIndex(&corev1.Event{}, "involvedObject.uid", func(e client.Object) []string { return []string{string(e.(*corev1.Event).InvolvedObject.UID)} }).
 			WithIndex(&corev1.Event{}, "involvedObject.name", func(e client.Object) []string { return []string{e.(*corev1.Event).InvolvedObject.Name} }).Build(),
 		own:  fake.NewClientBuilder().WithScheme(ownScheme).Build(),
 		told: events.NewFakeRecorder(100), indexes: map[string]client.IndexerFunc{},
@@ -216,6 +218,9 @@ func (w *World) get(ctx context.Context, c client.WithWatch, key client.ObjectKe
 	}
 	options := (&client.GetOptions{}).ApplyOptions(opts)
 	w.lend(options.UnsafeDisableDeepCopy, object)
+	if unsafe := options.UnsafeDisableDeepCopy; unsafe == nil || !*unsafe {
+		object = object.DeepCopyObject().(client.Object) // trimmed objects share maps, also with those of other tests
+	}
 	reflect.ValueOf(into).Elem().Set(reflect.ValueOf(object).Elem())
 	return nil
 }
@@ -255,6 +260,9 @@ func (w *World) held(kind string, object client.Object) client.Object {
 	if err != nil {
 		panic(err)
 	}
+	if at, deleted := w.deletedAt.Load(object.GetUID()); deleted && object.GetDeletionTimestamp() != nil {
+		trimmed.(client.Object).SetDeletionTimestamp(&metav1.Time{Time: at.(time.Time)})
+	}
 	return trimmed.(client.Object)
 }
 
@@ -287,5 +295,6 @@ func (w *World) delete(ctx context.Context, c client.WithWatch, object client.Ob
 	if only := options.Preconditions; only != nil && only.UID != nil && *only.UID != existing.GetUID() {
 		return apierrors.NewConflict(schema.GroupResource{Resource: kind}, object.GetName(), fmt.Errorf("it has the UID %s", existing.GetUID()))
 	}
+	w.deletedAt.LoadOrStore(existing.GetUID(), w.Now.Now())
 	return c.Delete(ctx, object, opts...)
 }

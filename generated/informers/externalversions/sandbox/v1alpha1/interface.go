@@ -13,6 +13,8 @@ import (
 type Interface interface {
 	// ClusterSandboxClasses returns a ClusterSandboxClassInformer.
 	ClusterSandboxClasses() TypedClusterSandboxClassInformer
+	// ProjectVersions returns a ProjectVersionInformer.
+	ProjectVersions() TypedProjectVersionInformer
 	// Sandboxes returns a SandboxInformer.
 	Sandboxes() TypedSandboxInformer
 	// SandboxClaims returns a SandboxClaimInformer.
@@ -21,6 +23,8 @@ type Interface interface {
 	SandboxClasses() TypedSandboxClassInformer
 	// SandboxPools returns a SandboxPoolInformer.
 	SandboxPools() TypedSandboxPoolInformer
+	// WorkspaceDirectories returns a WorkspaceDirectoryInformer.
+	WorkspaceDirectories() TypedWorkspaceDirectoryInformer
 }
 
 type version struct {
@@ -37,6 +41,11 @@ func New(f internalinterfaces.SharedInformerFactory, namespace string, tweakList
 // ClusterSandboxClasses returns a TypedClusterSandboxClassInformer.
 func (v *version) ClusterSandboxClasses() TypedClusterSandboxClassInformer {
 	return &clusterSandboxClassInformer{factory: v.factory, tweakListOptions: v.tweakListOptions}
+}
+
+// ProjectVersions returns a TypedProjectVersionInformer.
+func (v *version) ProjectVersions() TypedProjectVersionInformer {
+	return &projectVersionInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }
 
 // Sandboxes returns a TypedSandboxInformer.
@@ -57,4 +66,9 @@ func (v *version) SandboxClasses() TypedSandboxClassInformer {
 // SandboxPools returns a TypedSandboxPoolInformer.
 func (v *version) SandboxPools() TypedSandboxPoolInformer {
 	return &sandboxPoolInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
+}
+
+// WorkspaceDirectories returns a TypedWorkspaceDirectoryInformer.
+func (v *version) WorkspaceDirectories() TypedWorkspaceDirectoryInformer {
+	return &workspaceDirectoryInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }

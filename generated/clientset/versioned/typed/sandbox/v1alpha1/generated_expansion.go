@@ -7,6 +7,8 @@ package v1alpha1
 
 type ClusterSandboxClassExpansion interface{}
 
+type ProjectVersionExpansion interface{}
+
 type SandboxExpansion interface{}
 
 type SandboxClaimExpansion interface{}
@@ -14,3 +16,5 @@ type SandboxClaimExpansion interface{}
 type SandboxClassExpansion interface{}
 
 type SandboxPoolExpansion interface{}
+
+type WorkspaceDirectoryExpansion interface{}

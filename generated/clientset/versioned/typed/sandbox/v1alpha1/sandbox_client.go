@@ -16,10 +16,12 @@ import (
 type SandboxV1alpha1Interface interface {
 	RESTClient() rest.Interface
 	ClusterSandboxClassesGetter
+	ProjectVersionsGetter
 	SandboxesGetter
 	SandboxClaimsGetter
 	SandboxClassesGetter
 	SandboxPoolsGetter
+	WorkspaceDirectoriesGetter
 }
 
 // SandboxV1alpha1Client is used to interact with features provided by the sandbox.omnia group.
@@ -29,6 +31,10 @@ type SandboxV1alpha1Client struct {
 
 func (c *SandboxV1alpha1Client) ClusterSandboxClasses() ClusterSandboxClassInterface {
 	return newClusterSandboxClasses(c)
+}
+
+func (c *SandboxV1alpha1Client) ProjectVersions(namespace string) ProjectVersionInterface {
+	return newProjectVersions(c, namespace)
 }
 
 func (c *SandboxV1alpha1Client) Sandboxes(namespace string) SandboxInterface {
@@ -45,6 +51,10 @@ func (c *SandboxV1alpha1Client) SandboxClasses(namespace string) SandboxClassInt
 
 func (c *SandboxV1alpha1Client) SandboxPools(namespace string) SandboxPoolInterface {
 	return newSandboxPools(c, namespace)
+}
+
+func (c *SandboxV1alpha1Client) WorkspaceDirectories(namespace string) WorkspaceDirectoryInterface {
+	return newWorkspaceDirectories(c, namespace)
 }
 
 // NewForConfig creates a new SandboxV1alpha1Client for the given config.

@@ -41,6 +41,7 @@ type SandboxClaimInterface interface {
 	Acquire(ctx context.Context, sandboxClaimName string, sandboxAcquire *sandboxv1alpha1.SandboxAcquire, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxAcquire, error)
 	Touch(ctx context.Context, sandboxClaimName string, sandboxTouch *sandboxv1alpha1.SandboxTouch, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxTouch, error)
 	Release(ctx context.Context, sandboxClaimName string, sandboxRelease *sandboxv1alpha1.SandboxRelease, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxRelease, error)
+	Sync(ctx context.Context, sandboxClaimName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
 
 	SandboxClaimExpansion
 }
@@ -104,6 +105,21 @@ func (c *sandboxClaims) Release(ctx context.Context, sandboxClaimName string, sa
 		SubResource("release").
 		VersionedParams(&opts, scheme.ParameterCodec).
 		Body(sandboxRelease).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Sync takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *sandboxClaims) Sync(ctx context.Context, sandboxClaimName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxSync, err error) {
+	result = &sandboxv1alpha1.SandboxSync{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("sandboxclaims").
+		Name(sandboxClaimName).
+		SubResource("sync").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxSync).
 		Do(ctx).
 		Into(result)
 	return

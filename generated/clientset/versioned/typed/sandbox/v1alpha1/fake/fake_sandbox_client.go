@@ -19,6 +19,10 @@ func (c *FakeSandboxV1alpha1) ClusterSandboxClasses() v1alpha1.ClusterSandboxCla
 	return newFakeClusterSandboxClasses(c)
 }
 
+func (c *FakeSandboxV1alpha1) ProjectVersions(namespace string) v1alpha1.ProjectVersionInterface {
+	return newFakeProjectVersions(c, namespace)
+}
+
 func (c *FakeSandboxV1alpha1) Sandboxes(namespace string) v1alpha1.SandboxInterface {
 	return newFakeSandboxes(c, namespace)
 }
@@ -33,6 +37,10 @@ func (c *FakeSandboxV1alpha1) SandboxClasses(namespace string) v1alpha1.SandboxC
 
 func (c *FakeSandboxV1alpha1) SandboxPools(namespace string) v1alpha1.SandboxPoolInterface {
 	return newFakeSandboxPools(c, namespace)
+}
+
+func (c *FakeSandboxV1alpha1) WorkspaceDirectories(namespace string) v1alpha1.WorkspaceDirectoryInterface {
+	return newFakeWorkspaceDirectories(c, namespace)
 }
 
 // RESTClient returns a RESTClient that is used to communicate

@@ -78,3 +78,15 @@ func (c *fakeSandboxClaims) Release(ctx context.Context, sandboxClaimName string
 	}
 	return obj.(*v1alpha1.SandboxRelease), err
 }
+
+// Sync takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *fakeSandboxClaims) Sync(ctx context.Context, sandboxClaimName string, sandboxSync *v1alpha1.SandboxSync, opts v1.CreateOptions) (result *v1alpha1.SandboxSync, err error) {
+	emptyResult := &v1alpha1.SandboxSync{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), sandboxClaimName, "sync", c.Namespace(), sandboxSync, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxSync), err
+}

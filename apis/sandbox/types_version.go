@@ -1,0 +1,121 @@
+package sandbox
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+type ProjectVersion struct {
+	metav1.TypeMeta
+	metav1.ObjectMeta
+
+	Spec   ProjectVersionSpec
+	Status ProjectVersionStatus
+}
+
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+type ProjectVersionList struct {
+	metav1.TypeMeta
+	metav1.ListMeta
+
+	Items []ProjectVersion
+}
+
+type PromotionCause string
+
+const (
+	CauseAsked    PromotionCause = "Asked"
+	CauseIdle     PromotionCause = "Idle"
+	CauseReleased PromotionCause = "Released"
+	CauseUndo     PromotionCause = "Undo"
+	CauseRetry    PromotionCause = "Retry"
+)
+
+type ProjectVersionSpec struct {
+	Project     string
+	Number      int64
+	Cause       PromotionCause
+	Volume      WorkspaceVolume
+	ClaimRef    *ClaimReference
+	Directory   string
+	Due         *metav1.MicroTime
+	Of          *VersionReference
+	RequestedBy *RequestedBy
+	Caller      string
+	PromotionOptions
+}
+
+type VersionReference struct {
+	Name string
+	UID  types.UID
+}
+
+type ConflictPolicy string
+
+const (
+	ConflictsRefuse   ConflictPolicy = "Refuse"
+	ConflictsKeepBoth ConflictPolicy = "KeepBoth"
+)
+
+type PromotionOptions struct {
+	Preview   bool
+	Expect    string
+	Conflicts ConflictPolicy
+	Exclude   []string
+}
+
+type PromotionPhase string
+
+const (
+	PromotionWaiting   PromotionPhase = "Waiting"
+	PromotionRunning   PromotionPhase = "Running"
+	PromotionCompleted PromotionPhase = "Completed"
+	PromotionRefused   PromotionPhase = "Refused"
+	PromotionFailed    PromotionPhase = "Failed"
+)
+
+type ProjectVersionStatus struct {
+	Phase      PromotionPhase
+	Reason     string
+	Message    string
+	QueuedAt   *metav1.MicroTime
+	EndedAt    *metav1.MicroTime
+	Digest     string
+	Added      int32
+	Changed    int32
+	Removed    int32
+	Skipped    int32
+	Conflicts  int32
+	Bytes      int64
+	Changes    []ProjectChange
+	Conditions []metav1.Condition
+}
+
+type ProjectChange struct {
+	Path   string
+	Action string
+	Note   string
+}
+
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+type SandboxSync struct {
+	metav1.TypeMeta
+	metav1.ObjectMeta
+
+	Spec   SandboxSyncSpec
+	Status SandboxSyncStatus
+}
+
+type SandboxSyncSpec struct {
+	PromotionOptions
+	Version     string
+	UID         types.UID
+	WaitSeconds *int32
+}
+
+type SandboxSyncStatus struct {
+	Version string
+	ProjectVersionStatus
+	RetryAfterSeconds int32
+}

@@ -1,0 +1,111 @@
+package apiserver
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apiserver/pkg/registry/generic"
+	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
+	"github.com/altairalabs/omnia-sandboxes/registry/records"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+)
+
+// WorkspaceOptions are the options of workspaces, mounts and promotions. The help of their flags describes them.
+type WorkspaceOptions struct {
+	setup.Workspaces
+	MountRoles     string
+	Issuer, JWKS   string
+	MaxDirectories int
+	MaxBytes       resource.QuantityValue
+}
+
+func defaultWorkspaceOptions() WorkspaceOptions {
+	return WorkspaceOptions{
+		MountRoles: mounts.DefaultRoles, MaxDirectories: 10_000, MaxBytes: resource.QuantityValue{Quantity: resource.MustParse("10Gi")},
+		Workspaces: setup.Workspaces{
+			Provision: true, SessionRetention: 168 * time.Hour, VersionsKept: 10, MaxPods: 10, Limits: task.Limits{Files: 200_000, Changes: 20_000},
+			CheckInterval: 4 * time.Minute, // which leaves its pod a minute, so that a link ends a claim within five
+		},
+	}
+}
+
+func (o *WorkspaceOptions) addFlags(fs *pflag.FlagSet) {
+	fs.BoolVar(&o.Provision, "provision-workspace-volumes", o.Provision, "Create the PersistentVolumeClaim of a Workspace with storage when a sandbox first needs it.")
+	fs.StringVar(&o.StorageClass, "workspace-storage-class", o.StorageClass, "StorageClass of those volumes, unless the Workspace names one. If unset, the cluster's default.")
+	fs.BoolVar(&o.ContentScoped, "workspace-content-scoped", o.ContentScoped, "A workspace's content is at its volume's root, and not at <workspace>/<namespace>/. Changing it moves no files.")
+	fs.StringVar(&o.MountRoles, "sandbox-mount-roles", o.MountRoles, "Mount roles that an acquire may declare: a JSON list of {name, path, mustExist, minRole}.")
+	fs.DurationVar(&o.CheckInterval, "mount-check-interval", o.CheckInterval, "How often the directories of declared mounts are checked for links.")
+	fs.StringVar(&o.Issuer, "delegation-issuer", o.Issuer, "Issuer of the delegation tokens that name the user of a declared mount. If unset, the user is the person who calls.")
+	fs.StringVar(&o.JWKS, "delegation-jwks", o.JWKS, "URL of that issuer's keys.")
+	fs.DurationVar(&o.SessionRetention, "session-retention", o.SessionRetention, "How long the record and the files of a session stay after its last claim, where no session-api tells whether it still exists.")
+	fs.IntVar(&o.MaxDirectories, "max-workspace-directories", o.MaxDirectories, "How many WorkspaceDirectories a namespace may have.")
+	fs.IntVar(&o.VersionsKept, "project-versions-kept", o.VersionsKept, "How many promotions of a project can be undone.")
+	fs.Int64Var(&o.Limits.Files, "project-max-files", o.Limits.Files, "How many files a project may have that is copied or compared.")
+	fs.Var(&o.MaxBytes, "project-max-bytes", "How large such a project may be.")
+	fs.Int64Var(&o.Limits.Changes, "promotion-max-files", o.Limits.Changes, "How many files one promotion may change.")
+	fs.IntVar(&o.MaxPods, "max-workspace-pods", o.MaxPods, "How many of the pods that check, remove and promote files may run in the cluster at once.")
+}
+
+func (o *WorkspaceOptions) roles() (mounts.Roles, error) {
+	roles, err := mounts.ParseRoles(o.MountRoles)
+	if err != nil {
+		return nil, fmt.Errorf("reading --sandbox-mount-roles: %w", err)
+	}
+	return roles, nil
+}
+
+func (o *WorkspaceOptions) validate() []error {
+	var errs []error
+	if _, err := o.roles(); err != nil {
+		errs = append(errs, err)
+	}
+	if (o.Issuer == "") != (o.JWKS == "") {
+		errs = append(errs, errors.New("only one of --delegation-issuer and --delegation-jwks is set: give both or neither"))
+	}
+	if keys, err := url.Parse(o.JWKS); o.JWKS != "" && (err != nil || keys.Host == "" || keys.Scheme != "https" && keys.Scheme != "http") {
+		errs = append(errs, fmt.Errorf("--delegation-jwks is %q: give a URL that begins with https:// or http://", o.JWKS))
+	}
+	positive := map[string]bool{
+		"mount-check-interval": o.CheckInterval > 0, "session-retention": o.SessionRetention > 0, "max-workspace-directories": o.MaxDirectories > 0,
+		"project-versions-kept": o.VersionsKept > 0, "project-max-files": o.Limits.Files > 0, "project-max-bytes": o.MaxBytes.Sign() > 0,
+		"promotion-max-files": o.Limits.Changes > 0, "max-workspace-pods": o.MaxPods > 0,
+	}
+	for _, flag := range slices.Sorted(maps.Keys(positive)) {
+		if !positive[flag] {
+			errs = append(errs, fmt.Errorf("--%s must be positive", flag))
+		}
+	}
+	return errs
+}
+
+// forControllers gives what the controllers need of the options.
+func (o *WorkspaceOptions) forControllers() setup.Workspaces {
+	out := o.Workspaces
+	out.Limits.Bytes = o.MaxBytes.Value()
+	return out
+}
+
+// newWorkspaces builds the registries of workspaces, and what else claims need for their mounts.
+func (c *Config) newWorkspaces(getter generic.RESTOptionsGetter, boxes *sandboxes.Storage) (out sandboxclaim.Workspaces, err error) {
+	out.Sandboxes, out.Users = boxes.Find, delegation.New(c.Workspaces.Issuer, c.Workspaces.JWKS, clock.RealClock{})
+	if out.Roles, err = c.Workspaces.roles(); err != nil {
+		return out, err
+	}
+	if out.Directories, err = records.NewDirectories(Scheme, getter, c.Etcd, c.Workspaces.MaxDirectories); err != nil {
+		return out, err
+	}
+	out.Versions, err = records.NewVersions(Scheme, getter, c.Clock)
+	return out, err
+}

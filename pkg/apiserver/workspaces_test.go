@@ -1,0 +1,70 @@
+package apiserver
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	genericapiserver "k8s.io/apiserver/pkg/server"
+	restclient "k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+)
+
+func TestWorkspaceFlags_ThatAreWrong_StopTheServer(t *testing.T) {
+	tests := map[string]string{
+		"--delegation-issuer=omnia":                          "give both or neither",
+		"--delegation-jwks=https://omnia/keys":               "give both or neither",
+		"--delegation-issuer=omnia --delegation-jwks=/keys":  "give a URL that begins with https://",
+		"--delegation-issuer=omnia --delegation-jwks=%":      "give a URL that begins with https://",
+		"--sandbox-mount-roles=project":                      "--sandbox-mount-roles: it must be a JSON list",
+		`--sandbox-mount-roles=[{"name":"a","path":"{id}"}]`: `role "a": path "{id}" reaches or contains the reserved directory`,
+	}
+	for _, flag := range []string{
+		"--mount-check-interval", "--session-retention", "--max-workspace-directories", "--project-versions-kept", "--project-max-files",
+		"--project-max-bytes", "--promotion-max-files", "--max-workspace-pods",
+	} {
+		tests[flag+"=0"] = flag + " must be positive"
+	}
+	for args, says := range tests {
+		o := parsed(t, strings.Fields(args)...)
+		require.NoError(t, o.Complete())
+		assert.ErrorContains(t, o.Validate(), says, args)
+	}
+}
+
+func TestWorkspaceFlags_ReachTheControllers(t *testing.T) {
+	o := parsed(t, "--provision-workspace-volumes=false", "--workspace-storage-class=nfs", "--workspace-content-scoped",
+		"--mount-check-interval=1s", "--session-retention=1h", "--project-versions-kept=2", "--max-workspace-pods=3", "--project-max-files=4",
+		"--promotion-max-files=5", "--project-max-bytes=1Ki", "--delegation-issuer=omnia", "--delegation-jwks=https://omnia/keys")
+	assert.Empty(t, o.Workspaces.validate())
+	assert.Equal(t, setup.Workspaces{
+		StorageClass: "nfs", ContentScoped: true, CheckInterval: time.Second, SessionRetention: time.Hour, VersionsKept: 2, MaxPods: 3,
+		Limits: task.Limits{Files: 4, Changes: 5, Bytes: 1024},
+	}, o.Workspaces.forControllers())
+}
+
+func TestHandlerChain_TheDelegationToken_ReachesTheVerifierAlone(t *testing.T) {
+	config := genericapiserver.NewConfig(Codecs)
+	config.LoopbackClientConfig, config.RequestInfoResolver = &restclient.Config{BearerToken: "own"}, genericapiserver.NewRequestInfoResolver(config)
+	require.NoError(t, parsed(t).ServerRun.ApplyTo(config))
+	var refused error
+	chain := buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		assert.Empty(t, r.Header.Values(v1alpha1.DelegationHeader))
+		_, refused = delegation.New("omnia", "https://omnia.test", clock.RealClock{}).User(r.Context(), delegation.Request{})
+	}), config)
+	r := httptest.NewRequestWithContext(request.WithUser(t.Context(), &user.DefaultInfo{Name: "a"}), http.MethodPost, claimsPath+"/-/acquire", nil)
+	r.Header.Set(v1alpha1.DelegationHeader, "garbled")
+	chain.ServeHTTP(httptest.NewRecorder(), r)
+	assert.ErrorContains(t, refused, "is not a signed JWT")
+}

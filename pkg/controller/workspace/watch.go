@@ -1,0 +1,86 @@
+package workspace
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+const (
+	// workers is how many namespaces are reconciled at once.
+	workers = 4
+	// logTimeout bounds the wait for a kubelet.
+	logTimeout = 10 * time.Second
+	// byKind indexes the workspace pods, which are a few among the pods of all sandboxes.
+	byKind = "kind"
+)
+
+// Add adds the controller to the manager.
+func Add(ctx context.Context, to setup.Clusters) error {
+	core, err := corev1client.NewForConfigAndClient(to.Manager.GetConfig(), to.Manager.GetHTTPClient())
+	if err != nil {
+		return fmt.Errorf("making a client of pods' logs: %w", err)
+	}
+	r := &Reconciler{Clusters: to, log: func(ctx context.Context, pod *corev1.Pod) ([]byte, error) {
+		options := &corev1.PodLogOptions{Container: strings.TrimPrefix(pod.Name, hostobjects.WorkspacePodName("")), LimitBytes: ptr.To[int64](task.MaxDetails)}
+		return core.Pods(pod.Namespace).GetLogs(pod.Name, options).Timeout(logTimeout).MaxRetries(0).DoRaw(ctx)
+	}}
+	host, own := to.Host.Cache, to.Own.Cache
+	if err := errors.Join(addIndex(ctx, to), setup.Fill(ctx, own, &v1alpha1.WorkspaceDirectory{}, &v1alpha1.ProjectVersion{})); err != nil {
+		return err
+	}
+	err = builder.ControllerManagedBy(to.Manager).Named("workspace").WithOptions(to.Options(workers)).
+		WatchesRawSource(watch(own, func(s *v1alpha1.Sandbox) bool {
+			return isChecked(s) || s.Spec.Workspace != nil && s.DeletionTimestamp != nil
+		})).
+		WatchesRawSource(watch(own, func(record *v1alpha1.WorkspaceDirectory) bool { return lifecycle.OnlyFilesLeft(record) })).
+		WatchesRawSource(watch(own, func(*v1alpha1.ProjectVersion) bool { return true })).
+		WatchesRawSource(watch(host, func(pod *corev1.Pod) bool { return hostobjects.IsWorkspacePod(pod) })).
+		WatchesRawSource(watch(host, func(volume *corev1.PersistentVolumeClaim) bool {
+			return volume.Name == lifecycle.VolumeName(volume.Namespace)
+		})).
+		Complete(r)
+	if err != nil {
+		return fmt.Errorf("building the controller of workspaces: %w", err)
+	}
+	return to.Manager.Add(gauges.CountedBy(r.collect))
+}
+
+func addIndex(ctx context.Context, to setup.Clusters) error {
+	return to.Host.Cache.IndexField(ctx, &corev1.Pod{}, byKind, func(pod client.Object) []string {
+		if hostobjects.IsWorkspacePod(pod) {
+			return []string{hostobjects.WorkspacePods}
+		}
+		return nil
+	})
+}
+
+// watch queues the namespace of each object that matters, at each of its events.
+func watch[T any, P interface {
+	*T
+	client.Object
+}](in cache.Cache, matters func(P) bool) source.Source {
+	return setup.Watch(in, P(new(T)), func(_ context.Context, object P) []reconcile.Request {
+		if !matters(object) {
+			return nil
+		}
+		return setup.Named("", object.GetNamespace())
+	}, nil)
+}

@@ -1,0 +1,75 @@
+package hostobjects
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+// PodEnded says whether a pod's containers have ended for good, also by eviction.
+func PodEnded(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
+}
+
+// normalWaits are the reasons with which every container waits while it starts.
+var normalWaits = sets.New("ContainerCreating", "PodInitializing")
+
+// ObservePod returns why a pod is not ready.
+func ObservePod(pod *corev1.Pod) lifecycle.PodObserved {
+	out := lifecycle.PodObserved{Name: pod.Name}
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			out.Unschedulable = c.Message
+		}
+	}
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if c.Ready {
+			continue
+		}
+		if w := c.State.Waiting; w != nil && !normalWaits.Has(w.Reason) {
+			out.WaitingReason, out.WaitingMessage = w.Reason, w.Message
+		}
+		if exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); exit != nil {
+			observeExit(&out, c.Name, exit)
+		}
+	}
+	if out.LastExit == "" && PodEnded(pod) {
+		out.LastExit = fmt.Sprintf("it has ended (%s) %s", pod.Status.Reason, pod.Status.Message)
+	}
+	return out
+}
+
+// observeExit notes how a container ended. Only the init container's termination message is read: the sandbox can write anything into its own.
+func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.ContainerStateTerminated) {
+	which := "container"
+	if container == v1alpha1.PrepareContainer {
+		if exit.ExitCode == 0 {
+			return
+		}
+		var said task.Answer
+		_ = json.Unmarshal([]byte(exit.Message), &said) // if it was killed, it said nothing, and is started again
+		which, out.PrepareReason, out.PrepareFailure = "init container", said.Reason, said.Message
+	}
+	out.LastExit = fmt.Sprintf("its %s ended with exit code %d (%s)", which, exit.ExitCode, exit.Reason)
+}
+
+// AnswerOf says whether a workspace pod has ended, and gives its answer; nil if it was killed. The container's state tells that sooner than the pod's phase.
+func AnswerOf(pod *corev1.Pod) (answer *task.Answer, ended bool) {
+	for _, c := range pod.Status.ContainerStatuses {
+		if exit := c.State.Terminated; exit != nil && WorkspacePodName(c.Name) == pod.Name {
+			if json.Unmarshal([]byte(exit.Message), &answer) != nil {
+				return nil, true
+			}
+			return answer, true
+		}
+	}
+	return nil, PodEnded(pod)
+}

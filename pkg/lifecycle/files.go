@@ -1,0 +1,161 @@
+package lifecycle
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+)
+
+const (
+	// RemovalDelay is for how long directories are gathered, so that one pod removes many.
+	RemovalDelay = 15 * time.Second
+	// previewRetention is for how long a preview can be read.
+	previewRetention = time.Hour
+	// answerRetention is for how long a version stays after its undo or retry has ended, because the caller asks at its URL how that went.
+	answerRetention = time.Minute
+	// retryRetention is for how long work is kept whose promotion before an end did not complete.
+	retryRetention = 168 * time.Hour
+)
+
+// Files is all that owns directories on the workspace volume of one namespace. It decides what happens to them next, and does not change the objects.
+type Files struct {
+	Sandboxes []*v1alpha1.Sandbox
+	Records   []*v1alpha1.WorkspaceDirectory
+	Versions  []*v1alpha1.ProjectVersion
+	// Content is where the workspace's content lies now. A record does not say so itself.
+	Content string
+	Now     time.Time
+}
+
+// Owner is an object that owns a directory.
+type Owner interface {
+	metav1.Object
+	runtime.Object
+}
+
+// Directory is a directory of the volume, and the object that it belongs to.
+type Directory struct {
+	Owner         Owner
+	Content, Path string
+}
+
+// Owned gives the directories that end with their owners. No other directory is ever removed.
+func (f Files) Owned() []Directory {
+	var out []Directory
+	for _, record := range f.Records {
+		if record.Spec.SessionPath != "" {
+			out = append(out, Directory{record, f.Content, record.Spec.SessionPath})
+		}
+	}
+	for _, s := range f.Sandboxes {
+		if HasOwnDirectory(&s.Spec) {
+			out = append(out, Directory{s, s.Spec.Workspace.Content, DirectoryOf(s)})
+		}
+	}
+	for _, version := range f.Versions {
+		if !version.Spec.Preview {
+			out = append(out, Directory{version, version.Spec.Volume.Content, promotionPath(version.UID)})
+		}
+	}
+	return out
+}
+
+func promotionPath(version types.UID) string { return path.Join(task.Promotions, string(version)) }
+
+// Removable gives the directories whose owners were deleted, and which no sandbox and no promotion needs.
+func (f Files) Removable() []Directory {
+	needed := f.Needed()
+	return slices.DeleteFunc(f.Owned(), func(d Directory) bool { return !OnlyFilesLeft(d.Owner) || needed.Has(d.Path) })
+}
+
+// Needed has the directories that a pod may mount, that a promotion has still to read, or that hold work which was not promoted.
+func (f Files) Needed() sets.Set[string] {
+	needed := sets.Set[string]{}
+	for _, s := range f.Sandboxes {
+		if !OnlyFilesLeft(s) {
+			needed.Insert(DirectoryOf(s))
+		}
+	}
+	for _, version := range f.Versions {
+		if !version.Status.Phase.Ended() || f.awaitsRetry(version) {
+			needed.Insert(promotionPath(version.UID), version.Spec.Directory)
+		}
+		if of := version.Spec.Of; of != nil && (!version.Status.Phase.Ended() || f.Now.Sub(version.Status.EndedAt.Time) < answerRetention) {
+			needed.Insert(promotionPath(of.UID))
+		}
+	}
+	return needed.Delete("")
+}
+
+// awaitsRetry says whether a version stands for work that would be lost: it preceded the end of a claim, and neither it nor a later one completed.
+func (f Files) awaitsRetry(version *v1alpha1.ProjectVersion) bool {
+	if version.Spec.Due == nil || !Retriable(version) || version.DeletionTimestamp != nil || f.Now.Sub(version.Status.EndedAt.Time) >= retryRetention {
+		return false
+	}
+	return !slices.ContainsFunc(f.Versions, func(later *v1alpha1.ProjectVersion) bool {
+		return later.Spec.Directory == version.Spec.Directory && later.Spec.Number > version.Spec.Number && later.Status.Phase == v1alpha1.PromotionCompleted
+	})
+}
+
+// RemovalWait is how much longer a removable directory waits for others. That of a session does not wait, because the session's next claim waits for it.
+func RemovalWait(d Directory, now time.Time) time.Duration {
+	left := d.Owner.GetDeletionTimestamp().Add(RemovalDelay).Sub(now)
+	if _, ofSession := d.Owner.(*v1alpha1.WorkspaceDirectory); ofSession || left > RemovalDelay { // the clock that dated the deletion is ahead
+		return 0
+	}
+	return max(left, 0)
+}
+
+// NextPromotions gives each project's promotion whose turn it is, the one that has waited longest first. Those of a project run in the order of their
+// numbers, and a preview after those that were asked for before it.
+func (f Files) NextPromotions() []*v1alpha1.ProjectVersion {
+	waiting := slices.DeleteFunc(slices.Clone(f.Versions), func(v *v1alpha1.ProjectVersion) bool { return v.Status.Phase.Ended() })
+	slices.SortFunc(waiting, byQueuedAt)
+	var next []*v1alpha1.ProjectVersion
+	for _, version := range waiting {
+		switch i := slices.IndexFunc(next, func(v *v1alpha1.ProjectVersion) bool { return v.Spec.Project == version.Spec.Project }); {
+		case i < 0:
+			next = append(next, version)
+		case !version.Spec.Preview && version.Spec.Number < next[i].Spec.Number: // the clocks of two replicas differ
+			next[i] = version
+		}
+	}
+	return next
+}
+
+func byQueuedAt(a, b *v1alpha1.ProjectVersion) int {
+	return cmp.Or(a.Status.QueuedAt.Compare(b.Status.QueuedAt.Time), cmp.Compare(a.Name, b.Name))
+}
+
+// Outdated gives the versions to delete. Of each project, this many stay that can be undone, as many that changed nothing, and as many previews. So the
+// newest always stays, and no number is used twice.
+func (f Files) Outdated(kept int) []*v1alpha1.ProjectVersion {
+	type group struct {
+		project           string
+		preview, undoable bool
+	}
+	ended := slices.DeleteFunc(slices.Clone(f.Versions), func(v *v1alpha1.ProjectVersion) bool { return !v.Status.Phase.Ended() || v.DeletionTimestamp != nil })
+	slices.SortFunc(ended, func(a, b *v1alpha1.ProjectVersion) int {
+		return cmp.Or(cmp.Compare(b.Spec.Number, a.Spec.Number), byQueuedAt(b, a))
+	})
+	needed, counts := f.Needed(), map[group]int{}
+	var outdated []*v1alpha1.ProjectVersion
+	for _, version := range ended {
+		of := group{version.Spec.Project, version.Spec.Preview, Undoable(version)}
+		counts[of]++
+		expired := of.preview && f.Now.Sub(version.Status.EndedAt.Time) >= previewRetention
+		if (counts[of] > kept || expired) && !needed.Has(promotionPath(version.UID)) {
+			outdated = append(outdated, version)
+		}
+	}
+	return outdated
+}

@@ -1,0 +1,168 @@
+package lifecycle
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+)
+
+// PromotionWait is for how long the end of a claim waits for the promotion that precedes it. The promotion goes on after that, and its files stay.
+const PromotionWait = 5 * time.Minute
+
+// WorkOf describes the promotion of a claim's work, but for its cause; false if nothing of it is promoted. The Sandbox may be nil. The directory is
+// taken from the Sandbox, which nobody but the server writes, and not from the claim's status.
+func WorkOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) (v1alpha1.ProjectVersionSpec, bool) {
+	if s == nil || !s.IsFor(claim) || s.Spec.Workspace == nil || s.Spec.Workspace.CopyFrom == "" || !mayHoldWork(claim, s) {
+		return v1alpha1.ProjectVersionSpec{}, false
+	}
+	return v1alpha1.ProjectVersionSpec{
+		Project: claim.Spec.TargetPath, Volume: s.Spec.Workspace.WorkspaceVolume, Directory: DirectoryOf(s),
+		ClaimRef: s.Spec.ClaimRef.DeepCopy(), RequestedBy: claim.Spec.RequestedBy.DeepCopy(),
+	}, v1alpha1.WrittenByAcquire(claim.Status.Conditions)
+}
+
+// mayHoldWork says whether the claim's agent can have worked in a Sandbox's directory. That of a session also holds what was done in an earlier Sandbox.
+func mayHoldWork(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
+	return s.DeletionTimestamp == nil && s.Status.ReadyAt != nil || !HasOwnDirectory(&s.Spec) && claim.Status.BoundAt != nil
+}
+
+// BeforeEnd describes the promotion that precedes what is due for a claim; false if none does (spec/sandboxclaim.md, "Reaping" and "Release at
+// conversation end"). Nobody is there to settle a conflict, so both files are kept.
+func BeforeEnd(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omniav1alpha1.AgentRuntime, expiry Expiry) (v1alpha1.ProjectVersionSpec, bool) {
+	spec, promoted := WorkOf(claim, s)
+	if !promoted || !expiry.Due() || Terminal(claim.Status.Phase) {
+		return spec, false
+	}
+	due := unusedDeadline(claim, runtime)
+	spec.Cause, spec.Conflicts = v1alpha1.CauseIdle, v1alpha1.ConflictsKeepBoth
+	if expiry.Cause == ExpiredRelease {
+		spec.Cause, due = v1alpha1.CauseReleased, releaseDeadline(claim)
+	}
+	spec.Due = &metav1.MicroTime{Time: due.Truncate(time.Microsecond)} // as it is stored, because the promotion is found by it
+	return spec, true
+}
+
+var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// NextVersion builds the ProjectVersion that follows those of its namespace. Its name has its number, so of two that get the same only one is
+// created. A preview has no number, and changes no file.
+func NextVersion(namespace string, spec v1alpha1.ProjectVersionSpec, existing []v1alpha1.ProjectVersion, now time.Time) *v1alpha1.ProjectVersion {
+	version := &v1alpha1.ProjectVersion{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}, Spec: spec}
+	SetProgress(version, Progress{v1alpha1.PromotionWaiting, v1alpha1.ReasonInLine, "it starts as soon as no other promotion of the namespace runs"}, now)
+	version.Status.QueuedAt = &metav1.MicroTime{Time: now}
+	prefix := NamePart(notInName.ReplaceAllString(strings.ToLower(path.Base(spec.Project)), "-"), 40) + "-" + NameDigits(8, spec.Project) + "-"
+	if spec.Preview {
+		version.GenerateName = prefix + "0"
+		return version
+	}
+	var last int64
+	for i := range existing {
+		if existing[i].Spec.Project == spec.Project {
+			last = max(last, existing[i].Spec.Number)
+		}
+	}
+	version.Name, version.Spec.Number, version.Finalizers = prefix+strconv.FormatInt(last+1, 10), last+1, []string{v1alpha1.FinalizerFiles}
+	return version
+}
+
+// Progress is what a ProjectVersion's status should say.
+type Progress struct {
+	Phase           v1alpha1.PromotionPhase
+	Reason, Message string
+}
+
+// SetProgress sets a version's phase, and the condition that says the same.
+func SetProgress(version *v1alpha1.ProjectVersion, to Progress, now time.Time) {
+	status, complete := &version.Status, metav1.ConditionFalse
+	status.Phase, status.Reason, status.Message = to.Phase, to.Reason, clipped(to.Message)
+	if to.Phase.Ended() {
+		status.EndedAt = &metav1.MicroTime{Time: now}
+	}
+	if to.Phase == v1alpha1.PromotionCompleted {
+		complete = metav1.ConditionTrue
+	}
+	apimeta.SetStatusCondition(&status.Conditions, metav1.Condition{
+		Type: v1alpha1.ConditionComplete, Status: complete, Reason: status.Reason, Message: status.Message, LastTransitionTime: metav1.Time{Time: now},
+	})
+}
+
+// maxChangesSize is how many bytes of paths and notes a version lists. An agent chooses them, and the store is shared.
+const maxChangesSize = 32 << 10
+
+// SetAnswer ends a version with what its pod has answered.
+func SetAnswer(version *v1alpha1.ProjectVersion, answer task.Answer, changes []task.Change, now time.Time) {
+	status := &version.Status
+	status.Digest, status.Bytes = answer.Digest, answer.Bytes
+	status.Added, status.Changed, status.Removed, status.Skipped, status.Conflicts = answer.Added, answer.Changed, answer.Removed, answer.Skipped, answer.Conflicts
+	size := 0
+	for _, change := range changes[:min(len(changes), task.MaxChanges)] {
+		if size += len(change.Path) + len(change.Action) + len(change.Note); size <= maxChangesSize {
+			status.Changes = append(status.Changes, v1alpha1.ProjectChange(change))
+		}
+	}
+	SetProgress(version, progressOf(&version.Spec, answer), now)
+}
+
+func progressOf(spec *v1alpha1.ProjectVersionSpec, answer task.Answer) Progress {
+	switch answer.Reason {
+	case "":
+	case task.ReasonConflicts, task.ReasonPlanChanged, task.ReasonTooLarge, task.ReasonProjectNotWritable:
+		return Progress{v1alpha1.PromotionRefused, answer.Reason, answer.Message}
+	case task.ReasonVolumeFull, task.ReasonVolumeNotWritable, task.ReasonFilesGone, task.ReasonAbandoned:
+		return Progress{v1alpha1.PromotionFailed, answer.Reason, answer.Message}
+	default:
+		return Progress{v1alpha1.PromotionFailed, v1alpha1.ReasonFileError, answer.Message}
+	}
+	figures := fmt.Sprintf("%d added, %d changed, %d removed, %d skipped, %d in conflict", answer.Added, answer.Changed, answer.Removed, answer.Skipped, answer.Conflicts)
+	switch {
+	case spec.Preview:
+		return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPreviewed, figures + "; nothing was written"}
+	case answer.Conflicts > 0:
+		figures += fmt.Sprintf(": the project's files stay, so look for *.conflict-%d beside them", spec.Number)
+	}
+	return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPromoted, figures}
+}
+
+// Undoable says whether a version has changed its project.
+func Undoable(version *v1alpha1.ProjectVersion) bool {
+	status := &version.Status
+	return !version.Spec.Preview && status.Phase == v1alpha1.PromotionCompleted && status.Added+status.Changed+status.Removed+status.Conflicts > 0
+}
+
+// Retriable says whether a version was to promote a sandbox's work, and has not.
+func Retriable(version *v1alpha1.ProjectVersion) bool {
+	return !version.Spec.Preview && version.Spec.Directory != "" && version.Status.Phase.Ended() && version.Status.Phase != v1alpha1.PromotionCompleted
+}
+
+// NoteSync writes into a claim's status how a promotion of its work has ended.
+func NoteSync(status *v1alpha1.SandboxClaimStatus, version *v1alpha1.ProjectVersion) {
+	if version.Status.Phase == v1alpha1.PromotionCompleted {
+		status.LastSyncedVersion, status.LastSyncedAt, status.SyncError = version.Name, version.Status.EndedAt.DeepCopy(), ""
+		return
+	}
+	status.SyncError = fmt.Sprintf("%s: %s: %s", version.Name, version.Status.Reason, version.Status.Message)
+}
+
+// PromotionTask is what the pod of a version is to do. One that was deleted is only brought to an end, so that no project stays half done.
+func PromotionTask(version *v1alpha1.ProjectVersion, limits task.Limits) task.Promote {
+	spec := &version.Spec
+	out := task.Promote{
+		Content: spec.Volume.Content, Project: spec.Project, ID: string(version.UID), Number: spec.Number, Directory: spec.Directory, Limits: limits,
+		Preview: spec.Preview, Expect: spec.Expect, KeepBoth: spec.Conflicts == v1alpha1.ConflictsKeepBoth, Exclude: spec.Exclude,
+		FinishOnly: version.DeletionTimestamp != nil,
+	}
+	if spec.Cause == v1alpha1.CauseUndo {
+		out.Undo = string(spec.Of.UID)
+	}
+	return out
+}

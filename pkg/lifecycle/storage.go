@@ -1,0 +1,73 @@
+package lifecycle
+
+import (
+	"fmt"
+	"path"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// VolumeName is the name that Omnia gives the PersistentVolumeClaim of a namespace's workspace content.
+func VolumeName(namespace string) string { return "workspace-" + namespace + "-content" }
+
+// StorageFacts is what decides whether a namespace has a workspace volume.
+type StorageFacts struct {
+	Namespace  string
+	Claim      *corev1.PersistentVolumeClaim // nil if there is none
+	Workspaces omniav1alpha1.WorkspaceList   // all of the cluster
+	Provision  bool                          // --provision-workspace-volumes
+	Scoped     bool                          // --workspace-content-scoped
+}
+
+// Storage is the workspace volume of a namespace, or why it has none.
+type Storage struct {
+	Volume *v1alpha1.WorkspaceVolume
+	// Verdict is for the claims that need the volume, while there is none.
+	Verdict Verdict
+	// CreateFor is the Workspace by whose spec.storage the volume is to be created; nil if it is not.
+	CreateFor *omniav1alpha1.Workspace
+}
+
+// StorageOf decides whether a namespace has a workspace volume, gets one, or never will (spec/sandboxclaim.md, "Phases"). A volume that is not
+// bound is used, because it may wait for its first pod.
+func StorageOf(in StorageFacts) Storage {
+	name := VolumeName(in.Namespace)
+	never := func(why string, args ...any) Storage {
+		return Storage{Verdict: failed(v1alpha1.ReasonNoWorkspaceStorage,
+			fmt.Sprintf("namespace %s has no workspace volume: %s, or create the PersistentVolumeClaim %s there", in.Namespace, fmt.Sprintf(why, args...), name))}
+	}
+	workspace, err := in.Workspaces.OwnerOf(in.Namespace)
+	switch {
+	case err != nil:
+		return AwaitedStorage("%v", err)
+	case in.Claim == nil && workspace == nil:
+		return never("no Workspace owns it. Create one with spec.storage")
+	case in.Claim == nil && !workspace.StorageEnabled():
+		return never("the storage of Workspace %s is disabled. Set its spec.storage.enabled to true", workspace.Name)
+	case in.Claim == nil && !in.Provision:
+		return never("the server creates none. Start it with --provision-workspace-volumes")
+	case in.Claim == nil:
+		out := AwaitedStorage("PersistentVolumeClaim %s is being created", name)
+		out.CreateFor = workspace
+		return out
+	case in.Claim.DeletionTimestamp != nil:
+		return AwaitedStorage("PersistentVolumeClaim %s is being deleted: it goes when no pod uses it", name)
+	case in.Claim.Spec.VolumeName == "" && in.Claim.Spec.StorageClassName == nil:
+		return AwaitedStorage("PersistentVolumeClaim %s has no StorageClass: give the cluster a default one, "+
+			"or set the Workspace's spec.storage.storageClass and delete the PersistentVolumeClaim", name)
+	}
+	volume := &v1alpha1.WorkspaceVolume{ClaimName: name, Shared: slices.Contains(in.Claim.Spec.AccessModes, corev1.ReadWriteMany)}
+	if workspace != nil && !in.Scoped {
+		volume.Content = path.Join(workspace.Name, in.Namespace)
+	}
+	return Storage{Volume: volume}
+}
+
+// AwaitedStorage is a volume that claims wait for, for this reason.
+func AwaitedStorage(format string, args ...any) Storage {
+	return Storage{Verdict: pending(v1alpha1.ReasonWaitingForStorage, fmt.Sprintf(format, args...))}
+}

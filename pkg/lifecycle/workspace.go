@@ -1,0 +1,110 @@
+package lifecycle
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
+)
+
+func hasWorkspace(class *v1alpha1.SandboxClassSpec) bool {
+	return class.Filesystem != nil && class.Filesystem.Workspace != nil
+}
+
+// offered gives the access that a class gives a mount role; false if it does not declare the role. A class that offers scratch takes session too.
+func offered(class *v1alpha1.SandboxClassSpec, role string) (v1alpha1.MountAccess, bool) {
+	for _, mount := range class.Mounts {
+		if mount.Role == roleInClass(role) {
+			return mount.Access, true
+		}
+	}
+	return v1alpha1.MountReadWrite, len(class.Mounts) == 0 && !v1alpha1.IsConfiguredRole(role)
+}
+
+func roleInClass(role string) string {
+	if role == v1alpha1.MountRoleSession {
+		return v1alpha1.MountRoleScratch
+	}
+	return role
+}
+
+func permits(class *v1alpha1.SandboxClassSpec, role string) bool {
+	_, permitted := offered(class, role)
+	return permitted
+}
+
+// workspaceFor is the directory that a claim gets with this class, on a volume that is still to be named; nil if the class has no workspace.
+func workspaceFor(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) *v1alpha1.SandboxWorkspace {
+	if !hasWorkspace(class) {
+		return nil
+	}
+	mount := claim.Spec.Mounted()
+	access, _ := offered(class, mount.Role)
+	out := &v1alpha1.SandboxWorkspace{Role: mount.Role, Path: mount.Path, MustExist: mount.MustExist, ReadOnly: access == v1alpha1.MountReadOnly}
+	if mount.Role == v1alpha1.MountRoleSession {
+		out.Path = mounts.SessionPath(claim.Name)
+	}
+	if !v1alpha1.IsConfiguredRole(mount.Role) {
+		out.CopyFrom = claim.Spec.TargetPath
+	}
+	return out
+}
+
+// DirectoryOf is the directory that a Sandbox mounts, relative to the workspace's content; empty if it has none.
+func DirectoryOf(s *v1alpha1.Sandbox) string {
+	if s.Spec.Workspace == nil {
+		return ""
+	}
+	return cmp.Or(s.Spec.Workspace.Path, path.Join(task.Sandboxes, s.Name))
+}
+
+// SubPathOf is that directory, relative to the volume's root.
+func SubPathOf(s *v1alpha1.Sandbox) string {
+	return path.Join(ptr.Deref(s.Spec.Workspace, v1alpha1.SandboxWorkspace{}).Content, DirectoryOf(s))
+}
+
+// HasOwnDirectory says whether a Sandbox with this spec has a directory that ends with it.
+func HasOwnDirectory(spec *v1alpha1.SandboxSpec) bool {
+	return spec.Workspace != nil && spec.Workspace.Path == ""
+}
+
+// EditsInPlace says whether a Sandbox mounts the directory of a configured role.
+func EditsInPlace(s *v1alpha1.Sandbox) bool {
+	return s.Spec.Workspace != nil && v1alpha1.IsConfiguredRole(s.Spec.Workspace.Role)
+}
+
+// HoldsWork says whether an agent may have left files in a Sandbox's directory that are in no project yet.
+func HoldsWork(s *v1alpha1.Sandbox) bool {
+	return s.Spec.Workspace != nil && !EditsInPlace(s) && s.Spec.ClaimRef != nil && s.Status.ReadyAt != nil
+}
+
+// OnlyFilesLeft says whether an object was deleted, and waits for nothing of this server but the removal of its directory.
+func OnlyFilesLeft(object metav1.Object) bool {
+	finalizers := object.GetFinalizers()
+	return object.GetDeletionTimestamp() != nil && slices.Contains(finalizers, v1alpha1.FinalizerFiles) && !slices.Contains(finalizers, v1alpha1.FinalizerHost)
+}
+
+// nested gives the verdict on a new claim whose directory lies inside or around that of another live claim; false if there is none. Of two such claims
+// that come at once, both are refused.
+func nested(claim *v1alpha1.SandboxClaim, ofNamespace func() []v1alpha1.SandboxClaim) (Verdict, bool) {
+	own := claim.Spec.Mounted().Path
+	if own == "" || claim.Status.Phase != "" {
+		return Verdict{}, false
+	}
+	others := ofNamespace()
+	for i := range others {
+		other := &others[i]
+		if Live(other.Status.Phase, other.DeletionTimestamp != nil) && mounts.Nested(own, other.Spec.Mounted().Path) {
+			return failed(v1alpha1.ReasonInvalidMount,
+				fmt.Sprintf("%s lies inside or around the directory that claim %s mounts: declare it again when that claim has ended", own, other.Name)), true
+		}
+	}
+	return Verdict{}, false
+}

@@ -1,0 +1,141 @@
+package plugin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+)
+
+// actionMarks are those of git status --short.
+var actionMarks = map[string]string{"Added": "A", "Changed": "M", "Removed": "D", "Conflict": "U", "Skipped": "!"}
+
+// flagAdvice says in the plugin's flags what to do about a refused promotion. The server's message names the API's fields.
+var flagAdvice = map[string]string{
+	v1alpha1.ReasonConflicts:   "Add --keep-both to keep both files, or leave them out by --exclude.",
+	v1alpha1.ReasonPlanChanged: "Look at the changes again by --preview.",
+	v1alpha1.ReasonTooLarge:    "Leave large directories out by --exclude.",
+}
+
+// promoteFunc is the client's Sync, Undo or Retry.
+type promoteFunc func(*sandboxclient.Client, context.Context, string, v1alpha1.PromotionOptions, ...sandboxclient.SyncOption) (v1alpha1.SandboxSyncStatus, error)
+
+func (p *plugin) syncCommand() *cobra.Command {
+	return p.promotionCommand((*sandboxclient.Client).Sync, &cobra.Command{
+		Use: "sync CLAIM", Short: "Promote what was changed in a sandbox into its project", ValidArgsFunction: p.complete(p.claimNames),
+	})
+}
+
+func (p *plugin) undoCommand() *cobra.Command {
+	return p.promotionCommand((*sandboxclient.Client).Undo, &cobra.Command{
+		Use: "undo VERSION", Short: "Take a promotion back; kubectl get pver lists them", ValidArgsFunction: p.complete(p.versionNames),
+	})
+}
+
+func (p *plugin) retryVersionCommand() *cobra.Command {
+	return p.promotionCommand((*sandboxclient.Client).Retry, &cobra.Command{
+		Use: "retry-version VERSION", Short: "Try a promotion again that failed or was refused", ValidArgsFunction: p.complete(p.versionNames),
+	})
+}
+
+// promotionCommand adds to a command what sync, undo and retry-version have in common.
+func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobra.Command {
+	var (
+		how      v1alpha1.PromotionOptions
+		keepBoth bool
+		timeout  time.Duration
+	)
+	cmd.Flags().BoolVar(&how.Preview, "preview", false, "Only list what would change")
+	cmd.Flags().StringVar(&how.Expect, "expect", "", "Change nothing unless the changes are still those of the preview with this `DIGEST`")
+	cmd.Flags().BoolVar(&keepBoth, "keep-both", false, "If a file was changed on both sides, keep the project's and put the other beside it")
+	cmd.Flags().StringArrayVar(&how.Exclude, "exclude", nil, "Leave out this `PATH`, or this name at any depth; may be repeated")
+	timeoutFlag(cmd, &timeout)
+	cmd.Long = cmd.Short + ".\n\nEach line is a path: A added, M changed, D removed, U changed on both sides, ! skipped."
+	cmd.Args = arguments(1, 1)
+	cmd.RunE = p.connected(func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("expect") && how.Expect == "" { // a script's empty variable must not promote what nobody has seen
+			return errors.New("--expect is empty: give it the digest that --preview prints")
+		}
+		if keepBoth {
+			how.Conflicts = v1alpha1.ConflictsKeepBoth
+		}
+		progress := p.newProgress()
+		status, err := promote(p.helper(timeout), cmd.Context(), args[0], how, sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
+			progress.show(fmt.Sprintf("%s: %s", s.Phase, printable(cmp.Or(s.Message, s.Version))))
+		}))
+		progress.show("")
+		if status.Phase.Ended() {
+			p.printChanges(status)
+			return p.printOutcome(status, how.Preview)
+		}
+		if cmd.Context().Err() != nil { // exitCode says nothing after Ctrl-C, but the promotion goes on
+			fmt.Fprintln(p.ErrOut, printable(err.Error()))
+		}
+		return err
+	})
+	return cmd
+}
+
+// printChanges prints nothing but one line for each path to stdout.
+func (p *plugin) printChanges(s v1alpha1.SandboxSyncStatus) {
+	for _, change := range s.Changes {
+		path := change.Path
+		if quoted := strconv.Quote(path); quoted != `"`+path+`"` || strings.Contains(path, " ") { // with a space, a name could imitate a note
+			path = quoted
+		}
+		line := cmp.Or(actionMarks[change.Action], "?") + "  " + path
+		if change.Note != "" {
+			line += "  (" + printable(change.Note) + ")"
+		}
+		fmt.Fprintln(p.Out, line)
+	}
+	if more := int(s.Added+s.Changed+s.Removed+s.Skipped+s.Conflicts) - len(s.Changes); more > 0 {
+		fmt.Fprintf(p.ErrOut, "Not listed: %d more.\n", more)
+	}
+}
+
+// printOutcome says what a Completed promotion did, and returns an error for any other.
+func (p *plugin) printOutcome(s v1alpha1.SandboxSyncStatus, preview bool) error {
+	figures := fmt.Sprintf("%d added, %d changed, %d removed, %d skipped, %d in conflict", s.Added, s.Changed, s.Removed, s.Skipped, s.Conflicts)
+	switch {
+	case s.Phase != v1alpha1.PromotionCompleted:
+		return fmt.Errorf("version %s is %s (%s): %s\n%s", s.Version, s.Phase, s.Reason, printable(s.Message),
+			strings.TrimSpace("The project is unchanged. "+flagAdvice[s.Reason]))
+	case !preview && s.Added+s.Changed+s.Removed+s.Conflicts == 0:
+		fmt.Fprintln(p.ErrOut, "Completed: no file had to be changed.")
+	case preview:
+		fmt.Fprintf(p.ErrOut, "Preview: %s.\nTo make exactly these changes, replace --preview by --expect %s\n", figures, printable(s.Digest))
+	default:
+		fmt.Fprintf(p.ErrOut, "Completed: %s.\nTo take it back: kubectl sandbox undo %s -n %s\n", figures, s.Version, p.namespace)
+	}
+	return nil
+}
+
+// printable quotes a text with a character that could control the terminal, forge a line, or reverse the writing direction.
+func printable(text string) string {
+	if !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
+func (p *plugin) versionNames(ctx context.Context) (names []string, err error) {
+	var versions v1alpha1.ProjectVersionList
+	err = p.objects.List(ctx, &versions, client.InNamespace(p.namespace))
+	for i := range versions.Items {
+		if !versions.Items[i].Spec.Preview {
+			names = append(names, versions.Items[i].Name)
+		}
+	}
+	return names, err
+}

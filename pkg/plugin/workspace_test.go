@@ -1,0 +1,141 @@
+package plugin
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+)
+
+type versions struct {
+	sandboxv1alpha1.ProjectVersionInterface
+	world *world
+}
+
+func (w *world) RESTClient() rest.Interface { return nil }
+
+func (w *world) ProjectVersions(string) sandboxv1alpha1.ProjectVersionInterface {
+	return versions{world: w}
+}
+
+func (w *world) Sync(_ context.Context, name string, body *v1alpha1.SandboxSync, _ metav1.CreateOptions) (*v1alpha1.SandboxSync, error) {
+	return w.promote("sync", name, body)
+}
+
+func (v versions) Undo(_ context.Context, name string, body *v1alpha1.SandboxSync, _ metav1.CreateOptions) (*v1alpha1.SandboxSync, error) {
+	return v.world.promote("undo", name, body)
+}
+
+func (v versions) Retry(_ context.Context, name string, body *v1alpha1.SandboxSync, _ metav1.CreateOptions) (*v1alpha1.SandboxSync, error) {
+	return v.world.promote("retry", name, body)
+}
+
+func (w *world) promote(action, name string, body *v1alpha1.SandboxSync) (*v1alpha1.SandboxSync, error) {
+	body.Status = v1alpha1.SandboxSyncStatus{Version: "shop-2", ProjectVersionStatus: w.promoted}
+	return body, w.call(action, name, fmt.Sprint(body.Spec.PromotionOptions))
+}
+
+func TestWorkspaceCommands(t *testing.T) {
+	const plain, use = " {false   []}", "; touch a; kubectl exec --container=sandbox --stdin box-0 -- ls; release my-agent-"
+	ends := func(phase v1alpha1.PromotionPhase, reason string) func(*world) {
+		return func(w *world) { w.promoted.Phase, w.promoted.Reason, w.promoted.Message = phase, reason, "a\nb" }
+	}
+	for line, tt := range map[string]struct {
+		change      func(*world)
+		code        int
+		calls, says string
+	}{
+		"run --mount project=a=b -- ls": {asIs, 0, "acquire my-agent shell/default project=a=b" + use, "^$"},
+		"run --mount session -- ls":     {asIs, 0, "acquire my-agent shell/default session=" + use, "^$"},
+		"run --mount project":           {asIs, 1, "", "write --mount as ROLE=ID"},
+		"run --mount=":                  {asIs, 1, "", "write --mount as ROLE=ID"},
+		"sync a":                        {asIs, 0, "sync a" + plain, `^M  main.go\nCompleted: 0 added, 1 changed.*\n.*undo shop-2 -n agents\n$`},
+		"sync a --preview":              {asIs, 0, "sync a {true   []}", `^M  main.go\nPreview: .*\n.*--expect 9f\n$`},
+		"sync a --expect=":              {asIs, 1, "", "--expect is empty"},
+		"sync many":                     {func(w *world) { w.promoted.Added = 300 }, 0, "sync many" + plain, "Not listed: 300 more"},
+		"sync same":                     {func(w *world) { w.promoted.Changed = 0 }, 0, "sync same" + plain, "no file had to be changed"},
+		"sync both":                     {ends("Refused", "Conflicts"), 1, "sync both" + plain, `^M  main.go\nerror: .*Refused \(Conflicts\): "a\\nb"\n.*--keep-both`},
+		"retry-version v":               {ends("Failed", "VolumeFull"), 1, "retry v" + plain, `Failed \(VolumeFull\).*\nThe project is unchanged.\n$`},
+		"undo lost":                     {fails("undo", io.EOF), 1, "undo lost" + plain, "may have begun"},
+		"undo pver/v":                   {asIs, 1, "", "without its kind"},
+
+		"undo v --expect 9f --keep-both --exclude a,b --exclude c": {asIs, 0, "undo v {false 9f KeepBoth [a,b c]}", "Completed"},
+		"sync interrupted": {func(w *world) {
+			w.promoted.Phase, w.answers["sync"] = "Running", func() error { w.interrupt(); return nil }
+		}, 130, "sync interrupted" + plain, `^Running: shop-2\n.*kubectl get pver shop-2 -n agents`},
+		"__complete undo s": {func(w *world) {
+			preview := &v1alpha1.ProjectVersion{ObjectMeta: named("shop-0")}
+			preview.Spec.Preview = true
+			w.others = append(w.others, preview, &v1alpha1.ProjectVersion{ObjectMeta: named("shop-1")})
+		}, 0, "", "^shop-1\n:"},
+	} {
+		t.Run(line, func(t *testing.T) {
+			w := newWorld(t)
+			w.promoted = v1alpha1.ProjectVersionStatus{Phase: "Completed", Digest: "9f", Changed: 1,
+				Changes: []v1alpha1.ProjectChange{{Path: "main.go", Action: "Changed"}}}
+			tt.change(w)
+			code, out := w.run(line)
+			assert.Equal(t, tt.code, code)
+			assert.Equal(t, tt.calls, w.calls())
+			assert.Regexp(t, tt.says, out)
+		})
+	}
+}
+
+func TestSync_HostileNames_AreQuoted(t *testing.T) {
+	w := newWorld(t)
+	w.promoted = v1alpha1.ProjectVersionStatus{Phase: "Completed", Changes: []v1alpha1.ProjectChange{
+		{Action: "Conflict", Path: "a\nD  b"}, {Action: "Added", Path: "\u202eog.sh"}, {Action: "Removed", Path: "größe"},
+		{Action: "Changed", Path: "x  (harmless)"}, {Action: "Skipped", Path: "\x1b[2J", Note: "to \x9b"}, {Action: "\a", Path: "y"},
+	}}
+	_, out := w.run("sync a")
+	assert.Contains(t, out, `U  "a\nD  b"
+A  "\u202eog.sh"
+D  größe
+M  "x  (harmless)"
+!  "\x1b[2J"  ("to \x9b")
+?  y
+`)
+}
+
+func TestRetry_ClaimWithMount_KeepsItsDirectory(t *testing.T) {
+	const acquire, trial = "acquire my-agent shell/first", "dry-run my-agent shell/first project=shop mustExist"
+	const declared = trial + "; delete a; " + acquire + " project=shop"
+	twice := func(w *world) { w.claim.Status.Replaces = "earlier" }
+	for name, tt := range map[string]struct {
+		change      func(*world)
+		dryRun      metav1.StatusReason
+		calls, says string
+	}{
+		"failed once: the server replaces it": {asIs, "", acquire + " mustExist", "^claim a is Bound"},
+		"failed twice: declared again":        {twice, v1alpha1.StatusReasonSandboxFailed, declared, `in your name.\nclaim a is Bound`},
+		"another user's directory: left":      {twice, v1alpha1.StatusReasonDeclarationMismatch, trial, `left as it is.*\n.*delete sbclaim a -n agents\n$`},
+		"the person may not declare: left":    {twice, v1alpha1.StatusReasonDelegationRefused, trial, "left as it is"},
+		"its mount was refused: declared again": {func(w *world) {
+			w.claim.Status.Conditions = append(w.claim.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonMountNotFound})
+		}, v1alpha1.StatusReasonSandboxFailed, declared, "is Bound"},
+		"a session workspace failed twice: asked for plainly": {func(w *world) {
+			twice(w)
+			w.claim.Spec.Mounts, w.claim.Spec.DeclaredBy = []v1alpha1.SandboxMount{{Role: "session"}}, ""
+		}, "", "delete a; " + acquire, "^claim a is Bound"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			failed(w)
+			w.claim.Spec.Mounts, w.claim.Spec.DeclaredBy = []v1alpha1.SandboxMount{{Role: "project", ID: "shop", Path: "p/shop/u"}}, "u"
+			fails("dry-run", refusal.New(tt.dryRun, "a", "no"))(w)
+			tt.change(w)
+			_, out := w.run("retry a")
+			assert.Equal(t, tt.calls, w.calls())
+			assert.Regexp(t, tt.says, out)
+		})
+	}
+}

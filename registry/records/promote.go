@@ -1,0 +1,212 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/apiserver/pkg/audit"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/apiserver/pkg/util/dryrun"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/registry/watching"
+)
+
+const (
+	// maxInLine is how many promotions of a namespace may wait, and maxVersions how many ProjectVersions it may have, before no more can be asked for.
+	// Those that precede the end of a claim are made all the same.
+	maxInLine, maxVersions = 50, 2000
+
+	// auditVersion is the audit annotation that names the ProjectVersion of a request.
+	auditVersion = "sandbox.omnia/project-version"
+)
+
+// Source is the claim or the version that the URL of a sync, an undo or a retry names.
+type Source struct {
+	UID types.UID
+	// Describe gives what a new promotion of it is, or refuses one.
+	Describe func() (v1alpha1.ProjectVersionSpec, error)
+}
+
+// SourceFinder reads the source of this name, if the caller may use it. uid must be its UID, unless it is empty.
+type SourceFinder func(ctx context.Context, name string, uid types.UID) (Source, error)
+
+// PromoteREST serves a subresource that starts a promotion and waits for its end.
+type PromoteREST struct {
+	versions *Versions
+	find     SourceFinder
+}
+
+// Action gives the subresource that promotes such sources.
+func (v *Versions) Action(find SourceFinder) *PromoteREST { return &PromoteREST{v, find} }
+
+var _ rest.NamedCreater = &PromoteREST{}
+
+func (*PromoteREST) New() runtime.Object { return &sandbox.SandboxSync{} }
+
+func (*PromoteREST) Destroy() {} // the main resource destroys the store
+
+func (r *PromoteREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
+	body, err := checkBody(ctx, name, obj, admit)
+	if err != nil {
+		return nil, err
+	}
+	source, err := r.find(ctx, name, body.Spec.UID)
+	if err != nil {
+		return nil, err
+	}
+	var version *sandbox.ProjectVersion
+	if body.Spec.Version == "" {
+		version, err = r.versions.start(ctx, source, &body.Spec.PromotionOptions, options)
+	} else {
+		version, err = r.versions.startedFrom(ctx, source, body.Spec.Version)
+	}
+	if err != nil {
+		return nil, err
+	}
+	audit.AddAuditAnnotation(ctx, auditVersion, version.Name)
+	if seconds := min(ptr.Deref(body.Spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds); seconds > 0 && !dryrun.IsDryRun(options.DryRun) {
+		version = r.versions.await(ctx, version, time.Duration(seconds)*time.Second)
+	}
+	body.ManagedFields, body.Status = nil, sandbox.SandboxSyncStatus{Version: version.Name, ProjectVersionStatus: version.Status}
+	if version.Status.EndedAt == nil {
+		body.Status.RetryAfterSeconds = 1
+	}
+	return body, nil
+}
+
+// checkBody validates the body, and then sends it through admission.
+func checkBody(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc) (*sandbox.SandboxSync, error) {
+	body, ok := obj.(*sandbox.SandboxSync)
+	if !ok {
+		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxSync", obj))
+	}
+	if err := refusal.OtherName("SandboxSync", body.Name, name); err != nil {
+		return nil, err
+	}
+	if errs := validation.ValidateSandboxSync(body); len(errs) > 0 {
+		return nil, apierrors.NewInvalid(sandbox.Kind("SandboxSync"), name, errs)
+	}
+	if admit == nil {
+		return body, nil
+	}
+	return body, admit(ctx, body.DeepCopyObject())
+}
+
+// start creates the project's next version. If another takes its number first, it takes the next.
+func (v *Versions) start(ctx context.Context, source Source, how *sandbox.PromotionOptions, options *metav1.CreateOptions) (*sandbox.ProjectVersion, error) {
+	spec, err := source.Describe()
+	if err != nil {
+		return nil, err
+	}
+	spec.Preview, spec.Expect, spec.Conflicts = how.Preview, how.Expect, cmp.Or(v1alpha1.ConflictPolicy(how.Conflicts), v1alpha1.ConflictsRefuse)
+	if len(how.Exclude) > 0 {
+		spec.Exclude = how.Exclude
+	}
+	if caller, ok := request.UserFrom(ctx); ok {
+		spec.Caller = caller.GetName()
+	}
+	for ctx = v.own(ctx); ; {
+		existing, err := v.listIfRoom(ctx)
+		if err != nil {
+			return nil, err
+		}
+		next, hub := lifecycle.NextVersion(request.NamespaceValue(ctx), spec, existing, v.clock.Now()), &sandbox.ProjectVersion{}
+		if err := v1alpha1.Convert_v1alpha1_ProjectVersion_To_sandbox_ProjectVersion(next, hub, nil); err != nil {
+			return nil, fmt.Errorf("converting a ProjectVersion: %w", err)
+		}
+		created, err := v.Create(ctx, hub, rest.ValidateAllObjectFunc, options)
+		if err == nil {
+			return created.(*sandbox.ProjectVersion), nil
+		}
+		if taken := func(other v1alpha1.ProjectVersion) bool { return other.Name == hub.Name }; !apierrors.IsAlreadyExists(err) || slices.ContainsFunc(existing, taken) {
+			return nil, err
+		}
+	}
+}
+
+// listIfRoom lists the namespace's versions, unless it may have no more.
+func (v *Versions) listIfRoom(ctx context.Context) ([]v1alpha1.ProjectVersion, error) {
+	obj, err := v.List(ctx, &internalversion.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	var all v1alpha1.ProjectVersionList
+	if err := v1alpha1.Convert_sandbox_ProjectVersionList_To_v1alpha1_ProjectVersionList(obj.(*sandbox.ProjectVersionList), &all, nil); err != nil {
+		return nil, fmt.Errorf("converting ProjectVersions: %w", err)
+	}
+	inLine := 0
+	for i := range all.Items {
+		if !all.Items[i].Status.Phase.Ended() {
+			inLine++
+		}
+	}
+	if inLine >= maxInLine || len(all.Items) >= maxVersions {
+		return nil, refuse(v1alpha1.StatusReasonMaxPromotions, "", "the namespace has %d ProjectVersions (at most %d), of which %d wait (at most %d): "+
+			"try again later; kubectl get pver says what they wait for, and which can be deleted", len(all.Items), maxVersions, inLine, maxInLine)
+	}
+	return all.Items, nil
+}
+
+// startedFrom reads a version that an earlier call has started. One of another source does not exist for the caller, who may have no right to read it.
+func (v *Versions) startedFrom(ctx context.Context, source Source, name string) (*sandbox.ProjectVersion, error) {
+	version, err := v.get(ctx, name)
+	if err == nil && claimOf(version).UID != source.UID && ptr.Deref(version.Spec.Of, sandbox.VersionReference{}).UID != source.UID {
+		return nil, apierrors.NewNotFound(v.DefaultQualifiedResource, name)
+	}
+	return version, err
+}
+
+// await gives the version when it has ended, or as it was last seen if the call may wait no longer. It never fails, because the caller must learn the name
+// of what it has started.
+func (v *Versions) await(ctx context.Context, version *sandbox.ProjectVersion, longest time.Duration) *sandbox.ProjectVersion {
+	if version.Status.EndedAt != nil || !v.waiting.Take(version.Namespace) {
+		return version
+	}
+	defer v.waiting.Return(version.Namespace)
+	events, err := watching.Objects(v, fields.OneTermEqualSelector("metadata.name", version.Name)).WatchWithContext(v.own(ctx), metav1.ListOptions{ResourceVersion: "0"})
+	if err != nil {
+		return version
+	}
+	defer watching.Stop(events)
+	timer := v.clock.NewTimer(longest)
+	defer timer.Stop()
+	for version.Status.EndedAt == nil {
+		select {
+		case event := <-events.ResultChan(): // it is closed when ctx ends
+			changed, ok := event.Object.(*sandbox.ProjectVersion)
+			if !ok || changed.UID != version.UID || event.Type == watch.Deleted {
+				return version
+			}
+			version = changed
+		case <-timer.C():
+			return version
+		case <-v.closing:
+			return version
+		}
+	}
+	return version
+}
+
+// refuse makes a refusal about a ProjectVersion.
+func refuse(reason metav1.StatusReason, name, format string, args ...any) error {
+	err := refusal.New(reason, name, format, args...)
+	err.ErrStatus.Details.Kind = versionKind.plural
+	return err
+}

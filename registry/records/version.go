@@ -1,0 +1,89 @@
+package records
+
+import (
+	"context"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/registry/generic"
+	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+)
+
+var versionKind = kind[*sandbox.ProjectVersion]{
+	plural: "projectversions", singular: "projectversion", shortName: "pver",
+	newObject: func() *sandbox.ProjectVersion { return &sandbox.ProjectVersion{} },
+	newList:   func() runtime.Object { return &sandbox.ProjectVersionList{} },
+	parts: func(v *sandbox.ProjectVersion) (*metav1.ObjectMeta, any, any) {
+		return &v.ObjectMeta, &v.Spec, &v.Status
+	},
+	validateUpdate: validation.ValidateProjectVersionUpdate,
+	instead:        "promote by sandboxclaims/{name}/sync, or by the undo or retry of a version",
+	selectable: func(v *sandbox.ProjectVersion) fields.Set {
+		return fields.Set{"spec.project": v.Spec.Project, "spec.claimRef.name": claimOf(v).Name, "status.phase": string(v.Status.Phase)}
+	},
+	columns: []metav1.TableColumnDefinition{
+		{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
+		{Name: "Project", Type: "string", Description: "The project's directory."},
+		{Name: "Cause", Type: "string", Description: "Asked, Idle, Released, Undo or Retry; Preview if it only tells what would change."},
+		{Name: "Phase", Type: "string", Description: "Waiting, Running, Completed, Refused or Failed."},
+		{Name: "Reason", Type: "string", Description: "What it waits for, or how it ended."},
+		{Name: "Added", Type: "integer", Description: "How many files are new."},
+		{Name: "Changed", Type: "integer", Description: "How many files are replaced."},
+		{Name: "Removed", Type: "integer", Description: "How many files are taken away."},
+		{Name: "Conflicts", Type: "integer", Description: "How many files were changed on both sides."},
+		{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
+		{Name: "Claim", Type: "string", Priority: 1, Description: "The claim whose work it promotes."},
+		{Name: "Message", Type: "string", Priority: 1, Description: "What happened, and what to do."},
+	},
+	cells: func(v *sandbox.ProjectVersion, age string) []any {
+		status, cause := &v.Status, string(v.Spec.Cause)
+		if v.Spec.Preview {
+			cause = "Preview"
+		}
+		return []any{
+			v.Name, v.Spec.Project, cause, printing.Phase(string(status.Phase), v.DeletionTimestamp), status.Reason,
+			status.Added, status.Changed, status.Removed, status.Conflicts, age, claimOf(v).Name, status.Message,
+		}
+	},
+}
+
+func claimOf(v *sandbox.ProjectVersion) sandbox.ClaimReference {
+	return ptr.Deref(v.Spec.ClaimRef, sandbox.ClaimReference{})
+}
+
+// maxWaiting is how many calls may wait for a promotion in one replica. Further ones are told when to ask again.
+const maxWaiting = 40
+
+// Versions serves ProjectVersions, and creates them for the actions.
+type Versions struct {
+	*REST
+	clock   clock.Clock
+	waiting *fairshare.Limit[string] // by namespace
+	closing chan struct{}
+}
+
+func NewVersions(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, clock clock.Clock) (*Versions, error) {
+	served, err := newREST(scheme, getter, versionKind)
+	if err != nil {
+		return nil, err
+	}
+	return &Versions{served, clock, fairshare.New[string](maxWaiting), make(chan struct{})}, nil
+}
+
+// Close ends every wait, so that its caller asks another replica. It is called once.
+func (v *Versions) Close() { close(v.closing) }
+
+func (v *Versions) get(ctx context.Context, name string) (*sandbox.ProjectVersion, error) {
+	obj, err := v.Get(v.own(ctx), name, &metav1.GetOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return obj.(*sandbox.ProjectVersion), nil
+}
