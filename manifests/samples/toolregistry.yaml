@@ -11,3 +11,9 @@ spec:
         kind: ClusterSandboxClass
         name: shell-small
       maxInstances: 2
+    - name: notes
+      classRef:
+        kind: ClusterSandboxClass
+        name: shell-workspace
+      # Its directory belongs to the conversation, and outlives each sandbox.
+      workspace: session

@@ -14,7 +14,7 @@ import (
 
 // usePlugin builds kubectl sandbox beside the cluster's kubectl, and does what the README begins with.
 func usePlugin(ctx context.Context, s *story, c *framework.Cluster) error {
-	if err := errors.Join(image.Compile(ctx, c.Root, "./cmd/kubectl-sandbox", c.Info.Bin("kubectl-sandbox")), c.LoadToolImages(ctx)); err != nil {
+	if err := errors.Join(image.Compile(ctx, c.Root, "./cmd/kubectl-sandbox", c.Info.Bin("kubectl-sandbox")), c.LoadBusyboxImage(ctx)); err != nil {
 		return err
 	}
 	for _, line := range []string{"sandbox init --image " + framework.BusyboxImage + " --apply", "sandbox run -- echo hello"} {

@@ -37,6 +37,7 @@ func show(ctx context.Context, out io.Writer) error {
 		{"An agent's pod gets a sandbox and works in it", playAgent},
 		{"A pool keeps sandboxes ready: the agent of the next conversation gets one at once", fillPool},
 		{"The same by hand, twice: one handle is one sandbox", acquireByHand},
+		{"A sandbox ends, and the next one of its conversation finds its file again", findFileAgain},
 		{"A person gets a shell in an image that knows nothing of sandboxes", usePlugin},
 		{"What a person sees", look},
 		{"Somebody else's ServiceAccount asks for the same sandbox", refuseStranger},
@@ -134,7 +135,7 @@ func acquire(ctx context.Context, c *framework.Cluster, kubeconfig string) (*v1a
 
 func look(ctx context.Context, s *story, c *framework.Cluster) error {
 	for _, args := range [][]string{
-		{"get", "sbclaim,sbx,sbp", "--namespace", namespace},
+		{"get", "sbclaim,sbx,sbp,wsdir", "--namespace", namespace},
 		{"get", "csbc"},
 		{"get", "pods,services,endpointslices,networkpolicies", "--namespace", namespace},
 	} {
