@@ -51,6 +51,7 @@ func parse(args []string) (*options, error) {
 	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "a cluster that serves the group already; empty means the local cluster, with a server of the benchmark's own")
 	flags.StringVar(&o.Image, "image", "", "with -kubeconfig, an image for sandboxes that the cluster can pull: it answers GET /healthz on port 8080, as user 65532")
 	flags.StringVar(&o.out, "out", "bench-results", "folder that gets the results: results.json, results.txt, results.md and report.html")
+	flags.IntVar(&o.ProjectFiles, "project-files", scenario.LargestProject, "how many files of 52 KiB the scenario project has")
 	sizes := flags.String("sizes", "", "how many claims stand, ever more, with commas between; empty means 100,300, and 100,1000,5000 with -full")
 	only := flags.String("only", "", "scenarios to play, with commas between; empty means all of "+strings.Join(scenario.IDs(), ","))
 	if err := flags.Parse(args); err != nil {
@@ -64,6 +65,9 @@ func parse(args []string) (*options, error) {
 	}
 	if o.Kubeconfig != "" && o.Image == "" {
 		return nil, errors.New("-kubeconfig needs -image: name a sandbox image that the cluster can pull")
+	}
+	if o.ProjectFiles < 1 || o.ProjectFiles > scenario.LargestProject {
+		return nil, fmt.Errorf("-project-files=%d: give a number from 1 to %d", o.ProjectFiles, scenario.LargestProject)
 	}
 	var err error
 	if o.Sizes, err = growing(*sizes); err != nil {

@@ -16,6 +16,7 @@ func TestParse_Refusals(t *testing.T) {
 		{[]string{"bound"}, `"bound" is no flag`},
 		{[]string{"-sizes=300,100"}, "each larger than the one before"},
 		{[]string{"-sizes=100,many"}, "write numbers of claims"},
+		{[]string{"-project-files=200001"}, "give a number from 1 to 200000"},
 		{[]string{"-fast"}, "flag provided but not defined"},
 	} {
 		if _, err := parse(tc.args); err == nil || !strings.Contains(err.Error(), tc.want) {

@@ -23,6 +23,8 @@ type Bench struct {
 	image   string // of sandboxes; empty means the sample's
 	found   []place
 	anyNode bool // sandboxes run wherever the cluster places them
+
+	projectFiles int
 }
 
 // Options say where and how long to measure.
@@ -32,6 +34,8 @@ type Options struct {
 	// Sizes are how many claims stand when the serial ones are measured again, the first being what the others are held against;
 	// empty means 100 and 300, or 100, 1,000 and 5,000 in the long form.
 	Sizes []int
+	// ProjectFiles is how many files the large project has.
+	ProjectFiles int
 	// Kubeconfig leads to a cluster that serves the group already; empty means the local cluster, with servers of its own.
 	Kubeconfig string
 	// Image is the sandboxes' on another cluster: it answers GET /healthz on port 8080. Empty means the sample sandbox's.
@@ -42,7 +46,7 @@ type Options struct {
 
 // Open connects to the cluster, and on the local one starts a server. Close ends it.
 func Open(ctx context.Context, options Options) (*Bench, error) {
-	b := &Bench{full: options.Full, given: options.Sizes, said: options.Said, image: options.Image}
+	b := &Bench{full: options.Full, given: options.Sizes, said: options.Said, image: options.Image, projectFiles: options.ProjectFiles}
 	var err error
 	if options.Kubeconfig != "" {
 		if b.Cluster, err = framework.Connect(options.Kubeconfig); err != nil {

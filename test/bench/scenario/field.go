@@ -34,6 +34,9 @@ const (
 	onNoNode  = "nowhere"
 	withTools = "tools" // on the real node
 
+	// These have a workspace, and the last one begins as a copy of the project.
+	workspaceOnFake, workspaceOnReal, withProject = "fake-workspace", "real-workspace", "project"
+
 	// buildersAtOnce is how many bare sandboxes are being created at once, as many as the controller works on: two hundred at once
 	// would time out in kube-apiserver, which allocates their Services' addresses one after the other.
 	buildersAtOnce = 8
@@ -95,7 +98,9 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 	}
 	for name, class := range map[string]*framework.ClassWrapper{
 		onFake: framework.MakeClass(onFake).OnFakeNodes(), onReal: framework.MakeClass(onReal).OnRealNodes(), onNoNode: nowhere,
-		withTools: framework.MakeClass(withTools).OnRealNodes().With(func(s *v1alpha1.SandboxClassSpec) { s.ToolServer = &v1alpha1.ToolServer{} }),
+		withTools:       framework.MakeClass(withTools).OnRealNodes().With(func(s *v1alpha1.SandboxClassSpec) { s.ToolServer = &v1alpha1.ToolServer{} }),
+		workspaceOnFake: framework.MakeClass(workspaceOnFake).OnFakeNodes().Workspace(),
+		workspaceOnReal: framework.MakeClass(workspaceOnReal).OnRealNodes().Workspace(),
 	} {
 		registry.SandboxOf(name, v1alpha1.SandboxClassKind, name).MaxInstances(unlimited)
 		if f.image != "" {
@@ -108,7 +113,7 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 		f.classes[name] = &made.Spec
 		objects = append(objects, made)
 	}
-	objects = append(objects, registry.Obj())
+	objects = append(objects, registry.SandboxOf(withProject, v1alpha1.SandboxClassKind, workspaceOnReal).TargetPath(project).Obj())
 	objects = append(objects, allowed(f.namespace, runtimeName+"-facade",
 		rbacv1.PolicyRule{APIGroups: []string{v1alpha1.SchemeGroupVersion.Group}, Resources: []string{"sandboxclaims"}, Verbs: []string{"get"}},
 		rbacv1.PolicyRule{APIGroups: []string{v1alpha1.SchemeGroupVersion.Group}, Resources: []string{"sandboxclaims/status"}, Verbs: []string{"patch"}})...)

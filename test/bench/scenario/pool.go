@@ -23,7 +23,7 @@ const (
 	settlePause = 200 * time.Millisecond
 )
 
-// pool is a SandboxPool or the peer's SandboxWarmPool, whose fields for their sizes have the same names. It is the only pool of its namespace.
+// pool is a SandboxPool or the peer's SandboxWarmPool, whose fields for their sizes have the same names.
 type pool struct {
 	*Bench
 	object *unstructured.Unstructured
@@ -38,8 +38,10 @@ func newObject(kind schema.GroupVersionKind, namespace, name string, spec map[st
 }
 
 // makePool creates an empty pool of the field's runtime.
-func (f *field) makePool(ctx context.Context) (pool, error) {
-	made := framework.MakePool(f.namespace, f.runtime, f.place(), 0)
+func (f *field) makePool(ctx context.Context) (pool, error) { return f.makePoolOf(ctx, f.place()) }
+
+func (f *field) makePoolOf(ctx context.Context, sandbox string) (pool, error) {
+	made := framework.MakePool(f.namespace, f.runtime, sandbox, 0)
 	kind := v1alpha1.SchemeGroupVersion.WithKind(v1alpha1.SandboxPoolKind)
 	return pool{f.Bench, newObject(kind, made.Namespace, made.Name, nil)}, f.Client.Create(ctx, made)
 }
@@ -48,8 +50,8 @@ func (p pool) scale(ctx context.Context, replicas int) error {
 	return p.Client.Patch(ctx, p.object, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas)))
 }
 
-// settle scales the pool, and waits until this many sandboxes stand free, and the namespace has no others than those in use.
-func (p pool) settle(ctx context.Context, free, inUse int) error {
+// settle scales the pool, and waits until this many sandboxes stand free, and the namespace has just so many others.
+func (p pool) settle(ctx context.Context, free, others int) error {
 	if err := p.scale(ctx, free); err != nil {
 		return fmt.Errorf("scaling a %s: %w", p.object.GetKind(), err)
 	}
@@ -60,7 +62,7 @@ func (p pool) settle(ctx context.Context, free, inUse int) error {
 		if ready, _, err := unstructured.NestedInt64(p.object.Object, "status", "readyReplicas"); int(ready) != free {
 			return false, err
 		}
-		return p.has(ctx, free+inUse)
+		return p.has(ctx, free+others)
 	})
 	if err != nil {
 		return fmt.Errorf("waiting for a %s of %d, whose status is %v: %w", p.object.GetKind(), free, p.object.Object["status"], err)

@@ -21,6 +21,8 @@ type Scenario struct {
 	About string
 	// own says that it needs servers that the benchmark itself runs: it ends them, or goes past the aggregator.
 	own bool
+	// realNode says that it needs the local cluster's real node too.
+	realNode bool
 	// full says that only the long form plays it, unless it is asked for by its ID.
 	full bool
 	// play measures.
@@ -38,7 +40,13 @@ func All() []Scenario {
 		{ID: "peer", About: "cold and warm sandboxes, their writes and memory beside kubernetes-sigs/agent-sandbox", own: true, full: true, play: playPeer},
 		{ID: "burst", About: "128 new claims at once, and how long a ready sandbox waits behind those that are still created", full: true, play: playBurst},
 		{ID: "pod", About: "what a Deployment around its pod would cost, and how soon an evicted sandbox is back", full: true, play: playPod},
-		{ID: "tools", About: "a new claim whose class has toolServer beside one without", own: true, full: true, play: playTools},
+		{ID: "tools", About: "a new claim whose class has toolServer beside one without", own: true, realNode: true, full: true, play: playTools},
+		{ID: "workspace", About: "a warm and a cold acquire with a workspace beside one without", own: true, realNode: true,
+			play: withVolume(onVolume.warmAcquires, onVolume.coldAcquires)},
+		{ID: "promotion", About: "a promotion of 1,000 changed files beside cp -a in the same pod, and the whole sync call", own: true, realNode: true,
+			play: withVolume(onVolume.promotions)},
+		{ID: "project", About: "time and memory to copy, compare and promote the largest project", own: true, realNode: true, full: true,
+			play: withVolume(onVolume.largeProject)},
 		{ID: "queue", About: "a freed slot to the next waiter Bound with a hundred claims Queued", play: playQueue},
 		{ID: "standing", About: "many at once and Poisson loads; the serial ones, memory, idleness, start and failover with many claims standing", own: true, play: playStanding},
 		{ID: "default", About: "new claims in parallel at kube-controller-manager's default rate", own: true, full: true, play: playDefault},
@@ -67,6 +75,10 @@ func (b *Bench) Play(ctx context.Context, only []string) ([]report.Section, erro
 		}
 		if s.own && b.Servers == nil {
 			out = append(out, report.Section{ID: s.ID, Title: s.About, NotMeasured: "it needs servers that the benchmark itself starts and ends: run it on the local cluster"})
+			continue
+		}
+		if s.realNode && !b.Info.RealNode {
+			out = append(out, report.Section{ID: s.ID, Title: s.About, NotMeasured: "it needs the real node"})
 			continue
 		}
 		began := time.Now()

@@ -13,10 +13,6 @@ const toolsTurns = 6
 // playTools measures what the init container adds to a cold start.
 func playTools(ctx context.Context, b *Bench) (out []report.Section, err error) {
 	section := report.Section{ID: "tools", Title: "A new claim whose class has toolServer, on the real node", About: "The floor is a claim of the same class without it."}
-	if !b.Info.RealNode {
-		section.NotMeasured = "it needs the real node"
-		return []report.Section{section}, nil
-	}
 	if err := b.LoadToolImages(ctx); err != nil {
 		return nil, err
 	}
