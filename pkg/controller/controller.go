@@ -114,11 +114,11 @@ func Run(ctx context.Context, cfg Config) error {
 func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) error {
 	t := replica.NewTerm(ctx)
 	defer t.GiveUp()
-	manager, err := ctrl.NewManager(t.Client(cfg.Host, "host"), managerOptions(ctx, replica, t))
+	manager, err := ctrl.NewManager(uncompressed(t.Client(cfg.Host, "host")), managerOptions(ctx, replica, t))
 	if err != nil {
 		return fmt.Errorf("creating the controllers' manager: %w", err)
 	}
-	own, err := cluster.New(t.Client(cfg.Loopback, "own"), func(o *cluster.Options) {
+	own, err := cluster.New(uncompressed(t.Client(cfg.Loopback, "own")), func(o *cluster.Options) {
 		o.Scheme = ownScheme()
 		o.Logger = klog.FromContext(ctx)
 		o.Cache = cache.Options{DefaultTransform: cachetrim.Trim}
@@ -146,6 +146,13 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 		return errors.Join(t.Over(), fmt.Errorf("running the controllers: %w", err))
 	}
 	return t.Over()
+}
+
+// uncompressed has a client ask for no compression. An API server would compress each event of a watch by itself, which costs both sides more time than
+// it saves within a cluster.
+func uncompressed(config *rest.Config) *rest.Config {
+	config.DisableCompression = true
+	return config
 }
 
 // addControllers adds all controllers to the manager. Their caches are filled before this replica holds the Lease, so that it can take over quickly.

@@ -137,7 +137,7 @@ func (m maker) oneAfterTheOther(ctx context.Context, prefix string, many int) (m
 func (c comparison) times(ctx context.Context) (rows []report.Row, err error) {
 	for _, d := range []demand{
 		{"one, on an idle cluster", 1, 2, 20, maker.atOnce},
-		{"one after the other", 10, 1, 8, maker.oneAfterTheOther},
+		{"one after the other", 10, 1, 12, maker.oneAfterTheOther},
 		{"20 at once", 20, 0, 3, maker.atOnce},
 		{"100 at once", 100, 0, 1, maker.atOnce},
 		{"200 at once", 200, 0, 1, maker.atOnce},

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// settleTimeout bounds the wait until a pool is full.
-	settleTimeout = 3 * time.Minute
+	// settleTimeout bounds the wait until a pool is full. The peer's was seen to stall, and gives up what it waits for only after five minutes.
+	settleTimeout = 6 * time.Minute
 	// settlePause is the time between two looks at a pool, and for what still follows when a pool is full, such as Events.
 	settlePause = 200 * time.Millisecond
 )
