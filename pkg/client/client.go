@@ -1,6 +1,6 @@
 // Package client acquires sandboxes, keeps them alive, promotes their work and releases them. It uses the generated clientset, and repeats calls
 // while a sandbox is not Bound, a server restarts, or a new address is not routed yet. It does not speak the protocol on a sandbox's ports, and does
-// not retry a call that the server refused.
+// not retry a call that the server refused, unless a Handle can declare its mount again.
 package client
 
 import (

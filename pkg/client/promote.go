@@ -24,6 +24,9 @@ func WithSyncProgress(progress func(v1alpha1.SandboxSyncStatus)) SyncOption {
 	return func(p *promotion) { p.progress = progress }
 }
 
+// AtMostOnce has Sync never repeat a call that may have begun a promotion, so that the version which it returns holds all changes.
+func AtMostOnce() SyncOption { return func(p *promotion) { p.repeatable = false } }
+
 // Sync is Client.Sync for this sandbox, and never for a later one of the same name.
 func (s *Sandbox) Sync(ctx context.Context, how v1alpha1.PromotionOptions, opts ...SyncOption) (v1alpha1.SandboxSyncStatus, error) {
 	return s.client.Sync(ctx, s.Name, how, append([]SyncOption{func(p *promotion) { p.spec.UID = s.UID }}, opts...)...)

@@ -71,6 +71,9 @@ func TestPromotion_CallFails_IsRepeatedOnlyWhereHarmless(t *testing.T) {
 	type how = v1alpha1.PromotionOptions
 	const unknown = "^the promotion may have begun.*kubectl get pver -n ns$"
 	sync, undo, retry := (*Client).Sync, (*Client).Undo, (*Client).Retry
+	once := func(c *Client, ctx context.Context, claim string, how how, _ ...SyncOption) (v1alpha1.SandboxSyncStatus, error) {
+		return c.Sync(ctx, claim, how, AtMostOnce())
+	}
 	for name, tt := range map[string]struct {
 		call    func(*Client, context.Context, string, how, ...SyncOption) (v1alpha1.SandboxSyncStatus, error)
 		how     how
@@ -80,6 +83,7 @@ func TestPromotion_CallFails_IsRepeatedOnlyWhereHarmless(t *testing.T) {
 		"sync, answer lost: repeated":           {sync, how{}, []any{io.EOF}, ""},
 		"sync with expect, answer lost: final":  {sync, how{Expect: "9f"}, []any{io.EOF}, unknown},
 		"sync, lost and then refused: unknown":  {sync, how{}, []any{io.EOF, refusedAs("SandboxNotReady")}, unknown},
+		"sync at most once, answer lost: final": {once, how{}, []any{io.EOF}, unknown},
 		"sync, refused: final":                  {sync, how{}, []any{refusedAs("NoTargetPath")}, "^refused as NoTargetPath$"},
 		"sync, too many promotions: final":      {sync, how{}, []any{refusedAs("MaxPromotions")}, "^refused as MaxPromotions$"},
 		"retry, answer lost: final":             {retry, how{}, []any{io.EOF}, unknown},

@@ -51,7 +51,7 @@ func TestCommands(t *testing.T) {
 		"cp x a:/y":                 {asIs, 0, "touch a; kubectl cp --container=sandbox -- x box-0:/y", "^$"},
 		"port-forward a 1:mcp 2":    {asIs, 0, "touch a; kubectl port-forward box-0 1:mcp 2", "^$"},
 		"ls":                        {fails("kubectl", exec.ErrNotFound), 1, "kubectl get sandboxclaims.sandbox.omnia", "put it on the PATH"},
-		"retry a":                   {failed, 0, "delete a; acquire my-agent shell/first", "claim a is Bound"},
+		"retry a":                   {failed, 0, "delete a; acquire my-agent shell/first scratch=", "claim a is Bound"},
 		"release a":                 {asIs, 0, "release a", "claim a ends in 2m"},
 		"release --session s":       {asIs, 0, release, "claim a ends in 2m"},
 		"why a -o json":             {fails("list", no), 0, "", `(?s)some facts are left out: no.*"summary": "Bound`},

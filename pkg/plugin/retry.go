@@ -50,6 +50,7 @@ func (p *plugin) retry(ctx context.Context, name string, timeout time.Duration) 
 func (p *plugin) prepareRetry(ctx context.Context, claim *v1alpha1.SandboxClaim, spec v1alpha1.SandboxAcquireSpec) (v1alpha1.SandboxAcquireSpec, error) {
 	switch mount := claim.Spec.Mounted(); {
 	case mount.Role == v1alpha1.MountRoleScratch:
+		spec.Declaration = declaration(mount.Role, "") // the ToolRegistry may say session
 	case p.acquireReplaces(ctx, claim):
 		spec.MustExist = true
 		return spec, nil

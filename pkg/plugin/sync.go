@@ -70,7 +70,7 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 			how.Conflicts = v1alpha1.ConflictsKeepBoth
 		}
 		progress := p.newProgress()
-		status, err := promote(p.helper(timeout), cmd.Context(), args[0], how, sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
+		status, err := promote(p.helper(timeout), cmd.Context(), args[0], how, sandboxclient.AtMostOnce(), sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
 			progress.show(fmt.Sprintf("%s: %s", s.Phase, printable(cmp.Or(s.Message, s.Version))))
 		}))
 		progress.show("")
