@@ -67,7 +67,7 @@ fuzz: ## Send random bodies to what decodes and validates them, each kind for FU
 
 .PHONY: test-files
 test-files: ## Kill copies, promotions and undos between system calls, and count what was lost (KILLS=5000; SEED=n to replay)
-	go test -count=1 -timeout 60m -v ./pkg/files -run='^TestKills' -kills=$(or $(KILLS),5000) $(if $(SEED),-seed=$(SEED))
+	go test -count=1 -timeout 60m -v ./pkg/files -run='^TestKills' -kills=$(or $(KILLS),5000) -seed=$(or $(SEED),0)
 
 .PHONY: integration
 integration: test-cluster ## Test the server behind a real aggregator, with fake nodes

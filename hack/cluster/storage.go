@@ -44,7 +44,10 @@ func installStorage(ctx context.Context, client kubernetes.Interface) error {
 		VolumeBindingMode: &binding,
 	}
 	_, err := client.StorageV1().StorageClasses().Create(ctx, class, metav1.CreateOptions{})
-	if err != nil && !apierrors.IsAlreadyExists(err) {
+	if apierrors.IsAlreadyExists(err) { // A test that was interrupted may have left the cluster without a default.
+		_, err = client.StorageV1().StorageClasses().Update(ctx, class, metav1.UpdateOptions{})
+	}
+	if err != nil {
 		return fmt.Errorf("making StorageClass %s: %w", storageClass, err)
 	}
 	return nil

@@ -71,6 +71,9 @@ func adjust(ctx context.Context, l layout, p *progress, options upOptions) (done
 	if err != nil {
 		return false, err
 	}
+	if err := installStorage(ctx, client); err != nil {
+		return false, err
+	}
 	if have.ControllerQPS != options.controllerQPS {
 		if err := c.restartControllerManager(ctx); err != nil {
 			return false, err

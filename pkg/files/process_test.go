@@ -33,6 +33,7 @@ var unprivileged = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 655
 func TestMain(m *testing.M) {
 	unix.Umask(0o022)
 	if len(os.Args) != 6 || os.Args[1] != "run-task" {
+		_ = os.Chmod(self, 0o755) // The umask of the build may have kept others from running it. Only its owner may, and needs to.
 		os.Exit(m.Run())
 	}
 	if err := refuseCalls(fileSystems[os.Args[2]]); err != nil {

@@ -26,10 +26,11 @@ type breakpoint struct {
 func setBreakpoint(t *testing.T, command, path string) *breakpoint {
 	t.Helper()
 	fd, err := unix.FanotifyInit(unix.FAN_CLASS_CONTENT|unix.FAN_CLOEXEC|unix.FAN_NONBLOCK, unix.O_RDONLY|unix.O_CLOEXEC)
-	require.NoError(t, err, "run as root, on a kernel with CONFIG_FANOTIFY_ACCESS_PERMISSIONS")
+	const needs = "run as root, on a kernel with CONFIG_FANOTIFY_ACCESS_PERMISSIONS"
+	require.NoError(t, err, needs)
 	b := &breakpoint{events: os.NewFile(uintptr(fd), path), hit: make(chan int, 1)}
 	t.Cleanup(b.remove)
-	require.NoError(t, unix.FanotifyMark(fd, unix.FAN_MARK_ADD, unix.FAN_OPEN_PERM|unix.FAN_ONDIR|unix.FAN_EVENT_ON_CHILD, unix.AT_FDCWD, path))
+	require.NoError(t, unix.FanotifyMark(fd, unix.FAN_MARK_ADD, unix.FAN_OPEN_PERM|unix.FAN_ONDIR|unix.FAN_EVENT_ON_CHILD, unix.AT_FDCWD, path), needs)
 	go b.serve(command)
 	return b
 }
