@@ -56,7 +56,7 @@ func (v onVolume) warmAcquires(ctx context.Context) (report.Section, error) {
 		section.NotMeasured = "it needs fake nodes"
 		return section, nil
 	}
-	turns := v.turns(warmTurns)
+	turns := v.turns(3 * warmTurns) // with fewer, two medians differ by more than the target allows by chance
 	var paths []measure.Path
 	for i, sandbox := range []string{workspaceOnFake, onFake} {
 		p, err := v.makePoolOf(ctx, sandbox)
