@@ -1,0 +1,101 @@
+package egress
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+)
+
+// sourceWait is for how long an unknown address waits for the server to say whose it is.
+const sourceWait = 5 * time.Second
+
+// currentRules has the latest rules, and all that is open because they allow it.
+type currentRules struct {
+	mu      sync.Mutex
+	set     *rules.Set
+	changed chan struct{} // closed when set is replaced
+	held    map[*hold]struct{}
+}
+
+// hold is a tunnel or a request that goes on while its source and its target stay allowed.
+type hold struct {
+	from   netip.Addr
+	target rules.Target
+	// still refuses it if the target's Connection has changed in a way that matters.
+	still func(*rules.Connection) error
+	end   context.CancelCauseFunc
+}
+
+func (r *currentRules) get() *rules.Set {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.set
+}
+
+func (r *currentRules) update(set *rules.Set) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	close(r.changed)
+	r.set, r.changed = set, make(chan struct{})
+	for h := range r.held {
+		h.check(set)
+	}
+}
+
+// while gives a context that ends with ctx, or as soon as the rules no longer allow what is held.
+func (r *currentRules) while(ctx context.Context, h hold) context.Context {
+	ctx, h.end = context.WithCancelCause(ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.held[&h] = struct{}{}
+	context.AfterFunc(ctx, func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.held, &h)
+	})
+	h.check(r.set) // they may have changed since the caller has read them
+	return ctx
+}
+
+func (h *hold) check(set *rules.Set) {
+	connection, err := set.Connection(h.target)
+	if err == nil {
+		err = h.still(connection)
+	}
+	if _, known := set.Sources[h.from]; !known {
+		err = errors.New("the sandbox has ended")
+	}
+	if err != nil {
+		h.end(rules.Revoked.Refuse("%v", err))
+	}
+}
+
+// revocation gives the refusal by which a context of while has ended; nil if it has not, or for another cause.
+func revocation(ctx context.Context) *rules.Refusal {
+	refusal, _ := errors.AsType[*rules.Refusal](context.Cause(ctx))
+	return refusal
+}
+
+// awaitSource gives the sandbox that has an address.
+func (r *currentRules) awaitSource(ctx context.Context, from netip.Addr) (rules.Source, error) {
+	for deadline := time.Now().Add(sourceWait); ; {
+		r.mu.Lock()
+		source, known := r.set.Sources[from]
+		changed := r.changed
+		r.mu.Unlock()
+		if known {
+			return source, nil
+		}
+		select {
+		case <-changed:
+			continue
+		case <-time.After(time.Until(deadline)):
+		case <-ctx.Done():
+		}
+		return source, rules.UnknownSource.Refuse("%s is not the address of a sandbox of this proxy: if it is a node's, turn off kube-proxy's masqueradeAll", from)
+	}
+}

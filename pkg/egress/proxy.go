@@ -1,0 +1,185 @@
+// Package egress is the proxy through which sandboxes reach the hosts of their Connections. It adds the credentials, and writes a line for each request.
+// The package rules decides what is allowed. The proxy follows no redirect, looks up no name that is not allowed, and imports nothing of Kubernetes.
+package egress
+
+import (
+	"context"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+)
+
+// The limits of one sandbox at one replica.
+const (
+	maxConnections = 128
+	maxRequests    = 128 // at once: HTTP/2 has many on one connection
+	// A stream holds its headers in memory before and after it counts as a request. So only some connections get HTTP/2, and the others HTTP/1.1.
+	maxMultiplexed, maxStreams = 8, 32
+	maxHeaderBytes             = 64 << 10
+	maxPathBytes               = 8 << 10
+	// window is how much of a body is held in memory for somebody who reads slowly.
+	window           = 512 << 10
+	handshakeTimeout = 10 * time.Second
+	idleTimeout      = 90 * time.Second
+)
+
+// Config is what a proxy is made of.
+type Config struct {
+	Authority *keys.Authority
+	// Credentials has a file for each rules.Secret. They are read for each request, because the kubelet replaces them.
+	Credentials fs.FS
+	// Dial opens the connections to hosts, and refuses the addresses that are not allowed.
+	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
+	Audit *slog.Logger
+}
+
+// Proxy serves the sandboxes that have one set of Connections.
+type Proxy struct {
+	Config
+	rules                                     currentRules
+	transports                                transports
+	connections, multiplexed, requests, dials counter
+	// server reads the requests of all connections: plain ones, and those whose TLS the proxy has ended.
+	server *http.Server
+}
+
+// New returns a proxy that allows nothing until Update is called.
+func New(cfg Config) *Proxy {
+	p := &Proxy{Config: cfg, rules: currentRules{set: &rules.Set{}, changed: make(chan struct{}), held: map[*hold]struct{}{}}}
+	p.server = &http.Server{
+		Handler: http.HandlerFunc(p.serveRequest), ConnContext: withClient, ErrorLog: quiet, DisableGeneralOptionsHandler: true,
+		MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: handshakeTimeout, IdleTimeout: idleTimeout,
+		HTTP2: &http.HTTP2Config{
+			MaxConcurrentStreams: maxStreams, MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: window, MaxReceiveBufferPerStream: window,
+			WriteByteTimeout: idleTimeout,
+		},
+	}
+	return p
+}
+
+// quiet drops what net/http says about peers, which would quote them between the audit lines.
+var quiet = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+
+// Update replaces the rules, and ends all that they no longer allow.
+func (p *Proxy) Update(set *rules.Set) {
+	p.rules.update(set)
+	p.transports.keepOnly(set.Connections)
+}
+
+// Serve serves sandboxes until the listener is closed.
+func (p *Proxy) Serve(listener net.Listener) error {
+	return canary.AcceptEach(listener, func(conn net.Conn) { go p.serveConnection(newClient(conn)) })
+}
+
+// Shutdown waits until the requests in flight have ended, or ctx has.
+func (p *Proxy) Shutdown(ctx context.Context) error { return p.server.Shutdown(ctx) }
+
+// tlsRecord is the first byte of a TLS handshake.
+const tlsRecord = 0x16
+
+// serveConnection serves HTTP, or TLS from a program that knows no proxy and has found this one in /etc/hosts.
+func (p *Proxy) serveConnection(c *client) {
+	if !p.connections.take(c.address, maxConnections) {
+		e := p.begin(c, "")
+		c.refuse(e.refused(rules.TooManyRequests.Refuse("a sandbox may have %d connections: close some", maxConnections)))
+		p.record(e)
+		return
+	}
+	context.AfterFunc(c.open, func() { p.connections.give(c.address) })
+	switch first, err := c.peek(); {
+	case err != nil:
+		_ = c.Close()
+	case first == tlsRecord:
+		p.tunnel(c)
+	default:
+		p.serveHTTP(c)
+	}
+}
+
+// serveHTTP hands a connection to the server, which closes it.
+func (p *Proxy) serveHTTP(conn net.Conn) {
+	one := &oneConnection{conn: conn}
+	_ = p.server.Serve(one) // it returns once it has the connection
+	if !one.accepted {
+		_ = conn.Close()
+	}
+}
+
+// serveRequest answers a request, and writes its audit line.
+func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
+	c := clientOf(r.Context())
+	e := p.begin(c, r.Method)
+	e.host, e.path = r.Host, r.URL.EscapedPath()
+	defer p.record(e) // also after the panic by which a broken answer is aborted
+	if err := p.route(w, r, c, e); err != nil {
+		refusal := e.refused(err)
+		w.Header().Set(reasonHeader, string(refusal.Reason))
+		http.Error(w, refusal.Error(), e.status)
+	}
+}
+
+// reasonHeader tells the proxy's refusals from a host's.
+const reasonHeader = "Omnia-Egress-Reason"
+
+func (p *Proxy) route(w http.ResponseWriter, r *http.Request, c *client, e *entry) (err error) {
+	if !p.requests.take(c.address, maxRequests) {
+		return rules.TooManyRequests.Refuse("a sandbox may have %d requests at once: wait until some have ended", maxRequests)
+	}
+	defer p.requests.give(c.address)
+	if e.source, err = p.rules.awaitSource(r.Context(), c.address); err != nil {
+		return err
+	}
+	switch {
+	case c.target.Host != "":
+		if err := c.target.Confirm(r.Host); err != nil {
+			return err
+		}
+		return p.forward(w, r, c.target, e)
+	case r.Method == http.MethodConnect:
+		return p.connect(w, r, c, e)
+	case r.Host == trust.Host:
+		return trust.Serve(w, p.Authority, p.rules.get().Connections)
+	}
+	target, err := rules.ParseTarget(strings.TrimSuffix(r.Host, ":80"), 0)
+	if err != nil {
+		return err
+	}
+	return p.forward(w, r, target, e)
+}
+
+// counter counts what each address has open. The zero value is empty.
+type counter struct {
+	mu   sync.Mutex
+	open map[netip.Addr]int
+}
+
+func (c *counter) take(by netip.Addr, most int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open == nil {
+		c.open = map[netip.Addr]int{}
+	}
+	if c.open[by] == most {
+		return false
+	}
+	c.open[by]++
+	return true
+}
+
+func (c *counter) give(by netip.Addr) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open[by]--; c.open[by] == 0 {
+		delete(c.open, by)
+	}
+}

@@ -1,0 +1,91 @@
+package rules
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+)
+
+// Target is a host with its port. The port 0 stands for that of the host's Connection.
+type Target struct {
+	Host string
+	Port int
+}
+
+func (t Target) String() string {
+	if t.Port == 0 {
+		return t.Host
+	}
+	return t.Host + ":" + strconv.Itoa(t.Port)
+}
+
+// ParseTarget reads HOST or HOST:PORT. It is the only parser for CONNECT, TLS server names, URLs and Host headers, so that all of them mean the same.
+func ParseTarget(text string, defaultPort int) (Target, error) {
+	host, digits, hasPort := strings.Cut(text, ":")
+	out := Target{Host: strings.ToLower(strings.TrimSuffix(host, ".")), Port: defaultPort}
+	if hasPort {
+		out.Port, _ = strconv.Atoi(digits)
+	}
+	isASCII := utf8.RuneCountInString(text) == len(text) // the lower case of some other letters is ASCII
+	if !isASCII || !patterns.IsHost(out.Host) || hasPort && (out.Port < 1 || strconv.Itoa(out.Port) != digits) {
+		return Target{}, HostNotAllowed.Refuse("%.100q is not a host name: a sandbox reaches the hosts of its Connections by name, and no address", text)
+	}
+	return out, nil
+}
+
+// Confirm refuses a TLS server name or a Host header that names another target.
+func (t Target) Confirm(named string) error {
+	if other, err := ParseTarget(named, t.Port); err != nil || other != t {
+		return MisdirectedRequest.Refuse("this connection is for %s, and not for %.100q: open one for each host", t, named)
+	}
+	return nil
+}
+
+// Connection gives the Connection that allows a target.
+func (s *Set) Connection(t Target) (*Connection, error) {
+	for i := range s.Connections {
+		if c := &s.Connections[i]; patterns.Covers(c.Hosts, t.Host) && (t.Port == 0 || t.Port == c.Port) {
+			return c, nil
+		}
+	}
+	return nil, HostNotAllowed.Refuse("no Connection of this sandbox allows %s: ask for one, and use a new sandbox then", t)
+}
+
+// Allows refuses a request that may not be made. path is encoded as it is sent, and upgrade is the header Upgrade.
+func (c *Connection) Allows(method, path, upgrade string) error {
+	if c.Passthrough {
+		return MisdirectedRequest.Refuse("Connection %s passes only TLS through: use https", c.Name)
+	}
+	if err := patterns.CheckPath(path); err != nil {
+		return AmbiguousPath.Refuse("the path %v, which servers read in different ways: send it in its plain form", err)
+	}
+	if upgrade != "" && !strings.EqualFold(upgrade, "websocket") {
+		return RequestNotAllowed.Refuse("a connection can be upgraded only to websocket: use https for HTTP/2")
+	}
+	matches := func(r Request) bool {
+		return anyOrEmpty(r.Methods, func(m string) bool { return m == method }) &&
+			anyOrEmpty(r.Paths, func(pattern string) bool { return patterns.MatchesPath(pattern, path) })
+	}
+	if !patterns.IsMethod(method) || !anyOrEmpty(c.BoundRequests, matches) || !anyOrEmpty(c.Requests, matches) {
+		return RequestNotAllowed.Refuse("Connection %s does not allow %.20s %.200s: ask for it in its spec.requests, and use a new sandbox then", c.Name, method, path)
+	}
+	return nil
+}
+
+func anyOrEmpty[T any](list []T, matches func(T) bool) bool {
+	return len(list) == 0 || slices.ContainsFunc(list, matches)
+}
+
+// CredentialsFor gives what is added to the requests for a host.
+func (c *Connection) CredentialsFor(host string) []Injection {
+	var out []Injection
+	for _, credential := range c.Credentials {
+		if patterns.Covers(credential.Hosts, host) {
+			out = append(out, credential.Injection)
+		}
+	}
+	return out
+}

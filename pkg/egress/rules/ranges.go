@@ -1,0 +1,62 @@
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"syscall"
+
+	"code.dny.dev/ssrf"
+)
+
+// Ranges say which addresses a proxy may dial: the public ones without Denied, and Allowed.
+type Ranges struct{ Allowed, Denied []netip.Prefix }
+
+var (
+	// Public has all public addresses, and the Closed ones among them.
+	Public = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), ssrf.IPv6GlobalUnicast}
+	// publicMetadata is a metadata service at a public address: Azure's.
+	publicMetadata = netip.MustParsePrefix("168.63.129.16/32")
+	// neverAllowed are the machine itself, and its link, where clouds have their metadata.
+	neverAllowed = []string{"0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "::/127", "::ffff:0:0/96", "fe80::/10", publicMetadata.String()}
+)
+
+// AppendRange returns a function for a flag, which adds a CIDR to a list.
+func AppendRange(to *[]netip.Prefix) func(string) error {
+	return func(text string) error {
+		prefix, err := netip.ParsePrefix(text)
+		if err != nil || prefix != prefix.Masked() {
+			return errors.New("write the first address of a range and its length, such as 10.20.0.0/16")
+		}
+		*to = append(*to, prefix)
+		return nil
+	}
+}
+
+// Validate refuses allowed ranges that would open what is meant to be closed, because an allowed range wins over a denied one.
+func (r Ranges) Validate() error {
+	for _, allowed := range r.Allowed {
+		if i := slices.IndexFunc(r.Denied, allowed.Overlaps); i >= 0 {
+			return fmt.Errorf("the allowed range %s overlaps the denied range %s: allow smaller ranges", allowed, r.Denied[i])
+		}
+		for _, never := range neverAllowed {
+			if allowed.Overlaps(netip.MustParsePrefix(never)) {
+				return fmt.Errorf("the allowed range %s overlaps %s, which is loopback, link-local or a cloud's metadata: allow smaller ranges", allowed, never)
+			}
+		}
+	}
+	return nil
+}
+
+// Closed gives all ranges that are not public, or denied.
+func (r Ranges) Closed() []netip.Prefix {
+	return slices.Concat(ssrf.IPv4DeniedPrefixes, ssrf.IPv6DeniedPrefixes, r.Denied, []netip.Prefix{publicMetadata})
+}
+
+// Control judges each address as it is dialled, so that no second look-up can give another. The port is a Connection's already.
+func (r Ranges) Control() func(network, address string, _ syscall.RawConn) error {
+	closed := r.Closed() // a range of one family contains no address of the other
+	return ssrf.New(ssrf.WithAnyPort(), ssrf.WithAllowedV4Prefixes(r.Allowed...), ssrf.WithAllowedV6Prefixes(r.Allowed...),
+		ssrf.WithDeniedV4Prefixes(slices.Clone(closed)...), ssrf.WithDeniedV6Prefixes(closed...)).Safe
+}

@@ -1,0 +1,53 @@
+package rules
+
+import (
+	"fmt"
+	"net/http"
+)
+
+// Reason says why the proxy has not passed something on.
+type Reason string
+
+const (
+	UnknownSource      Reason = "UnknownSource"
+	HostNotAllowed     Reason = "HostNotAllowed"
+	MisdirectedRequest Reason = "MisdirectedRequest"
+	AmbiguousPath      Reason = "AmbiguousPath"
+	RequestNotAllowed  Reason = "RequestNotAllowed"
+	CredentialMissing  Reason = "CredentialMissing"
+	AddressNotAllowed  Reason = "AddressNotAllowed"
+	HostNotTrusted     Reason = "HostNotTrusted"
+	HostUnreachable    Reason = "HostUnreachable"
+	HandshakeFailed    Reason = "HandshakeFailed"
+	TooManyRequests    Reason = "TooManyRequests"
+	Revoked            Reason = "Revoked"
+)
+
+// Status is the HTTP status of a reason.
+func (r Reason) Status() int {
+	switch r {
+	case MisdirectedRequest:
+		return http.StatusMisdirectedRequest
+	case AmbiguousPath, HandshakeFailed:
+		return http.StatusBadRequest
+	case CredentialMissing, HostNotTrusted, HostUnreachable:
+		return http.StatusBadGateway
+	case TooManyRequests:
+		return http.StatusTooManyRequests
+	default:
+		return http.StatusForbidden
+	}
+}
+
+// Refusal is a reason with a message for the agent.
+type Refusal struct {
+	Reason  Reason
+	Message string
+}
+
+// Refuse gives a Refusal for this reason.
+func (r Reason) Refuse(format string, args ...any) error {
+	return &Refusal{r, fmt.Sprintf(format, args...)}
+}
+
+func (r *Refusal) Error() string { return string(r.Reason) + ": " + r.Message }

@@ -1,0 +1,107 @@
+// Package rules has what the server tells an egress proxy, and decides by it whether a request may be made. It is pure, and imports nothing of Kubernetes.
+package rules
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+)
+
+const (
+	// ProxyPort is the proxy's port that its sandboxes may reach. CanaryPort accepts everybody's connections, and no sandbox's NetworkPolicy allows it.
+	ProxyPort, CanaryPort = 3128, 3129
+
+	// RulesPath takes a Report, and answers with a Set. AuthorityPath answers with an Authority. Both are calls of the pod endpoint.
+	RulesPath, AuthorityPath = "/v1/egress/rules", "/v1/egress/authority"
+	// TokenFile and CAFile are the files by which a pod and the pod endpoint know each other.
+	TokenFile, CAFile = "token", "ca.crt"
+)
+
+// Report is what a proxy tells the server.
+type Report struct {
+	// Version is that of the rules that it has, and Missing are their Secrets that it cannot read.
+	Version string   `json:"version"`
+	Missing []Secret `json:"missing,omitempty"`
+}
+
+// Authority is what a proxy makes its certificate authority of.
+type Authority struct {
+	Name    string   `json:"name"`
+	Key     []byte   `json:"key"` // as SEC 1 has it
+	Domains []string `json:"domains"`
+}
+
+// Set is all that a proxy allows.
+type Set struct {
+	Version     string                `json:"version"`
+	Connections []Connection          `json:"connections"`
+	Sources     map[netip.Addr]Source `json:"sources"`
+}
+
+// Source is a sandbox that may use the proxy. A free one has no claim and no session.
+type Source struct {
+	Sandbox string `json:"sandbox"`
+	Claim   string `json:"claim,omitempty"`
+	Session string `json:"session,omitempty"`
+}
+
+// Connection is what one Connection allows. No two of a Set have a host in common.
+type Connection struct {
+	Name                  string   `json:"name"`
+	Generation            int64    `json:"generation"`
+	Hosts                 []string `json:"hosts"`
+	Port                  int      `json:"port"`
+	Passthrough           bool     `json:"passthrough,omitempty"`
+	KeepClientCredentials bool     `json:"keepClientCredentials,omitempty"`
+	// A request must match BoundRequests, which the Connection had when it was bound, and its present Requests. An empty list matches all.
+	BoundRequests []Request    `json:"boundRequests,omitempty"`
+	Requests      []Request    `json:"requests,omitempty"`
+	Credentials   []Credential `json:"credentials,omitempty"`
+	CABundle      string       `json:"caBundle,omitempty"`
+}
+
+// Request matches requests. An empty list matches all.
+type Request struct {
+	Methods []string `json:"methods,omitempty"`
+	Paths   []string `json:"paths,omitempty"`
+}
+
+// Credential is added to the requests for some hosts.
+type Credential struct {
+	Hosts []string `json:"hosts"`
+	Injection
+}
+
+// Injection says how a Secret is sent: as the value of Header, else as the password of Username, else as a bearer token.
+type Injection struct {
+	Secret   Secret `json:"secret"`
+	Header   string `json:"header,omitempty"`
+	Username string `json:"username,omitempty"`
+}
+
+// Secret is a key of a Secret.
+type Secret struct {
+	Name string `json:"name"`
+	Key  string `json:"key"`
+}
+
+// File is where the proxy finds the value, within its folder of credentials.
+func (s Secret) File() string { return s.Name + "/" + s.Key }
+
+// Missing tells a person that the proxy has no such value.
+func (s Secret) Missing() string {
+	return fmt.Sprintf("Secret %s does not exist, or has no key %s with one line of text: create it, and it is used within 90 seconds", s.Name, s.Key)
+}
+
+// Secrets gives the Secrets of Connections, each once.
+func Secrets(connections []Connection) []Secret {
+	var out []Secret
+	for _, c := range connections {
+		for _, credential := range c.Credentials {
+			if !slices.Contains(out, credential.Secret) {
+				out = append(out, credential.Secret)
+			}
+		}
+	}
+	return out
+}

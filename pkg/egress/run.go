@@ -1,0 +1,66 @@
+package egress
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+)
+
+const (
+	// shutdownDelay lets the nodes hear that a replica ends, before it refuses connections.
+	shutdownDelay = 3 * time.Second
+	// shutdownTimeout is how long the requests in flight may take then. The pod has 30 seconds.
+	shutdownTimeout = 25 * time.Second
+)
+
+// Options are the flags of sandbox-egress.
+type Options struct {
+	Server                string // host:port of the pod endpoint
+	Identity, Credentials string // folders
+	Ranges                rules.Ranges
+}
+
+// Run serves until ctx ends. It does not listen before the server has told it its rules.
+func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
+	server, err := NewServer(o.Server, os.DirFS(o.Identity), log)
+	if err != nil {
+		return err
+	}
+	authority, err := server.Authority(ctx)
+	if err != nil {
+		return err
+	}
+	p := New(Config{Authority: authority, Credentials: os.DirFS(o.Credentials), Dial: (&net.Dialer{Control: o.Ranges.Control()}).DialContext, Audit: log})
+	if err := server.Poll(ctx, p); err != nil {
+		return err
+	}
+	serving, stop := context.WithCancel(context.WithoutCancel(ctx)) // what is revoked while the proxy ends must end too
+	defer stop()
+	go server.Follow(serving, p)
+
+	failed := make(chan error, 2)
+	for port, serve := range map[int]func(net.Listener) error{rules.ProxyPort: p.Serve, rules.CanaryPort: canary.Serve} {
+		listener, err := net.Listen("tcp", ":"+strconv.Itoa(port))
+		if err != nil {
+			return err
+		}
+		context.AfterFunc(serving, func() { _ = listener.Close() })
+		go func() { failed <- serve(listener) }()
+	}
+	select {
+	case err := <-failed:
+		return fmt.Errorf("accepting connections: %w", err)
+	case <-ctx.Done():
+	}
+	time.Sleep(shutdownDelay)
+	ending, cancel := context.WithTimeout(serving, shutdownTimeout)
+	defer cancel()
+	return p.Shutdown(ending)
+}

@@ -1,0 +1,127 @@
+// Package trust makes the programs of a sandbox trust its egress proxy: the proxy offers its certificate authority, and the init container checks that and
+// writes the files. It never takes the proxy's word for which authority is right.
+package trust
+
+import (
+	"bytes"
+	"context"
+	"crypto/ecdsa"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"golang.org/x/crypto/x509roots/fallback/bundle"
+	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+)
+
+const (
+	// Host is the host of the request for the offer. It has one label, so no Connection can name it.
+	Host = "egress-proxy"
+	// BundleFile has the trusted certificates as PEM, and JavaFile as a PKCS #12 store without a password.
+	BundleFile, JavaFile = "ca-bundle.crt", "ca-bundle.p12"
+
+	maxOffer = 2 << 20
+	// fetchTimeout is longer than the proxy waits for an unknown source, so that its refusal is seen.
+	fetchTimeout = 7 * time.Second
+)
+
+// offer is what a sandbox is to trust beside the public roots.
+type offer struct {
+	Authority []byte `json:"authority"`
+	// Roots are the caBundles of the Connections with Passthrough, whose hosts the sandbox verifies itself. The authority signs them.
+	Roots     string `json:"roots"`
+	Signature []byte `json:"signature"`
+}
+
+// digest has a prefix, so that nobody can have a certificate signed by giving it as a caBundle.
+func (o *offer) digest() []byte {
+	sum := sha256.Sum256([]byte("roots\n" + o.Roots))
+	return sum[:]
+}
+
+// Serve writes a proxy's offer.
+func Serve(w io.Writer, authority *keys.Authority, connections []rules.Connection) (err error) {
+	o := offer{Authority: authority.Certificate.Raw}
+	for _, c := range connections {
+		if c.Passthrough {
+			o.Roots += c.CABundle + "\n"
+		}
+	}
+	if o.Signature, err = ecdsa.SignASN1(rand.Reader, authority.Key, o.digest()); err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(o)
+}
+
+// Fetch gives the certificates that the proxy at host:port offers, if the key of its authority has this fingerprint.
+func Fetch(ctx context.Context, proxy, fingerprint string) ([]*x509.Certificate, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+proxy, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Host, request.Close = Host, true
+	direct := &http.Transport{DialContext: (&net.Dialer{Timeout: time.Second}).DialContext}
+	response, err := (&http.Client{Transport: direct, Timeout: fetchTimeout}).Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxOffer))
+	if err != nil {
+		return nil, err
+	}
+	var o offer
+	if json.Unmarshal(text, &o) != nil {
+		return nil, fmt.Errorf("%s: %.500s", response.Status, bytes.TrimSpace(text))
+	}
+	return o.verify(fingerprint)
+}
+
+func (o *offer) verify(fingerprint string) ([]*x509.Certificate, error) {
+	authority, err := x509.ParseCertificate(o.Authority)
+	if err != nil {
+		return nil, err
+	}
+	key, isECDSA := authority.PublicKey.(*ecdsa.PublicKey)
+	if !isECDSA || keys.Fingerprint(key) != fingerprint || authority.CheckSignatureFrom(authority) != nil || !ecdsa.VerifyASN1(key, o.digest(), o.Signature) {
+		return nil, errors.New("its certificate authority is not the one that this Sandbox was created with, as after a loss of the Secret sandbox-keys: delete the Sandbox")
+	}
+	out := []*x509.Certificate{authority}
+	for block, rest := pem.Decode([]byte(o.Roots)); block != nil; block, rest = pem.Decode(rest) {
+		if root, err := x509.ParseCertificate(block.Bytes); err == nil {
+			out = append(out, root)
+		}
+	}
+	return out, nil
+}
+
+// Write writes both files to a folder, with these certificates and the public roots.
+func Write(folder string, certificates []*x509.Certificate) error {
+	for root := range bundle.Roots() {
+		if parsed, err := x509.ParseCertificate(root.Certificate); err == nil && root.Constraint == nil { // a file cannot say that a root is distrusted in part
+			certificates = append(certificates, parsed)
+		}
+	}
+	var text []byte
+	var entries []pkcs12.TrustStoreEntry
+	for i, certificate := range certificates {
+		text = append(text, keys.PEM(certificate)...)
+		entries = append(entries, pkcs12.TrustStoreEntry{Cert: certificate, FriendlyName: strconv.Itoa(i)})
+	}
+	store, err := pkcs12.Passwordless.EncodeTrustStoreEntries(entries, "")
+	return errors.Join(err, os.WriteFile(filepath.Join(folder, BundleFile), text, 0o644), os.WriteFile(filepath.Join(folder, JavaFile), store, 0o644))
+}

@@ -1,0 +1,150 @@
+package egress
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+)
+
+const httpsPort = 443
+
+// connect answers CONNECT. Nothing is looked up or dialled before the TLS server name has confirmed the host.
+func (p *Proxy) connect(w http.ResponseWriter, r *http.Request, c *client, e *entry) error {
+	target, err := rules.ParseTarget(r.RequestURI, httpsPort)
+	if err != nil {
+		return err
+	}
+	if _, err := p.connectionFor(target, e); err != nil {
+		return err
+	}
+	_, buffered, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		return err
+	}
+	early, _ := buffered.Peek(buffered.Reader.Buffered())
+	c.target, c.unread = target, slices.Concat(early, c.unread)
+	_, _ = io.WriteString(c, "HTTP/1.1 200 Connection established\r\n\r\n") // if that fails, so does the next read
+	go p.tunnel(c)
+	return nil
+}
+
+func (p *Proxy) connectionFor(target rules.Target, e *entry) (*rules.Connection, error) {
+	e.host = target.Host
+	connection, err := p.rules.get().Connection(target)
+	if err == nil {
+		e.connection = connection.Name
+	}
+	return connection, err
+}
+
+// tunnel serves a connection on which TLS is to begin.
+func (p *Proxy) tunnel(c *client) {
+	e := p.begin(c, http.MethodConnect)
+	defer p.record(e)
+	if err := p.openTunnel(c, e); err != nil {
+		c.refuse(e.refused(err))
+	}
+}
+
+func (p *Proxy) openTunnel(c *client, e *entry) (err error) {
+	if err := c.readTarget(); err != nil {
+		return err
+	}
+	if e.source, err = p.rules.awaitSource(c.open, c.address); err != nil {
+		return err
+	}
+	connection, err := p.connectionFor(c.target, e)
+	if err != nil {
+		return err
+	}
+	allowed := p.rules.while(c.open, hold{from: c.address, target: c.target, still: func(now *rules.Connection) error {
+		if now.Passthrough != connection.Passthrough {
+			return errors.New("the Connection's tls has changed")
+		}
+		return nil
+	}})
+	context.AfterFunc(allowed, func() { _ = c.Close() })
+	_ = c.SetReadDeadline(time.Time{})
+	if connection.Passthrough {
+		return p.passThrough(allowed, c, e)
+	}
+	return p.inspect(allowed, c)
+}
+
+// readTarget takes the target from the TLS server name, or compares the two if CONNECT has named one.
+func (c *client) readTarget() error {
+	if first, err := c.peek(); err != nil || first != tlsRecord {
+		return rules.MisdirectedRequest.Refuse("only TLS may follow CONNECT: use https")
+	}
+	name, err := c.serverName()
+	switch {
+	case err != nil:
+		return err
+	case strings.Contains(name, ":"): // a host would take it for another name, and may answer as its default
+		return rules.MisdirectedRequest.Refuse("the TLS server name %.100q has a port: send the host's name alone", name)
+	case c.target.Host != "":
+		return c.target.Confirm(name)
+	}
+	c.target, err = rules.ParseTarget(name, httpsPort)
+	return err
+}
+
+// inspect ends TLS with a certificate of the proxy's authority, and has the requests read.
+func (p *Proxy) inspect(ctx context.Context, c *client) error {
+	conn := tls.Server(c, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		certificate, err := p.Authority.Issue(c.target.Host, time.Now())
+		if err != nil {
+			return nil, err
+		}
+		protocol := "http/1.1"
+		if slices.Contains(hello.SupportedProtos, "h2") && p.multiplexed.take(c.address, maxMultiplexed) {
+			context.AfterFunc(c.open, func() { p.multiplexed.give(c.address) })
+			protocol = "h2"
+		}
+		return &tls.Config{Certificates: []tls.Certificate{*certificate}, NextProtos: []string{protocol, "http/1.0"}, SessionTicketsDisabled: true}, nil
+	}})
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	if err := conn.HandshakeContext(ctx); err != nil {
+		_ = c.Close() // crypto/tls has answered
+		return rules.HandshakeFailed.Refuse("%v: have the program trust the file that SSL_CERT_FILE names", err)
+	}
+	p.serveHTTP(conn)
+	return nil
+}
+
+// passThrough copies bytes between a sandbox and its host until the host ends the connection, or ctx ends.
+func (p *Proxy) passThrough(ctx context.Context, c *client, e *entry) error {
+	defer p.announce(e).Stop()
+	host, err := p.dialHost(ctx, "tcp", c.target.String())
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { _ = host.Close() })
+	c.closeWhenIdle()
+	go func() {
+		_, err := io.Copy(host, c)
+		if tcp, ok := host.(*net.TCPConn); err != nil || !ok || tcp.CloseWrite() != nil {
+			_ = c.Close()
+		}
+	}()
+	_, _ = io.Copy(c, host) // either side may end a tunnel in any way
+	_ = c.Close()
+	e.status, e.refusal = http.StatusOK, revocation(ctx)
+	return nil
+}
+
+// dialHost adds a trailing dot to the name. Without it, the cluster's search domains would be tried first.
+func (p *Proxy) dialHost(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	return p.Dial(ctx, network, strings.Replace(address, ":", ".:", 1))
+}

@@ -1,0 +1,62 @@
+// Package keys derives the server's certificate authorities from its own keys, so that every replica has the same, and none is stored in a tenant's
+// namespace. It reads nothing: keystore has the Secret.
+package keys
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/base64"
+)
+
+// SealSize is how many bytes a Seal has.
+const SealSize = 32
+
+// Seal is a secret from which other keys are derived.
+type Seal [SealSize]byte
+
+// Ring has the server's seals, the newest first. It is never empty.
+type Ring []Seal
+
+// Newest is the seal for all that is new.
+func (r Ring) Newest() Seal { return r[0] }
+
+// Derive gives 32 bytes that tell nothing about the seal, nor about those for another purpose.
+func (s Seal) Derive(purpose string) []byte {
+	return must(hkdf.Key(sha256.New, s[:], nil, purpose, sha256.Size))
+}
+
+// ProxyKey is the key of an egress proxy's certificate authority.
+func (s Seal) ProxyKey(proxy string) *ecdsa.PrivateKey { return s.key("egress proxy " + proxy) }
+
+// PodEndpointAuthority issues the certificates of the pod endpoint.
+func (s Seal) PodEndpointAuthority() *Authority {
+	return must(NewAuthority(s.key("pod endpoint"), "pod endpoint", []string{PodEndpointHost}))
+}
+
+// PodEndpointHost is the name in the pod endpoint's certificate. Pods dial its address, so the name need not resolve.
+const PodEndpointHost = "pods.sandbox.omnia"
+
+func (s Seal) key(purpose string) *ecdsa.PrivateKey {
+	for ; ; purpose += "." { // one number in four billions is too large for the curve
+		if key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), s.Derive(purpose)); err == nil {
+			return key
+		}
+	}
+}
+
+// Fingerprint is the SHA-256 of a public key in base64, as browsers pin keys.
+func Fingerprint(key *ecdsa.PublicKey) string {
+	sum := sha256.Sum256(must(x509.MarshalPKIXPublicKey(key)))
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+// must is for calls that fail only for sizes and kinds of key that are not used here.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
