@@ -33,6 +33,7 @@ linters:
             - "**/pkg/hostobjects/**"
             - "**/pkg/explain/**"
             - "**/pkg/mounts/**"
+            - "**/pkg/connections/**"
           deny:
             - pkg: k8s.io/client-go
               desc: lifecycle, mounts, hostobjects and explain are pure; whoever calls them reads and writes
@@ -117,7 +118,7 @@ linters:
       - zz_generated
     rules:
       # The clock is forbidden where decisions are pure, and nowhere else.
-      - path-except: ^pkg/(lifecycle|hostobjects|explain|mounts)/
+      - path-except: ^pkg/(lifecycle|hostobjects|explain|mounts|connections)/
         linters: [forbidigo]
 formatters:
   enable:

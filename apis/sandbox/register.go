@@ -30,6 +30,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&ClusterSandboxClass{}, &ClusterSandboxClassList{},
 		&WorkspaceDirectory{}, &WorkspaceDirectoryList{},
 		&ProjectVersion{}, &ProjectVersionList{},
+		&Connection{}, &ConnectionList{},
 		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxProxyOptions{},
 	)
 	return nil

@@ -137,10 +137,10 @@ type ClassMount struct {
 type ClassConnection struct {
 	Role     string
 	Required bool
-	Session  *ConnectionSession
+	Session  *ClassSession
 }
 
-type ConnectionSession struct {
+type ClassSession struct {
 	StateFile string
 	Args      []string
 }

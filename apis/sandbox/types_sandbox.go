@@ -30,6 +30,7 @@ type SandboxSpec struct {
 	Class           SandboxClassSpec
 	ToolsImage      string
 	Workspace       *SandboxWorkspace
+	Egress          *SandboxEgress
 	ClaimRef        *ClaimReference
 }
 
@@ -48,10 +49,12 @@ const (
 )
 
 type SandboxStatus struct {
-	Phase      SandboxPhase
-	Addresses  map[string]string
-	PodName    string
-	NodeName   string
-	ReadyAt    *metav1.MicroTime
-	Conditions []metav1.Condition
+	Phase         SandboxPhase
+	Addresses     map[string]string
+	PodName       string
+	NodeName      string
+	PodIPs        []string
+	EgressAddress string
+	ReadyAt       *metav1.MicroTime
+	Conditions    []metav1.Condition
 }

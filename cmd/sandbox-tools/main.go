@@ -1,5 +1,6 @@
 // Command sandbox-tools gives any image commands and files over MCP: `prepare` copies it into a pod, and `serve` runs there.
 // It also does all work on a workspace volume, with `prepare`, `check`, `remove` and `promote`.
+// `prepare` also holds a sandbox back until its NetworkPolicy is enforced, and `probe` finds out whether that is needed.
 // It refuses to need anything of the image, or to know Kubernetes.
 package main
 
@@ -11,6 +12,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
@@ -18,6 +20,8 @@ import (
 
 const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR]
        sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]
+                             [--canary=ADDRESS [--only-report] [--proxy=ADDRESS --ca-fingerprint=BASE64 --bundle=DIR]]
+       sandbox-tools probe --canary=ADDRESS --control=ADDRESS
        sandbox-tools check|remove|promote --volume=DIR --task=JSON
        sandbox-tools --version`
 
@@ -28,7 +32,7 @@ func main() {
 	flags := flag.NewFlagSet(os.Args[1], flag.ExitOnError)
 	var run func() error
 	switch flags.Name() {
-	case task.CommandPrepare, task.CommandCheck, task.CommandRemove, task.CommandPromote:
+	case task.CommandPrepare, task.CommandCheck, task.CommandRemove, task.CommandPromote, canary.CommandProbe:
 		run = taskCommand(flags)
 	case "serve":
 		addr := flags.String("addr", ":8080", "address to serve /mcp and /healthz on")

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
@@ -32,9 +33,16 @@ func taskCommand(flags *flag.FlagSet) func() error {
 	if flags.Name() == task.CommandPrepare {
 		flags.StringVar(&install, "install", "", "folder to copy this program to")
 	}
+	var wait network
+	if flags.Name() == task.CommandPrepare || flags.Name() == canary.CommandProbe {
+		wait.addFlags(flags)
+	}
 	return func() error {
-		if (*volume == "") != (*taskJSON == "") || *volume == "" && install == "" {
+		if (*volume == "") != (*taskJSON == "") || *volume == "" && install == "" && wait.canary == "" {
 			exit(2, usage)
+		}
+		if flags.Name() == canary.CommandProbe {
+			return report(wait.probe(), task.Details{}, *log)
 		}
 		if install != "" {
 			if err := toolserver.Prepare(install, *log); err != nil {
@@ -45,6 +53,9 @@ func taskCommand(flags *flag.FlagSet) func() error {
 		var details task.Details
 		if *volume != "" {
 			answer, details = runTask(flags.Name(), *volume, *taskJSON)
+		}
+		if wait.canary != "" && answer.Reason == "" { // last, because the network plugin works meanwhile
+			answer = wait.prepare()
 		}
 		return report(answer, details, *log)
 	}

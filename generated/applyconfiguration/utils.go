@@ -23,6 +23,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.AgentRuntimeReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AllowedService"):
 		return &sandboxv1alpha1.AllowedServiceApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("BoundConnection"):
+		return &sandboxv1alpha1.BoundConnectionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClaimReference"):
 		return &sandboxv1alpha1.ClaimReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassConnection"):
@@ -35,14 +37,24 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ClassPortApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassReference"):
 		return &sandboxv1alpha1.ClassReferenceApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ClassSession"):
+		return &sandboxv1alpha1.ClassSessionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClusterSandboxClass"):
 		return &sandboxv1alpha1.ClusterSandboxClassApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClusterSandboxClassSpec"):
 		return &sandboxv1alpha1.ClusterSandboxClassSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("Connection"):
+		return &sandboxv1alpha1.ConnectionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionAccess"):
+		return &sandboxv1alpha1.ConnectionAccessApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionBinding"):
 		return &sandboxv1alpha1.ConnectionBindingApplyConfiguration{}
-	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionSession"):
-		return &sandboxv1alpha1.ConnectionSessionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionSpec"):
+		return &sandboxv1alpha1.ConnectionSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionStatus"):
+		return &sandboxv1alpha1.ConnectionStatusApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("Credential"):
+		return &sandboxv1alpha1.CredentialApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Egress"):
 		return &sandboxv1alpha1.EgressApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Enrolment"):
@@ -69,6 +81,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ReadinessApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("RequestedBy"):
 		return &sandboxv1alpha1.RequestedByApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("RequestRule"):
+		return &sandboxv1alpha1.RequestRuleApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Sandbox"):
 		return &sandboxv1alpha1.SandboxApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxClaim"):
@@ -81,6 +95,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxClassApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxClassSpec"):
 		return &sandboxv1alpha1.SandboxClassSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxEgress"):
+		return &sandboxv1alpha1.SandboxEgressApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxMount"):
 		return &sandboxv1alpha1.SandboxMountApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxPool"):
@@ -97,6 +113,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxWorkspaceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ScratchVolume"):
 		return &sandboxv1alpha1.ScratchVolumeApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SecretKeyReference"):
+		return &sandboxv1alpha1.SecretKeyReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SessionMissing"):
 		return &sandboxv1alpha1.SessionMissingApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ToolServer"):

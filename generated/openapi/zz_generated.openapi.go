@@ -24,17 +24,24 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 	return map[string]common.OpenAPIDefinition{
 		v1alpha1.AgentRuntimeReference{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRuntimeReference(ref),
 		v1alpha1.AllowedService{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref),
+		v1alpha1.BoundConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref),
 		v1alpha1.ClaimReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref),
 		v1alpha1.ClassConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassConnection(ref),
 		v1alpha1.ClassEnrolment{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassEnrolment(ref),
 		v1alpha1.ClassMount{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassMount(ref),
 		v1alpha1.ClassPort{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassPort(ref),
 		v1alpha1.ClassReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassReference(ref),
+		v1alpha1.ClassSession{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassSession(ref),
 		v1alpha1.ClusterSandboxClass{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClass(ref),
 		v1alpha1.ClusterSandboxClassList{}.OpenAPIModelName():          schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassList(ref),
 		v1alpha1.ClusterSandboxClassSpec{}.OpenAPIModelName():          schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref),
+		v1alpha1.Connection{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Connection(ref),
+		v1alpha1.ConnectionAccess{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref),
 		v1alpha1.ConnectionBinding{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionBinding(ref),
-		v1alpha1.ConnectionSession{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSession(ref),
+		v1alpha1.ConnectionList{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionList(ref),
+		v1alpha1.ConnectionSpec{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref),
+		v1alpha1.ConnectionStatus{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref),
+		v1alpha1.Credential{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref),
 		v1alpha1.Declaration{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_Declaration(ref),
 		v1alpha1.DeclaredMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref),
 		v1alpha1.Egress{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_Egress(ref),
@@ -51,6 +58,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.PromotionOptions{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref),
 		v1alpha1.Readiness{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Readiness(ref),
 		v1alpha1.ReleasedClaim{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReleasedClaim(ref),
+		v1alpha1.RequestRule{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestRule(ref),
 		v1alpha1.RequestedBy{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestedBy(ref),
 		v1alpha1.Sandbox{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref),
 		v1alpha1.SandboxAcquire{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquire(ref),
@@ -63,6 +71,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxClass{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClass(ref),
 		v1alpha1.SandboxClassList{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassList(ref),
 		v1alpha1.SandboxClassSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref),
+		v1alpha1.SandboxEgress{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref),
 		v1alpha1.SandboxList{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxList(ref),
 		v1alpha1.SandboxMount{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxMount(ref),
 		v1alpha1.SandboxPool{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPool(ref),
@@ -83,6 +92,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxTouchStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref),
 		v1alpha1.SandboxWorkspace{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref),
 		v1alpha1.ScratchVolume{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref),
+		v1alpha1.SecretKeyReference{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SecretKeyReference(ref),
 		v1alpha1.SessionMissing{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionMissing(ref),
 		v1alpha1.ToolServer{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref),
 		v1alpha1.VersionReference{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_VersionReference(ref),
@@ -489,6 +499,96 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref common.Refe
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BoundConnection is the most that a Sandbox may do by a Connection. It may do only what the Connection still allows too.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the Connection's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid distinguishes it from a later one of the same name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"hosts": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is the hosts' port, by default 443. The proxy always speaks TLS to it.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"tls": {
+						SchemaProps: spec.SchemaProps{
+							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"requests": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "requests say what may be asked (at most 32): one of them must match. Unset allows everything.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.RequestRule{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"clientCredentials": {
+						SchemaProps: spec.SchemaProps{
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name", "uid", "hosts"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.RequestRule{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -552,7 +652,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassConnection(ref common.Ref
 					"session": {
 						SchemaProps: spec.SchemaProps{
 							Description: "session says how a bound browserSession reaches the image.",
-							Ref:         ref(v1alpha1.ConnectionSession{}.OpenAPIModelName()),
+							Ref:         ref(v1alpha1.ClassSession{}.OpenAPIModelName()),
 						},
 					},
 				},
@@ -560,7 +660,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassConnection(ref common.Ref
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ConnectionSession{}.OpenAPIModelName()},
+			v1alpha1.ClassSession{}.OpenAPIModelName()},
 	}
 }
 
@@ -680,6 +780,45 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassReference(ref common.Refe
 					},
 				},
 				Required: []string{"name"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassSession(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ClassSession says how a stored browser session reaches the image.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"stateFile": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stateFile is where the session is written before the sandbox starts, under one of the class's scratch volumes.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"args": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "args are appended to the class's args when a session is bound (at most 32, each at most 4096 characters). Each is a Go template over .Connection, .SignedOutPrefixes and .StateFile.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
 			},
 		},
 	}
@@ -1010,6 +1149,131 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Connection(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Connection names hosts outside the cluster that sandboxes may use, and the credentials for them. A sandbox reaches these hosts through an egress proxy, which adds the credentials, so that the agent never holds them. A sandbox that runs loses at once what its Connection no longer allows. What a Connection newly allows reaches only sandboxes that start later.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec says what may be reached, and with which credentials. Whoever writes it must be allowed to get each Secret that it names.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ConnectionSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is what the egress proxies report.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ConnectionStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ConnectionSpec{}.OpenAPIModelName(), v1alpha1.ConnectionStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ConnectionAccess is what a Connection allows.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"hosts": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is the hosts' port, by default 443. The proxy always speaks TLS to it.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"tls": {
+						SchemaProps: spec.SchemaProps{
+							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"requests": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "requests say what may be asked (at most 32): one of them must match. Unset allows everything.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.RequestRule{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"clientCredentials": {
+						SchemaProps: spec.SchemaProps{
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"hosts"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.RequestRule{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionBinding(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -1040,28 +1304,258 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionBinding(ref common.R
 	}
 }
 
-func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSession(ref common.ReferenceCallback) common.OpenAPIDefinition {
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionList(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ConnectionSession says how a stored browser session reaches the image.",
+				Description: "ConnectionList is a list of Connections.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
-					"stateFile": {
+					"kind": {
 						SchemaProps: spec.SchemaProps{
-							Description: "stateFile is where the session is written before the sandbox starts, under one of the class's scratch volumes.",
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
-					"args": {
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the Connections.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Connection{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Connection{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ConnectionSpec says what may be reached, and with which credentials.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"hosts": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
 								"x-kubernetes-list-type": "atomic",
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "args are appended to the class's args when a session is bound (at most 32, each at most 4096 characters). Each is a Go template over .Connection, .SignedOutPrefixes and .StateFile.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is the hosts' port, by default 443. The proxy always speaks TLS to it.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"tls": {
+						SchemaProps: spec.SchemaProps{
+							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"requests": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "requests say what may be asked (at most 32): one of them must match. Unset allows everything.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.RequestRule{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"clientCredentials": {
+						SchemaProps: spec.SchemaProps{
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"credentials": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "credentials are added to the requests (at most 8, and one for each header of a host).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Credential{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"env": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"name",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "env are literal variables for the sandbox (at most 32), such as a placeholder for a tool that insists on a token. Put no secret here.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.EnvVar{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"caBundle": {
+						SchemaProps: spec.SchemaProps{
+							Description: "caBundle has PEM certificates that are trusted for these hosts, beside the public roots (at most 64 KiB).",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"hosts"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Credential{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.RequestRule{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ConnectionStatus is what the egress proxies report of a Connection.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type":       "map",
+								"x-kubernetes-patch-merge-key": "type",
+								"x-kubernetes-patch-strategy":  "merge",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Credential is a header that the egress proxy adds to requests.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"type": {
+						SchemaProps: spec.SchemaProps{
+							Description: "type is Bearer, Basic or Header.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"secretRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "secretRef says where the value is. White space around the value is dropped.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SecretKeyReference{}.OpenAPIModelName()),
+						},
+					},
+					"username": {
+						SchemaProps: spec.SchemaProps{
+							Description: "username is the user of the type Basic (at most 256 characters).",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"header": {
+						SchemaProps: spec.SchemaProps{
+							Description: "header is the header's name for the type Header (at most 128 characters).",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"hosts": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "hosts are those of the Connection's hosts that get it. Unset means all that do not begin with `*.`.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1074,8 +1568,11 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSession(ref common.R
 						},
 					},
 				},
+				Required: []string{"type", "secretRef"},
 			},
 		},
+		Dependencies: []string{
+			v1alpha1.SecretKeyReference{}.OpenAPIModelName()},
 	}
 }
 
@@ -1880,6 +2377,57 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReleasedClaim(ref common.Refer
 		},
 		Dependencies: []string{
 			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestRule(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RequestRule allows requests that have one of its methods and one of its paths.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"methods": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "methods are HTTP methods in upper case (at most 16). Unset allows all but TRACE.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"paths": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "paths are exact, or end in `/*` for everything below (at most 32). The query is not compared. Unset allows all.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -2858,6 +3406,74 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxEgress has a Sandbox's Connections as they were when it was created.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"proxy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "proxy names the egress proxy's Deployment and Service. Sandboxes with the same Connections share it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"caFingerprint": {
+						SchemaProps: spec.SchemaProps{
+							Description: "caFingerprint is the SHA-256 of the public key of the proxy's certificate authority, in base64.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"connections": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "connections are the bound Connections.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.BoundConnection{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"env": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "env are their variables.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.EnvVar{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"proxy", "caFingerprint", "connections"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.BoundConnection{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxList(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -3376,6 +3992,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 							Ref:         ref(v1alpha1.SandboxWorkspace{}.OpenAPIModelName()),
 						},
 					},
+					"egress": {
+						SchemaProps: spec.SchemaProps{
+							Description: "egress has its Connections; unset if it has none.",
+							Ref:         ref(v1alpha1.SandboxEgress{}.OpenAPIModelName()),
+						},
+					},
 					"claimRef": {
 						SchemaProps: spec.SchemaProps{
 							Description: "claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other claim gets a used sandbox.",
@@ -3387,7 +4009,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName()},
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxEgress{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName()},
 	}
 }
 
@@ -3434,6 +4056,32 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							Format:      "",
 						},
 					},
+					"podIPs": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "podIPs are the addresses by which its egress proxy knows it; unset if it has no Connections.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"egressAddress": {
+						SchemaProps: spec.SchemaProps{
+							Description: "egressAddress is the address at which its pod expects the egress proxy; unset if it has no Connections.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"readyAt": {
 						SchemaProps: spec.SchemaProps{
 							Description: "readyAt is when it was first Ready; unset if it never was.",
@@ -3452,7 +4100,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions are Ready, EgressResolved and IsolationWeakened. The claim has copies of them.",
+							Description: "conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3980,6 +4628,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref common.Refer
 		},
 		Dependencies: []string{
 			resource.Quantity{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SecretKeyReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SecretKeyReference names a key of a Secret in the Connection's namespace.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the Secret's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"key": {
+						SchemaProps: spec.SchemaProps{
+							Description: "key is the key in its data.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name", "key"},
+			},
+		},
 	}
 }
 

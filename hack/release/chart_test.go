@@ -19,13 +19,14 @@ const (
 	chartFile = "/omnia-sandboxes-0.2.0.tgz"
 
 	// Paths as fields returns them.
-	embedded        = "StatefulSet/sandbox-system/sandbox-apiserver.spec."
-	embeddedPod     = embedded + "template.spec."
-	ha              = "Deployment/sandbox-system/sandbox-apiserver.spec."
-	haPod           = ha + "template.spec."
-	toolsAnnotation = embedded + "template.metadata.annotations.sandbox.omnia/tools-image"
-	podSecurity     = "Namespace/sandbox-system.metadata.labels.pod-security.kubernetes.io/enforce"
-	networkPolicy   = "NetworkPolicy/sandbox-system/sandbox-apiserver"
+	embedded         = "StatefulSet/sandbox-system/sandbox-apiserver.spec."
+	embeddedPod      = embedded + "template.spec."
+	ha               = "Deployment/sandbox-system/sandbox-apiserver.spec."
+	haPod            = ha + "template.spec."
+	toolsAnnotation  = embedded + "template.metadata.annotations.sandbox.omnia/tools-image"
+	egressAnnotation = embedded + "template.metadata.annotations.sandbox.omnia/egress-image"
+	podSecurity      = "Namespace/sandbox-system.metadata.labels.pod-security.kubernetes.io/enforce"
+	networkPolicy    = "NetworkPolicy/sandbox-system/sandbox-apiserver"
 )
 
 var helmBinary = sync.OnceValues(exec.Command("go", "tool", "-n", "helm").Output)
@@ -110,6 +111,7 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 	for values, changed := range map[string]map[string]string{
 		"replicas=1":                         {},
 		"images.server=a:1,images.tools=b:2": {embeddedPod + "containers.server.image": "a:1", toolsAnnotation: "b:2"},
+		"images.egress=c:3":                  {egressAnnotation: "c:3"},
 		"extraArgs={--max-waiters=3}":        {embeddedPod + "containers.server.args.--max-waiters": "3"},
 		"storage.className=fast,storage.size=9Gi": {
 			embedded + "volumeClaimTemplates.0.spec.storageClassName":           "fast",
@@ -161,8 +163,9 @@ func TestChart_AcquireForServiceAccountsOff_OnlyThatComponentIsMissing(t *testin
 	for overlay, values := range map[string]string{"embedded": "", "ha": ",etcd.external=true"} {
 		want, err := kustomize("../../manifests/overlays/" + overlay)
 		require.NoError(t, err)
-		args := "--set images.server=sandbox-apiserver,images.tools=sandbox-tools" + values
+		args := "--set images.server=sandbox-apiserver,images.tools=sandbox-tools,images.egress=sandbox-egress" + values
 		assert.Contains(t, objects(t, render(t, dist, args)), "ClusterRoleBinding/omnia-sandboxes:acquire")
+		assert.NotContains(t, objects(t, render(t, dist, args+",egressInAllNamespaces=false")), "ClusterRoleBinding/omnia-sandboxes:egress")
 		assert.Equal(t, objects(t, string(want)), objects(t, render(t, dist, args+",acquireForServiceAccounts=false")))
 	}
 }

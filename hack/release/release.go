@@ -16,10 +16,11 @@ const (
 	// The programs, as their folders in cmd are named. The manifests use the same names for the images.
 	server = "sandbox-apiserver"
 	tools  = "sandbox-tools"
+	egress = "sandbox-egress"
 	plugin = "kubectl-sandbox"
 )
 
-var imagePrograms = []string{server, tools}
+var imagePrograms = []string{server, tools, egress}
 
 type release struct {
 	root, dist        string

@@ -47,7 +47,7 @@ func tinySource(t *testing.T) options {
 	require.NoError(t, os.CopyFS(root+"/pkg/version", os.DirFS("../../pkg/version")))
 	write(t, root+"/LICENSE", "the license\n")
 	write(t, root+"/go.mod", "module "+module+"\ngo 1.26\n")
-	for _, program := range []string{server, tools, plugin} {
+	for _, program := range []string{server, tools, egress, plugin} {
 		write(t, root+"/cmd/"+program+"/main.go", `package main; import "`+module+`/pkg/version"; func main() { println(version.Version) }`)
 	}
 	return options{root: root, version: "v0.2.0", platforms: "linux/" + runtime.GOARCH}
@@ -60,7 +60,7 @@ func packed(t *testing.T, registry string) string {
 	require.NoError(t, err)
 	r.work = t.TempDir()
 	for _, p := range r.platforms {
-		for _, program := range []string{server, tools, plugin} {
+		for _, program := range []string{server, tools, egress, plugin} {
 			write(t, r.binary(program, p), program+" "+p.os+" "+p.arch)
 		}
 	}
@@ -169,7 +169,7 @@ func TestPack_Registry_ManifestsNameTheIndexOfBothArchitectures(t *testing.T) {
 			found = append(found, config.Config.Entrypoint[0]+" "+config.Architecture)
 		}
 	}
-	assert.Equal(t, []string{"/sandbox-apiserver amd64", "/sandbox-apiserver arm64", "/sandbox-tools amd64", "/sandbox-tools arm64"}, found)
+	assert.Equal(t, []string{"/sandbox-apiserver amd64", "/sandbox-apiserver arm64", "/sandbox-tools amd64", "/sandbox-tools arm64", "/sandbox-egress amd64", "/sandbox-egress arm64"}, found)
 }
 
 func TestManifests_NoRegistry_NameBothImagesByTag(t *testing.T) {
@@ -179,5 +179,6 @@ func TestManifests_NoRegistry_NameBothImagesByTag(t *testing.T) {
 		got := fields(t, manifest)
 		assert.Equal(t, "sandbox.omnia/sandbox-apiserver:"+tag, got[embeddedPod+"containers.server.image"])
 		assert.Equal(t, "sandbox.omnia/sandbox-tools:"+tag, got[toolsAnnotation])
+		assert.Equal(t, "sandbox.omnia/sandbox-egress:"+tag, got[egressAnnotation])
 	}
 }

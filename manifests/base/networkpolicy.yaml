@@ -17,6 +17,11 @@ spec:
     # limits what one address may send.
     - ports:
         - {port: 8443}
+    # Egress proxies ask for their rules at the first port. The second must stay open to every pod: a sandbox starts once its own NetworkPolicy keeps it
+    # from that port.
+    - ports:
+        - {port: 8083}
+        - {port: 8084}
   egress:
     # The Kubernetes API server.
     - ports:

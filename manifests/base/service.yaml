@@ -1,4 +1,4 @@
-# What the APIService names. Nobody else needs it.
+# What the APIService names, and by which pods reach the server.
 apiVersion: v1
 kind: Service
 metadata:
@@ -14,3 +14,5 @@ spec:
     - name: https
       port: 443
       targetPort: https
+    - {name: pods, port: 8083, targetPort: pods}
+    - {name: canary, port: 8084, targetPort: canary}

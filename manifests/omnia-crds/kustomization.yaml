@@ -4,6 +4,5 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - omnia.altairalabs.ai_agentruntimes.yaml
-  - omnia.altairalabs.ai_connections.yaml
   - omnia.altairalabs.ai_toolregistries.yaml
   - omnia.altairalabs.ai_workspaces.yaml

@@ -17,3 +17,10 @@ spec:
         name: shell-workspace
       # Its directory belongs to the conversation, and outlives each sandbox.
       workspace: session
+    - name: online
+      classRef:
+        kind: ClusterSandboxClass
+        name: shell-online
+      # The Connection for the class's role, unless an AgentRuntime binds another. It stands in connection.yaml.
+      connections:
+        - {role: tickets, connection: tracker}

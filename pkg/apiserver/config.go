@@ -7,11 +7,12 @@ import (
 
 	"k8s.io/apiserver/pkg/endpoints/openapi"
 	genericapiserver "k8s.io/apiserver/pkg/server"
-	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
 	generatedopenapi "github.com/altairalabs/omnia-sandboxes/generated/openapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -23,7 +24,8 @@ type Config struct {
 	MaxWaiters int
 	Workspaces WorkspaceOptions
 	Etcd       *txn.Client
-	Pods       corev1client.PodsGetter // for the subresource proxy
+	Host       kubernetes.Interface // for the subresource proxy and the pod endpoint
+	Keys       *keystore.Store
 	// StoreSince is when the store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
 }
@@ -52,16 +54,16 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err := recommended.ApplyTo(generic); err != nil {
 		return nil, fmt.Errorf("applying the server's options: %w", err)
 	}
-	generic.SecureServing.Listener = limitConnections(generic.SecureServing.Listener)
+	generic.SecureServing.Listener = limitConnections(generic.SecureServing.Listener, maxConnections)
 	var err error
 	if generic.Authorization.Authorizer, err = o.authorizer(); err != nil {
 		return nil, err
 	}
 	host := rest.CopyConfig(generic.ClientConfig)
-	host.QPS = -1 // one limit for all would let a namespace hold up the others. The proxy limits each by itself
-	pods, err := corev1client.NewForConfig(host)
+	host.QPS = -1 // one limit for all would let a namespace hold up the others. Its users limit each by themselves
+	client, err := kubernetes.NewForConfig(host)
 	if err != nil {
-		return nil, fmt.Errorf("making a client of pods: %w", err)
+		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
-	return &Config{Generic: generic, Pods: pods, Clock: o.Clock, MaxWaiters: o.MaxWaiters, Workspaces: o.Workspaces}, nil
+	return &Config{Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, Workspaces: o.Workspaces}, nil
 }

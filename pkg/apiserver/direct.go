@@ -35,15 +35,15 @@ const (
 	maxDirectRequests = 400
 )
 
-// fairListener closes a new connection at once if its address has its share of maxConnections, or opens them too fast.
+// fairListener closes a new connection at once if its address has its share of the places, or opens them too fast.
 type fairListener struct {
 	net.Listener
 	open  *fairshare.Limit[string]
 	rates *lru.Cache
 }
 
-func limitConnections(listener net.Listener) net.Listener {
-	return fairListener{listener, fairshare.New[string](maxConnections), lru.New(ratedAddresses)}
+func limitConnections(listener net.Listener, places int) net.Listener {
+	return fairListener{listener, fairshare.New[string](places), lru.New(ratedAddresses)}
 }
 
 func (l fairListener) Accept() (net.Conn, error) {

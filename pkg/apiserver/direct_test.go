@@ -74,7 +74,7 @@ func TestLimitDirect_OneAddress_HasItsShare(t *testing.T) {
 func TestLimitConnections_MoreOfOneAddress_AreClosed(t *testing.T) {
 	plain, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	listener := limitConnections(plain)
+	listener := limitConnections(plain, maxConnections)
 	defer func() { _ = listener.Close() }()
 	dial := func() net.Conn {
 		conn, err := net.Dial("tcp", plain.Addr().String())
@@ -106,7 +106,7 @@ func TestLimitConnections_MoreOfOneAddress_AreClosed(t *testing.T) {
 }
 
 func TestLimitConnections_OpenedTooFast_AreClosed(t *testing.T) {
-	listener := limitConnections(nil).(fairListener)
+	listener := limitConnections(nil, maxConnections).(fairListener)
 	accepted := 0
 	for range 2 * connectionBurst {
 		if listener.inTime("10.0.0.1") {

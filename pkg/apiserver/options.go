@@ -49,6 +49,7 @@ type Options struct {
 	EmbeddedEtcdQuotaBytes int64
 	Store                  StoreOptions
 	Workspaces             WorkspaceOptions
+	Egress                 EgressOptions
 	MaxWaiters             int
 	Namespace              string
 	ServiceName            string
@@ -80,6 +81,7 @@ func NewOptions() *Options {
 		EmbeddedEtcdQuotaBytes: 2 << 30,
 		MaxWaiters:             170, // the seats that manifests/base/prerequisites/flowcontrol.yaml gives acquires in the Kubernetes API server
 		Workspaces:             defaultWorkspaceOptions(),
+		Egress:                 defaultEgressOptions(),
 		Namespace:              ownNamespace(),
 		ServiceName:            "sandbox-apiserver",
 		DNSPeers:               []string{"kube-system/k8s-app=kube-dns"}, // right for most clusters
@@ -113,14 +115,15 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	o.Store.addFlags(own)
 	own.IntVar(&o.MaxWaiters, "max-waiters", o.MaxWaiters, "How many acquires may wait in this replica at once. One namespace gets half of them at most. Further ones are answered immediately and told when to retry.")
 	own.StringVar(&o.Namespace, "namespace", o.Namespace, "Namespace that the server runs in. It holds the Lease for leader election, the server's Service and the Secret of its serving certificate.")
-	own.StringVar(&o.ServiceName, "service-name", o.ServiceName, "Name of the server's Service. With --serving-cert-secret, the serving certificate is issued for it.")
+	own.StringVar(&o.ServiceName, "service-name", o.ServiceName, "Name of the server's Service, by which pods reach it. With --serving-cert-secret, the serving certificate is issued for it.")
 	own.StringVar(&o.ServingCertSecret, "serving-cert-secret", o.ServingCertSecret, "Secret in --namespace, created empty, in which the server stores a CA and a serving certificate. The server issues and renews both, writes the certificate to --cert-dir and updates the APIService's caBundle. If unset, set --tls-cert-file and --tls-private-key-file, and the caBundle, for example by cert-manager.")
-	own.StringArrayVar(&o.DNSPeers, "dns-peer", o.DNSPeers, "DNS server that sandboxes of a class with egress.dns may reach: NAMESPACE/LABEL-SELECTOR or CIDR, with @PORT if it is not 53. Examples: openshift-dns/dns.operator.openshift.io/daemonset-dns=default@5353, or 169.254.20.10/32 for a resolver on each node. Repeat the flag for each server. A cluster IP does not work.")
+	own.StringArrayVar(&o.DNSPeers, "dns-peer", o.DNSPeers, "DNS server that egress proxies and the sandboxes of a class with egress.dns may reach: NAMESPACE/LABEL-SELECTOR or CIDR, with @PORT if it is not 53. Examples: openshift-dns/dns.operator.openshift.io/daemonset-dns=default@5353, or 169.254.20.10/32 for a resolver on each node. Repeat the flag for each server. A cluster IP does not work.")
 	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "Image sandbox-tools, which gives sandboxes their tool server, and prepares, removes and promotes the files of workspaces. Nodes must be able to pull it for pods of every namespace.")
 	own.Float32Var(&o.HostQPS, "kube-api-qps", o.HostQPS, "Requests a second that the controllers may make to the host cluster.")
 	own.IntVar(&o.HostBurst, "kube-api-burst", o.HostBurst, "Requests that the controllers may make to the host cluster at once.")
 	o.Election.AddFlags(own)
 	o.Workspaces.addFlags(sets.FlagSet("workspaces"))
+	o.Egress.addFlags(sets.FlagSet("egress"))
 
 	o.Generic.Etcd.AddFlags(sets.FlagSet("etcd"))
 	o.etcdServers = sets.FlagSet("etcd").Lookup("etcd-servers")
@@ -234,5 +237,5 @@ func (o *Options) Validate() error {
 	}
 	return utilerrors.NewAggregate(slices.Concat(errs, o.Election.Validate(), o.validateServingCert(), o.Generic.SecureServing.Validate(),
 		o.Generic.Authentication.Validate(), o.Generic.Authorization.Validate(), o.Generic.Audit.Validate(), o.Generic.Features.Validate(),
-		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate()))
+		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate(), o.Egress.validate()))
 }

@@ -42,6 +42,15 @@ func TestValidate(t *testing.T) {
 		"no pause between renewals":                  {[]string{"--embedded-etcd-dir=/data", "--leader-elect-retry-period=0s"}, "--leader-elect-retry-period is 0s: it must be positive"},
 		"a name whose variables are not set":         {[]string{"--embedded-etcd-dir=/data", "--lease-identity=$(POD_NAME)_$(POD_UID)"}, "the container lacks these environment variables"},
 		"all that is wrong is said":                  {[]string{"--max-waiters=-1", "--embedded-etcd-quota-bytes=0"}, "--embedded-etcd-quota-bytes is 0"},
+
+		"a private range: valid":    {[]string{"--egress-allowed-cidr=10.20.0.0/16", "--egress-denied-cidr=8.8.4.0/24"}, ""},
+		"ranges that overlap":       {[]string{"--egress-allowed-cidr=10.0.0.0/8", "--egress-denied-cidr=10.96.0.0/12"}, "overlaps the denied range 10.96.0.0/12"},
+		"a range with the metadata": {[]string{"--egress-allowed-cidr=169.0.0.0/8"}, "link-local"},
+		"a test host on loopback":   {[]string{"--insecure-egress-test-hosts=a.example.com=127.0.0.1"}, "loopback"},
+		"no image of the proxy":     {[]string{"--egress-image="}, "name the image sandbox-egress"},
+		"an unknown isolation":      {[]string{"--egress-isolation=Off"}, "write Require or Report"},
+		"an unknown wait":           {[]string{"--await-network-policy=auto"}, "write Auto, Always or Never"},
+		"one port for both":         {[]string{"--canary-port=8083"}, "give two ports"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -100,4 +109,10 @@ func TestNoProtobufIsOffered(t *testing.T) {
 	for _, info := range (withoutProtobuf{Codecs}).SupportedMediaTypes() {
 		assert.NotContains(t, info.MediaType, "protobuf", "the namespace controller would request it, and fail")
 	}
+}
+
+func TestEgressFlags_ThatCannotBeRead_ShowAnExample(t *testing.T) {
+	flags := NewOptions().Flags().FlagSet("egress")
+	require.ErrorContains(t, flags.Set("egress-denied-cidr", "10.0.0.1/8"), "such as 10.20.0.0/16")
+	require.ErrorContains(t, flags.Set("insecure-egress-test-hosts", "a.example.com"), "such as api.example.com=")
 }

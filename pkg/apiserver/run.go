@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/servingcert"
 	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -95,6 +96,9 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	if err != nil {
 		return err
 	}
+	if config.Keys, err = keystore.Open(ctx, config.Host.CoreV1().Secrets(o.Namespace)); err != nil {
+		return err
+	}
 	if config.Etcd, err = txn.Connect(ctx, o.Generic.Etcd.StorageConfig); err != nil {
 		return err
 	}
@@ -111,16 +115,20 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	}
 	controllers := controller.Config{
 		Host: host, Loopback: config.Generic.LoopbackClientConfig, Namespace: o.Namespace, Election: o.Election,
-		Resolver: resolver, Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
-		Workspaces: o.Workspaces.forControllers(),
+		Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
+		Workspaces: o.Workspaces.forControllers(), Network: o.Egress.forControllers(o.ServiceName, resolver), Keys: config.Keys.Ring,
 	}
 	traces.applyToControllers(&controllers)
-	return server.run(ctx, group, controllers)
+	ports, err := o.Egress.listen(o.Generic.SecureServing.BindAddress)
+	if err != nil {
+		return err
+	}
+	return server.run(ctx, group, controllers, ports)
 }
 
 // run runs the server's parts in the group. If one fails, all end. When ctx ends, the controllers end at once, so that another replica takes
 // over. The API keeps serving during its shutdown delay. After the delay, waiting acquires are told to retry, and new requests are refused.
-func (s *Server) run(ctx context.Context, group *errgroup.Group, controllers controller.Config) error {
+func (s *Server) run(ctx context.Context, group *errgroup.Group, controllers controller.Config, ports podPorts) error {
 	started := make(chan struct{})
 	if err := s.Generic.AddPostStartHook("sandbox-controllers", func(genericapiserver.PostStartHookContext) error {
 		close(started)
@@ -128,19 +136,24 @@ func (s *Server) run(ctx context.Context, group *errgroup.Group, controllers con
 	}); err != nil {
 		return fmt.Errorf("adding a start hook: %w", err)
 	}
+	// The pod endpoint ends before its watches do. Otherwise it would tell proxies that nothing has changed.
+	servingPods, endPods := context.WithCancel(context.WithoutCancel(ctx))
 	// The generic server calls the hook when the delay begins, and refuses no request before the hook returns.
 	if err := s.Generic.AddPreShutdownHook("sandbox-waiters", func() error {
 		time.Sleep(s.Generic.ShutdownDelayDuration)
+		endPods()
 		s.versions.Close()
 		s.waiters.Close()
 		return nil
 	}); err != nil {
+		endPods()
 		return fmt.Errorf("adding a shutdown hook: %w", err)
 	}
 	// The parts that requests depend on run until the API has ended, not until ctx ends.
 	serving, served := context.WithCancel(context.WithoutCancel(ctx))
 	group.Go(func() error {
 		defer served()
+		defer endPods()
 		return s.Generic.PrepareRun().RunWithContext(ctx)
 	})
 	group.Go(func() error {
@@ -150,6 +163,8 @@ func (s *Server) run(ctx context.Context, group *errgroup.Group, controllers con
 	group.Go(func() error { return s.neighbours.Start(serving) })
 	group.Go(func() error { s.waiters.Run(serving); return nil })
 	group.Go(func() error { s.free.Run(serving); return nil })
+	group.Go(func() error { s.keys.Run(serving); return nil })
+	group.Go(func() error { return ports.serve(servingPods, s.pods) })
 	group.Go(func() error {
 		// The controllers read our own group through this server, so it must be serving.
 		select {

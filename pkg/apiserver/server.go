@@ -10,11 +10,16 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/apiserver/pkg/server/healthz"
+	restclient "k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
+	"github.com/altairalabs/omnia-sandboxes/pkg/podendpoint"
+	"github.com/altairalabs/omnia-sandboxes/registry/connection"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclass"
@@ -33,6 +38,8 @@ type Server struct {
 	free       *sandboxes.Free
 	versions   *records.Versions
 	etcd       *txn.Client
+	keys       *keystore.Store
+	pods       *podendpoint.Endpoint
 }
 
 // New builds the server and installs the group. It starts nothing.
@@ -48,44 +55,59 @@ func (c *Config) New() (*Server, error) {
 	}
 	// The controllers' metrics cannot be part of /metrics: both registries have metrics of the same names (workqueue_*) with different labels.
 	generic.Handler.NonGoRestfulMux.Handle("/metrics/controllers", promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}))
-	s := &Server{Generic: generic, neighbours: reader, etcd: c.Etcd}
-	return s, s.addResources(c, completed)
+	s := &Server{Generic: generic, neighbours: reader, etcd: c.Etcd, keys: c.Keys}
+	claims, err := s.addResources(c, completed)
+	if err != nil {
+		return nil, err
+	}
+	loopback := restclient.CopyConfig(c.Generic.LoopbackClientConfig)
+	loopback.DisableCompression = true
+	own, err := versioned.NewForConfig(loopback)
+	if err != nil {
+		return nil, fmt.Errorf("making a client of our own group: %w", err)
+	}
+	s.pods = podendpoint.New(podendpoint.Config{Host: c.Host, Own: own, Keys: c.Keys.Ring, SessionOf: claims.SessionOf})
+	return s, nil
 }
 
 // addResources builds the registries, and installs them.
-func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig) error {
+func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig) (*sandboxclaim.Storage, error) {
 	classes, err := sandboxclass.NewNamespacedREST(Scheme, completed.RESTOptionsGetter)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	clusterClasses, err := sandboxclass.NewClusterREST(Scheme, completed.RESTOptionsGetter)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	shared := sharing.Options(completed.RESTOptionsGetter)
 	boxes, err := sandboxes.NewStorage(Scheme, shared, c.Etcd, c.Clock, c.StoreSince)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	pools, err := sandboxpool.NewStorage(Scheme, completed.RESTOptionsGetter)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	workspaces, err := c.newWorkspaces(completed.RESTOptionsGetter, boxes)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	connections, err := connection.NewREST(Scheme, completed.RESTOptionsGetter, completed.Authorization.Authorizer, c.Clock)
+	if err != nil {
+		return nil, err
 	}
 	claims, err := sandboxclaim.NewStorage(sandboxclaim.Config{
 		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
 		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()}.Find,
-		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Pods),
+		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Host.CoreV1()), Connections: connections.Find, Keys: c.Keys.Ring,
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	s.waiters, s.free, s.versions = claims.Waiters, boxes.Free, workspaces.Versions
-	return s.install(claims, map[string]rest.Storage{
+	return claims, s.install(claims, map[string]rest.Storage{
 		"sandboxclaims":         claims.Claims,
 		"sandboxclaims/status":  claims.Status,
 		"sandboxclaims/acquire": claims.Acquire,
@@ -101,6 +123,8 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"sandboxpools/scale":    pools.Scale,
 		"sandboxclasses":        classes,
 		"clustersandboxclasses": clusterClasses,
+		"connections":           connections,
+		"connections/status":    connections.Status,
 		"workspacedirectories":  workspaces.Directories,
 		"projectversions":       workspaces.Versions,
 		"projectversions/undo":  workspaces.Versions.Undo(),

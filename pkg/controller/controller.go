@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
@@ -34,13 +36,15 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/cachetrim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claim"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/enforcement"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/places"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sweeper"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/toolregistry"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/workspace"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/leadership"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
@@ -65,8 +69,9 @@ type Config struct {
 	// Namespace holds the Lease.
 	Namespace string
 	Election  leadership.Election
-	// Resolver are the DNS servers that sandboxes may reach, if their class allows DNS.
-	Resolver []hostobjects.DNSPeer
+	Network   setup.Network
+	// Keys gives the server's own keys.
+	Keys func() keys.Ring
 	// Confirm returns an error if the store of claims and Sandboxes may have been lost or replaced.
 	Confirm func(context.Context) error
 	// StoreSince is when that store was accepted in place of another; the zero time if it was not.
@@ -137,9 +142,9 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 		Own:     setup.Cluster{Client: own.GetClient(), Live: own.GetAPIReader(), Cache: own.GetCache()},
 		Events:  setup.Events{Recorder: manager.GetEventRecorder("sandbox-apiserver")},
 		Clock:   cfg.Clock, NewQueue: queueOn(cfg.Clock), Confirm: cfg.Confirm, StoreSince: cfg.StoreSince, Spans: spans.By(cfg.Traces),
-		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage, Workspaces: cfg.Workspaces,
+		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage, Workspaces: cfg.Workspaces, Network: cfg.Network, Keys: cfg.Keys,
 	}
-	if err := addControllers(t.Context(), to, cfg.Resolver); err != nil {
+	if err := addControllers(t.Context(), to); err != nil {
 		return err
 	}
 	if err := manager.Start(t.Context()); err != nil {
@@ -156,7 +161,7 @@ func uncompressed(config *rest.Config) *rest.Config {
 }
 
 // addControllers adds all controllers to the manager. Their caches are filled before this replica holds the Lease, so that it can take over quickly.
-func addControllers(ctx context.Context, to setup.Clusters, resolver []hostobjects.DNSPeer) error {
+func addControllers(ctx context.Context, to setup.Clusters) error {
 	if err := setup.IndexByRuntime(ctx, to.Own.Cache); err != nil {
 		return err
 	}
@@ -169,7 +174,15 @@ func addControllers(ctx context.Context, to setup.Clusters, resolver []hostobjec
 	if err := places.Add(ctx, to); err != nil {
 		return err
 	}
-	if err := sandboxes.Add(ctx, to, resolver); err != nil {
+	egress, err := proxies.Add(ctx, to)
+	if err != nil {
+		return err
+	}
+	prober, err := enforcement.Add(to)
+	if err != nil {
+		return err
+	}
+	if err := sandboxes.Add(ctx, to, egress, prober.Finding); err != nil {
 		return err
 	}
 	if err := claim.Add(to); err != nil {
@@ -219,14 +232,17 @@ func ownScheme() *runtime.Scheme {
 	return out
 }
 
-// hostCache holds only the pods and EndpointSlices of sandboxes, but all Services and NetworkPolicies: a sandbox may reach Services of others,
+// hostCache holds only the server's own objects of most kinds, but all Services and NetworkPolicies: a sandbox may reach Services of others,
 // and policies of others may select its pod.
 func hostCache() cache.Options {
 	labelled, err := labels.Parse(v1alpha1.LabelSandboxUID) // with any value
 	utilruntime.Must(err)
 	return cache.Options{
 		DefaultTransform: cachetrim.Trim,
-		ByObject:         map[client.Object]cache.ByObject{&corev1.Pod{}: {Label: labelled}, &discoveryv1.EndpointSlice{}: {Label: labelled}},
+		ByObject: map[client.Object]cache.ByObject{
+			&corev1.Pod{}: {Label: labelled}, &discoveryv1.EndpointSlice{}: {Label: labelled},
+			&appsv1.Deployment{}: {Label: labelled}, &policyv1.PodDisruptionBudget{}: {Label: labelled},
+		},
 	}
 }
 

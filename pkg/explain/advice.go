@@ -44,6 +44,9 @@ var remedies = map[string]string{
 	v1alpha1.ReasonVolumeNotWritable:     "Let user 65532 write the workspace volume, by chown where it is stored. To find it: kubectl describe {volume}",
 	v1alpha1.ReasonVolumeFull:            "Delete files from the workspace volume, or enlarge it: kubectl edit {volume}",
 	v1alpha1.ReasonTooLarge:              "Move large directories out of the project, or raise the server's --project-max-files and --project-max-bytes.",
+
+	v1alpha1.ReasonWaitingForEgressProxy: "Wait: the first sandbox with these Connections starts their proxy. If this lasts, fix the cause that is named above.",
+	v1alpha1.ReasonEgressNotIsolated:     "Do what is said above: the pod tries again by itself. kubectl sandbox version says whether the cluster enforces NetworkPolicy.",
 }
 
 func (f Facts) advice() string {

@@ -138,7 +138,7 @@ func (f Facts) class() string {
 	return fmt.Sprintf("%s %s", f.Claim.Spec.ClassRef.Kind, f.Claim.Spec.ClassRef.Name)
 }
 
-// egress lists what the class lets a sandbox reach.
+// egress lists what its class and its Connections let a sandbox reach.
 func (f Facts) egress() string {
 	var allowed []string
 	if egress := f.Class.Egress; egress != nil {
@@ -152,6 +152,9 @@ func (f Facts) egress() string {
 		if egress.DNS {
 			allowed = append(allowed, "the cluster's DNS")
 		}
+	}
+	for _, binding := range f.Claim.Spec.Connections {
+		allowed = append(allowed, "the hosts of Connection "+binding.Connection)
 	}
 	return cmp.Or(strings.Join(allowed, ", "), "nothing, not even DNS")
 }

@@ -79,11 +79,12 @@ func TestClaim_Details(t *testing.T) {
 		metav1.Condition{Type: v1alpha1.ConditionEgressResolved, Status: metav1.ConditionFalse, Message: "no mirror"},
 		metav1.Condition{Type: v1alpha1.ConditionIsolationWeakened, Status: metav1.ConditionTrue, Message: "by open"})
 	f.Sandbox = &v1alpha1.Sandbox{Status: v1alpha1.SandboxStatus{PodName: "box-0", NodeName: "n"}}
+	f.Claim.Spec.Connections = []v1alpha1.ConnectionBinding{{Connection: "tracker"}}
 	f.Class = &v1alpha1.SandboxClassSpec{Image: "python", Egress: &v1alpha1.Egress{DNS: true, AllowedServices: []v1alpha1.AllowedService{{Name: "mirror", Ports: []int32{443}}}}}
 	f.Events = []corev1.Event{event("Warning", "d", 9), event("Warning", "a", 2), event("Normal", "fine", 1), event("Warning", "c", 4), event("Warning", "b", 4)}
 	assert.Equal(t, []Detail{
 		{"For", "AgentRuntime my-agent, session s, handle shell/default"}, {"Class", "SandboxClass python"}, {"Image", "python"},
-		{"May reach", "Service agents/mirror at the ports [443], the cluster's DNS"}, {"Pod", "box-0, on node n"}, {"Expires", "in 28m"},
+		{"May reach", "Service agents/mirror at the ports [443], the cluster's DNS, the hosts of Connection tracker"}, {"Pod", "box-0, on node n"}, {"Expires", "in 28m"},
 		{"Warning", "EgressUnresolved: no mirror"}, {"Warning", "IsolationWeakened: by open"},
 		{"Warning", "2s ago, Why: a"}, {"Warning", "4s ago, Why: b"}, {"Warning", "4s ago, Why: c"},
 	}, Claim(f).Details)

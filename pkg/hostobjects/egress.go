@@ -32,8 +32,8 @@ func serviceKey(s *v1alpha1.Sandbox, allowed v1alpha1.AllowedService) types.Name
 	return types.NamespacedName{Namespace: cmp.Or(allowed.Namespace, s.Namespace), Name: allowed.Name}
 }
 
-// Egress gives the rules for what a sandbox may reach: the pods of each Service that its class allows, on that Service's ports, and the cluster's
-// DNS resolver if the class allows DNS. A Service that is not in the map does not exist. Where the pods or the ports are not known, there is a
+// Egress gives the rules for what a sandbox may reach: the pods of each Service that its class allows, on that Service's ports, the cluster's
+// DNS resolver if the class allows DNS, and its egress proxy. A Service that is not in the map does not exist. Where the pods or the ports are not known, there is a
 // fault instead of a rule.
 func Egress(s *v1alpha1.Sandbox, services map[types.NamespacedName]*corev1.Service, resolver []DNSPeer) (
 	rules []networkingv1.NetworkPolicyEgressRule, faults []lifecycle.EgressFault) {
@@ -72,6 +72,9 @@ func Egress(s *v1alpha1.Sandbox, services map[types.NamespacedName]*corev1.Servi
 		if len(resolver) == 0 {
 			fault(v1alpha1.ReasonNoDNSPeers, "the class allows DNS, but the server does not know the cluster's resolver: start it with --dns-peer")
 		}
+	}
+	if s.Spec.Egress != nil {
+		rules = append(rules, toProxy(s.ProxyName()))
 	}
 	return rules, faults
 }

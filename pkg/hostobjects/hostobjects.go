@@ -1,12 +1,9 @@
 // Package hostobjects builds the objects of a Sandbox in the host cluster: its Pod, Service, EndpointSlice and NetworkPolicy. It also builds a
-// namespace's workspace volume and the pods that work on it, and says whether an existing object is still as it was built. It is pure: it refuses to
-// read the cluster or the clock.
+// namespace's workspace volume, the pods that work on it, and egress proxies, and says whether an existing object is still as it was built. It is pure:
+// it refuses to read the cluster or the clock.
 package hostobjects
 
 import (
-	"net"
-	"strconv"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -35,9 +32,9 @@ func Name(runtime string, uid types.UID) string {
 	return lifecycle.NamePart(runtime, maxNameLength-nameDigits-1) + "-" + lifecycle.NameDigits(nameDigits, string(uid))
 }
 
-// selector is the label by which the NetworkPolicy selects the Sandbox's pod, and no other.
-func selector(s *v1alpha1.Sandbox) map[string]string {
-	return map[string]string{v1alpha1.LabelSandboxUID: string(s.UID)}
+// selectorOf selects the pod of the Sandbox with this UID and no other, or the server's other pods that have a name in its place.
+func selectorOf(uid string) *metav1.LabelSelector {
+	return &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSandboxUID: uid}}
 }
 
 // labels are on each object. They never change, because some network plugins treat a pod whose labels change as another pod.
@@ -47,6 +44,9 @@ func labels(s *v1alpha1.Sandbox) map[string]string {
 		labelManagedBy:             serverName,
 		v1alpha1.LabelSandboxUID:   string(s.UID),
 		v1alpha1.LabelAgentRuntime: s.RuntimeName(),
+	}
+	if s.Spec.Egress != nil {
+		out[v1alpha1.LabelEgress] = s.ProxyName()
 	}
 	if s.Spec.PoolName != "" {
 		out[v1alpha1.LabelPool] = s.Spec.PoolName
@@ -62,7 +62,7 @@ func meta(s *v1alpha1.Sandbox, name string) metav1.ObjectMeta {
 func Addresses(s *v1alpha1.Sandbox, clusterIP string) map[string]string {
 	out := make(map[string]string, len(s.Spec.Class.Ports))
 	for _, p := range s.Spec.Class.Ports {
-		out[p.Name] = net.JoinHostPort(clusterIP, strconv.Itoa(int(p.Port)))
+		out[p.Name] = hostPort(clusterIP, int(p.Port))
 	}
 	return out
 }

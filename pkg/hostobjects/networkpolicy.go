@@ -19,24 +19,27 @@ func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []network
 		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: serverNamespace}},
 		PodSelector:       &metav1.LabelSelector{MatchLabels: map[string]string{labelName: serverName}},
 	}
-	return &networkingv1.NetworkPolicy{
-		ObjectMeta: meta(s, s.Name),
-		Spec: networkingv1.NetworkPolicySpec{
-			PodSelector: metav1.LabelSelector{MatchLabels: selector(s)},
-			PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress},
-			Ingress: []networkingv1.NetworkPolicyIngressRule{{
-				From:  []networkingv1.NetworkPolicyPeer{agents, server},
-				Ports: policyPorts(s.Spec.Class.Ports),
-			}},
-			Egress: egress,
-		},
+	ingress := networkingv1.NetworkPolicyIngressRule{From: []networkingv1.NetworkPolicyPeer{agents, server}}
+	for _, p := range s.Spec.Class.Ports {
+		ingress.Ports = append(ingress.Ports, tcpPorts(p.Port)...)
 	}
+	out := denyAll(meta(s, s.Name))
+	out.Spec.Ingress, out.Spec.Egress = []networkingv1.NetworkPolicyIngressRule{ingress}, egress
+	return out
 }
 
-func policyPorts(ports []v1alpha1.ClassPort) []networkingv1.NetworkPolicyPort {
+// denyAll allows nothing to the pods that have the same LabelSandboxUID as the policy itself.
+func denyAll(meta metav1.ObjectMeta) *networkingv1.NetworkPolicy {
+	return &networkingv1.NetworkPolicy{ObjectMeta: meta, Spec: networkingv1.NetworkPolicySpec{
+		PodSelector: *selectorOf(meta.Labels[v1alpha1.LabelSandboxUID]),
+		PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress},
+	}}
+}
+
+func tcpPorts(ports ...int32) []networkingv1.NetworkPolicyPort {
 	var out []networkingv1.NetworkPolicyPort
-	for _, p := range ports {
-		out = append(out, networkingv1.NetworkPolicyPort{Protocol: ptr.To(corev1.ProtocolTCP), Port: ptr.To(intstr.FromInt32(p.Port))})
+	for _, port := range ports {
+		out = append(out, networkingv1.NetworkPolicyPort{Protocol: ptr.To(corev1.ProtocolTCP), Port: ptr.To(intstr.FromInt32(port))})
 	}
 	return out
 }

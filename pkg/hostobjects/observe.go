@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -24,7 +26,7 @@ var normalWaits = sets.New("ContainerCreating", "PodInitializing")
 
 // ObservePod returns why a pod is not ready.
 func ObservePod(pod *corev1.Pod) lifecycle.PodObserved {
-	out := lifecycle.PodObserved{Name: pod.Name}
+	out := lifecycle.PodObserved{Name: pod.Name, Unisolated: slices.ContainsFunc(pod.Status.InitContainerStatuses, LetStartUnisolated)}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			out.Unschedulable = c.Message
@@ -47,6 +49,13 @@ func ObservePod(pod *corev1.Pod) lifecycle.PodObserved {
 	return out
 }
 
+// LetStartUnisolated says whether an init container has let its sandbox start although the NetworkPolicy was not enforced.
+func LetStartUnisolated(c corev1.ContainerStatus) bool {
+	var said task.Answer
+	exit := c.State.Terminated
+	return c.Name == v1alpha1.PrepareContainer && exit != nil && json.Unmarshal([]byte(exit.Message), &said) == nil && said.Finding == string(canary.NotEnforced)
+}
+
 // observeExit notes how a container ended. Only the init container's termination message is read: the sandbox can write anything into its own.
 func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.ContainerStateTerminated) {
 	which := "container"
@@ -61,10 +70,10 @@ func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.Cont
 	out.LastExit = fmt.Sprintf("its %s ended with exit code %d (%s)", which, exit.ExitCode, exit.Reason)
 }
 
-// AnswerOf says whether a workspace pod has ended, and gives its answer; nil if it was killed. The container's state tells that sooner than the pod's phase.
+// AnswerOf says whether a workspace pod or a probe has ended, and gives its answer; nil if it was killed. The container's state tells that sooner than the pod's phase.
 func AnswerOf(pod *corev1.Pod) (answer *task.Answer, ended bool) {
 	for _, c := range pod.Status.ContainerStatuses {
-		if exit := c.State.Terminated; exit != nil && WorkspacePodName(c.Name) == pod.Name {
+		if exit := c.State.Terminated; exit != nil && strings.HasSuffix(pod.Name, "-"+c.Name) {
 			if json.Unmarshal([]byte(exit.Message), &answer) != nil {
 				return nil, true
 			}

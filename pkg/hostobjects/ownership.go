@@ -62,7 +62,7 @@ func sandboxOf(object metav1.Object) (name string, uid types.UID) {
 		return "", ""
 	}
 	uid = types.UID(object.GetLabels()[v1alpha1.LabelSandboxUID])
-	if uid == "" && object.GetLabels()[labelManagedBy] != serverName {
+	if uid == "" && object.GetLabels()[labelManagedBy] != serverName || ProxyOf(object) != "" {
 		return "", ""
 	}
 	name = object.GetName()

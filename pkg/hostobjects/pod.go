@@ -126,16 +126,19 @@ func unprivileged(readOnlyRoot bool) *corev1.SecurityContext {
 // literal escapes $, because the kubelet would expand $(NAME).
 func literal(text string) string { return strings.ReplaceAll(text, "$", "$$") }
 
-// environment is the class's, and hides the address of the API server by empty variables.
+// environment has the first of these variables for each name, and hides the address of the API server by empty ones.
 func environment(env []v1alpha1.EnvVar) []corev1.EnvVar {
 	var out []corev1.EnvVar
+	add := func(name, value string) {
+		if !slices.ContainsFunc(out, func(e corev1.EnvVar) bool { return e.Name == name }) {
+			out = append(out, corev1.EnvVar{Name: name, Value: literal(value)})
+		}
+	}
 	for _, e := range env {
-		out = append(out, corev1.EnvVar{Name: e.Name, Value: literal(e.Value)})
+		add(e.Name, e.Value)
 	}
 	for _, name := range apiServerVariables {
-		if !slices.ContainsFunc(env, func(e v1alpha1.EnvVar) bool { return e.Name == name }) {
-			out = append(out, corev1.EnvVar{Name: name})
-		}
+		add(name, "")
 	}
 	return out
 }
@@ -174,6 +177,10 @@ func readiness(class *v1alpha1.SandboxClassSpec) *corev1.Probe {
 	if r.HTTPGet != nil {
 		handler = corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: r.HTTPGet.Path, Port: port, Scheme: corev1.URISchemeHTTP}}
 	}
+	return everySecond(handler)
+}
+
+func everySecond(handler corev1.ProbeHandler) *corev1.Probe {
 	return &corev1.Probe{
 		ProbeHandler: handler, PeriodSeconds: probePeriodSeconds, TimeoutSeconds: probeTimeoutSeconds,
 		SuccessThreshold: 1, FailureThreshold: probeFailureThreshold,
@@ -202,7 +209,7 @@ func volumes(class *v1alpha1.SandboxClassSpec) ([]corev1.Volume, []corev1.Volume
 	if !hasTmp {
 		add(v1alpha1.ReservedScratchName, tmpPath, tmpLimit.DeepCopy(), corev1.StorageMediumDefault)
 	}
-	if class.ToolServer != nil {
+	if class.ToolServer != nil || len(class.Connections) > 0 {
 		add(v1alpha1.ToolsVolume, v1alpha1.ToolsPath, toolsLimit.DeepCopy(), corev1.StorageMediumDefault)
 		mounts[len(mounts)-1].ReadOnly = true
 	}

@@ -11,17 +11,22 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
-// toolsLimit is the size limit of the volume that holds the program sandbox-tools.
+// toolsLimit is the size limit of the volume that holds the program sandbox-tools and the trusted certificates.
 var toolsLimit = resource.MustParse("64Mi")
 
-// alsoPrepare gives the init container prepare one more step. A pod has one for all steps, because each container costs about a second.
-func alsoPrepare(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec, mount corev1.VolumeMount, args ...string) {
+var toolsMount = corev1.VolumeMount{Name: v1alpha1.ToolsVolume, MountPath: v1alpha1.ToolsPath}
+
+// alsoPrepare gives the init container prepare one more step, which may need a mount. A pod has one for all steps, because each container costs about a second.
+func alsoPrepare(pod *corev1.PodSpec, image string, mount *corev1.VolumeMount, args ...string) {
 	if len(pod.InitContainers) == 0 {
 		// With the sandbox's resources, the pod requests no more than without it.
-		pod.InitContainers = []corev1.Container{toolsContainer(task.CommandPrepare, spec.ToolsImage, pod.Containers[0].Resources)}
+		pod.InitContainers = []corev1.Container{toolsContainer(task.CommandPrepare, image, pod.Containers[0].Resources)}
 	}
 	prepare := &pod.InitContainers[0]
-	prepare.Args, prepare.VolumeMounts = append(prepare.Args, args...), append(prepare.VolumeMounts, mount)
+	prepare.Args = append(prepare.Args, args...)
+	if mount != nil && !slices.ContainsFunc(prepare.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == mount.Name }) {
+		prepare.VolumeMounts = append(prepare.VolumeMounts, *mount)
+	}
 }
 
 // toolsContainer runs a command of sandbox-tools, and has its name.
@@ -36,7 +41,7 @@ func toolsContainer(command, image string, resources corev1.ResourceRequirements
 // may only read.
 func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	class, main := &spec.Class, &pod.Containers[0]
-	alsoPrepare(pod, spec, corev1.VolumeMount{Name: v1alpha1.ToolsVolume, MountPath: v1alpha1.ToolsPath}, "--install="+v1alpha1.ToolsPath)
+	alsoPrepare(pod, spec.ToolsImage, &toolsMount, "--install="+v1alpha1.ToolsPath)
 	main.WorkingDir = workdir(class)
 	main.Command = []string{v1alpha1.ToolsPath + "/sandbox-tools", "serve", fmt.Sprintf("--addr=:%d", toolPort(class).Port), "--workdir=" + literal(main.WorkingDir)}
 }

@@ -31,6 +31,12 @@ func SameService(built, live *corev1.Service) bool {
 		equality.Semantic.DeepEqual(b.Ports, l.Ports) && len(l.ExternalIPs) == 0 && !l.PublishNotReadyAddresses
 }
 
+// RestoreService changes an existing Service back to what was built, and leaves its address.
+func RestoreService(built, live *corev1.Service) {
+	live.Spec.Type, live.Spec.Selector, live.Spec.Ports = built.Spec.Type, built.Spec.Selector, built.Spec.Ports
+	live.Spec.ExternalIPs, live.Spec.PublishNotReadyAddresses = nil, false
+}
+
 // EndpointSlice leads the Sandbox's Service, which has this cluster IP, to a pod. The pod owns it, so that it is deleted with the pod even while no
 // server runs. It is nil if the pod does not have an address of the cluster IP's family yet.
 func EndpointSlice(s *v1alpha1.Sandbox, clusterIP string, pod *corev1.Pod) *discoveryv1.EndpointSlice {

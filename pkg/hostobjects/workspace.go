@@ -26,7 +26,7 @@ func mountWorkspace(pod *corev1.Pod, s *v1alpha1.Sandbox) {
 	main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{
 		Name: wholeVolume.Name, MountPath: s.Spec.Class.Filesystem.Workspace.MountPath, SubPath: lifecycle.SubPathOf(s), ReadOnly: workspace.ReadOnly,
 	})
-	alsoPrepare(&pod.Spec, &s.Spec, wholeVolume, taskFlags(task.Prepare{
+	alsoPrepare(&pod.Spec, s.Spec.ToolsImage, &wholeVolume, taskFlags(task.Prepare{
 		Content: workspace.Content, Path: lifecycle.DirectoryOf(s), MustExist: workspace.MustExist,
 		CopyFrom: workspace.CopyFrom, Limits: task.Limits{Files: workspace.MaxFiles, Bytes: workspace.MaxBytes},
 	})...)
@@ -53,11 +53,15 @@ func attachVolume(pod *corev1.Pod, volume v1alpha1.WorkspaceVolume) {
 }
 
 func taskFlags(of any) []string {
+	return []string{"--volume=" + wholeVolume.MountPath, "--task=" + literal(asJSON(of))}
+}
+
+func asJSON(of any) string {
 	text, err := json.Marshal(of)
 	if err != nil {
-		panic(fmt.Sprintf("encoding a %T: %v", of, err)) // cannot happen: a task has only texts and numbers
+		panic(fmt.Sprintf("encoding a %T: %v", of, err)) // cannot happen: tasks and pods have only texts and numbers
 	}
-	return []string{"--volume=" + wholeVolume.MountPath, "--task=" + literal(string(text))}
+	return string(text)
 }
 
 // WorkspaceVolume is the PersistentVolumeClaim of a Workspace, as Omnia creates it. It has no owner, so that only a person deletes the files.

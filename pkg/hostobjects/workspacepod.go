@@ -51,15 +51,7 @@ func IsWorkspacePod(pod metav1.Object) bool {
 func WorkspacePod(volume *corev1.PersistentVolumeClaim, image string, job WorkspaceJob) *corev1.Pod {
 	container := toolsContainer(job.Command, image, workspacePodResources)
 	container.Args, container.VolumeMounts = append(container.Args, taskFlags(job.Task)...), []corev1.VolumeMount{wholeVolume}
-	pod := &corev1.Pod{ObjectMeta: workspaceMeta(volume, WorkspacePodName(job.Command)), Spec: corev1.PodSpec{
-		RestartPolicy:                 corev1.RestartPolicyNever,
-		AutomountServiceAccountToken:  ptr.To(false),
-		EnableServiceLinks:            ptr.To(false),
-		ActiveDeadlineSeconds:         ptr.To(int64(WorkspacePodDeadline.Seconds())),
-		TerminationGracePeriodSeconds: ptr.To[int64](1), // every command may be killed at any moment
-		SecurityContext:               restricted(),
-		Containers:                    []corev1.Container{container},
-	}}
+	pod := &corev1.Pod{ObjectMeta: workspaceMeta(volume, WorkspacePodName(job.Command)), Spec: runOnce(container)}
 	var uids []string
 	for _, uid := range job.For {
 		uids = append(uids, string(uid))
@@ -68,6 +60,19 @@ func WorkspacePod(volume *corev1.PersistentVolumeClaim, image string, job Worksp
 	shared := slices.Contains(volume.Spec.AccessModes, corev1.ReadWriteMany)
 	attachVolume(pod, v1alpha1.WorkspaceVolume{ClaimName: volume.Name, Shared: shared})
 	return pod
+}
+
+// runOnce is a pod that runs one command of sandbox-tools.
+func runOnce(container corev1.Container) corev1.PodSpec {
+	return corev1.PodSpec{
+		RestartPolicy:                 corev1.RestartPolicyNever,
+		AutomountServiceAccountToken:  ptr.To(false),
+		EnableServiceLinks:            ptr.To(false),
+		ActiveDeadlineSeconds:         ptr.To(int64(WorkspacePodDeadline.Seconds())),
+		TerminationGracePeriodSeconds: ptr.To[int64](1), // every command may be killed at any moment
+		SecurityContext:               restricted(),
+		Containers:                    []corev1.Container{container},
+	}
 }
 
 // WorksFor gives the UIDs of the objects that a workspace pod works for.
@@ -81,10 +86,7 @@ func WorksFor(pod *corev1.Pod) []types.UID {
 
 // WorkspacePolicy denies workspace pods all traffic.
 func WorkspacePolicy(volume *corev1.PersistentVolumeClaim) *networkingv1.NetworkPolicy {
-	return &networkingv1.NetworkPolicy{ObjectMeta: workspaceMeta(volume, WorkspacePods), Spec: networkingv1.NetworkPolicySpec{
-		PodSelector: metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSandboxUID: WorkspacePods}},
-		PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress},
-	}}
+	return denyAll(workspaceMeta(volume, WorkspacePods))
 }
 
 // workspaceMeta makes the volume the controller of an object: so it goes with the volume, and kubectl drain does not stop at a pod that has none.

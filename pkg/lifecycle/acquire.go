@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
 
@@ -89,7 +90,7 @@ func NextStep(in AcquireFacts) AcquireStep {
 // NeedsFixing says whether a claim that is Pending for this reason stays so until somebody fixes something in the cluster. An acquire does
 // not wait for that, so that its caller learns at once what is wrong.
 func NeedsFixing(reason string) bool {
-	return reason == v1alpha1.ReasonPodRefused || reason == v1alpha1.ReasonNameTaken
+	return reason == v1alpha1.ReasonPodRefused || reason == v1alpha1.ReasonNameTaken || reason == v1alpha1.ReasonEgressNotIsolated
 }
 
 func stepWithoutClaim(in AcquireFacts) AcquireStep {
@@ -113,13 +114,14 @@ func mayBeReplaced(in AcquireFacts) bool {
 }
 
 // causeFixed says whether the cause of a claim's failure has been fixed. An acquire has already checked that the AgentRuntime exists and
-// allows sandboxes.
+// allows sandboxes, and it checks the Connections before it creates a claim.
 func causeFixed(in AcquireFacts) bool {
-	switch v1alpha1.ReadyCondition(in.Claim.Status.Conditions).Reason {
+	switch reason := v1alpha1.ReadyCondition(in.Claim.Status.Conditions).Reason; reason {
 	case v1alpha1.ReasonAgentRuntimeNotFound, v1alpha1.ReasonSandboxesDisabled:
 		return true
 	case v1alpha1.ReasonClassNotFound:
 		return in.ClassExists
+	default:
+		return connections.IsRefusal(reason)
 	}
-	return false
 }

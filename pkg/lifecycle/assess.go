@@ -18,6 +18,8 @@ type Obstacle struct{ reason, message string }
 
 func (o Obstacle) Exists() bool { return o != Obstacle{} }
 
+func (o Obstacle) Message() string { return o.message }
+
 // NameTaken means that an object of this name belongs to somebody else.
 func NameTaken(object string) Obstacle {
 	return Obstacle{v1alpha1.ReasonNameTaken, fmt.Sprintf("%s exists and does not belong to this sandbox: delete it, so that the sandbox can be created", object)}
@@ -46,6 +48,7 @@ type Observed struct {
 	Starting  bool // the sandbox is new, so its status does not say yet that its pod is not ready
 	HoldsWork bool // what HoldsWork says of the Sandbox
 	Routed    bool // the pod is ready, and its EndpointSlice exists
+	Widenings []Widening
 }
 
 // PodObserved is what was seen of a pod. The zero value means that there is none.
@@ -55,6 +58,7 @@ type PodObserved struct {
 	WaitingReason, WaitingMessage string // the kubelet's, if a container is not running
 	LastExit                      string // how a container that is not ready last ended; empty if it never did
 	PrepareReason, PrepareFailure string // what the init container said when it failed
+	Unisolated                    bool   // the init container has let it start although its NetworkPolicy was not enforced
 }
 
 // Assessment is what a Sandbox's status should say.
@@ -120,6 +124,8 @@ func assessObjects(seen Observed) Assessment {
 			Message: "the sandbox's pod is ready, and can be reached at its addresses"}
 	case terminalWaiting[pod.WaitingReason] != "":
 		return sandboxFailed(terminalWaiting[pod.WaitingReason], fmt.Sprintf("pod %s: %s", pod.Name, kubeletMessage(pod)))
+	case pod.PrepareReason == task.ReasonEgressNotIsolated:
+		return sandboxPending(pod.PrepareReason, notIsolated(fmt.Sprintf("pod %s is held back: %s", pod.Name, pod.PrepareFailure), seen.Widenings))
 	case pod.PrepareFailure != "":
 		return notPrepared(pod)
 	case strings.Contains(pod.Unschedulable, "unbound immediate PersistentVolumeClaims"):
@@ -139,6 +145,8 @@ func assessObjects(seen Observed) Assessment {
 // notPrepared assesses a Sandbox whose init container has failed.
 func notPrepared(pod PodObserved) Assessment {
 	switch pod.PrepareReason {
+	case task.ReasonWaitingForEgressProxy:
+		return sandboxPending(pod.PrepareReason, pod.PrepareFailure)
 	case task.ReasonMountNotFound, task.ReasonInvalidMount, task.ReasonVolumeNotWritable, task.ReasonVolumeFull, task.ReasonTooLarge:
 		return sandboxFailed(pod.PrepareReason, pod.PrepareFailure)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// SpecFor is the spec of a Sandbox for a claim with this class. Nothing else of the claim matters to its sandbox.
+// SpecFor is the spec of a Sandbox for a claim with this class, without its Connections.
 func SpecFor(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) *v1alpha1.SandboxSpec {
 	return &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: claim.Spec.AgentRuntimeRef, Sandbox: SandboxOf(claim.Spec.Handle), ClassRef: claim.Spec.ClassRef, Class: *class,

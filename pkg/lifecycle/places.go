@@ -11,7 +11,9 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
 // Places decides which claims of an AgentRuntime get a sandbox, and which Sandboxes stand free. Each Sandbox takes one of the runtime's
@@ -30,6 +32,9 @@ type Places struct {
 	ToolsImage string
 	// Limits bound the project that a new Sandbox begins as a copy of.
 	Limits task.Limits
+	// Connections finds those of the namespace, and Seal is the server's newest.
+	Connections connections.Finder
+	Seal        keys.Seal
 	// Storage gives the namespace's workspace volume, and OfNamespace the claims of all its runtimes. They are called only if a decision needs them.
 	Storage     func() Storage
 	OfNamespace func() []v1alpha1.SandboxClaim
@@ -149,9 +154,9 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	if verdict, refused := nested(claim, p.OfNamespace); refused {
 		return Placement{Claim: claim, Verdict: verdict}
 	}
-	want, withoutStorage := p.complete(SpecFor(claim, class))
+	want, verdict := p.complete(SpecFor(claim, class), claim.Spec.Connections)
 	if want == nil {
-		return Placement{Claim: claim, Verdict: withoutStorage}
+		return Placement{Claim: claim, Verdict: verdict}
 	}
 	if !Admitted(claim) {
 		if limit := session.fullFor(claim); limit != "" {
@@ -168,11 +173,15 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	return Placement{Claim: claim, Verdict: creating(), Create: want}
 }
 
-// complete adds to the spec of a new Sandbox what the server and the namespace determine. If that needs a volume and there is none, it gives nil and
-// the reason.
-func (p Places) complete(spec *v1alpha1.SandboxSpec) (*v1alpha1.SandboxSpec, Verdict) {
+// complete adds to the spec of a new Sandbox what the server and the namespace determine. If its Connections are refused, or it needs a
+// volume and there is none, it gives nil and the reason.
+func (p Places) complete(spec *v1alpha1.SandboxSpec, bindings []v1alpha1.ConnectionBinding) (*v1alpha1.SandboxSpec, Verdict) {
 	out := *spec
-	if spec.Class.ToolServer != nil || spec.Workspace != nil {
+	var refusal *connections.Refusal
+	if out.Egress, refusal = connections.Bind(&spec.Class, bindings, p.Connections, p.Seal); refusal != nil {
+		return nil, failed(string(refusal.Reason), refusal.Message)
+	}
+	if spec.Class.ToolServer != nil || spec.Workspace != nil || out.Egress != nil {
 		out.ToolsImage = p.ToolsImage
 	}
 	if spec.Workspace == nil {

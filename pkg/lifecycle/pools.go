@@ -11,6 +11,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
 
@@ -32,6 +33,8 @@ type Pool struct {
 	// Wanted is the spec of its Sandboxes. It is nil if the pool can have none: then Reason and Message say why.
 	Wanted          *v1alpha1.SandboxSpec
 	Reason, Message string
+	// Bindings are the Connections that its Sandboxes get.
+	Bindings []v1alpha1.ConnectionBinding
 	// Arrivals is how many claims for the sandbox were created within PoolWindow. Only a pool with maxReplicas needs it.
 	Arrivals int
 }
@@ -79,13 +82,13 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 	switch {
 	case class == nil:
 		return cannot(v1alpha1.ReasonClassNotFound, "%s", classMissing(ref, pool.Namespace))
-	case declared.TargetPath != "", !mounts.Plain(declared).Scratch(), len(declared.Connections) > 0:
-		return cannot(v1alpha1.ReasonNotPoolable, "sandbox %s has a targetPath, the session's workspace or Connections, "+
+	case declared.TargetPath != "", !mounts.Plain(declared).Scratch():
+		return cannot(v1alpha1.ReasonNotPoolable, "sandbox %s has a targetPath or the session's workspace, "+
 			"so it is created for its claim and cannot stand ready: delete the pool", pool.Spec.Sandbox)
 	case hasWorkspace(class) && !permits(class, v1alpha1.MountRoleScratch):
 		return cannot(v1alpha1.ReasonNotPoolable, "class %s offers no scratch mount, and only that can stand ready: add it to the class's spec.mounts", ref.Name)
 	}
-	return Pool{Object: pool, Wanted: &v1alpha1.SandboxSpec{
+	return Pool{Object: pool, Bindings: connections.Resolve(class, runtime, declared), Wanted: &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: &pool.Spec.AgentRuntimeRef, Sandbox: declared.Name, ClassRef: ref, Class: *class,
 		Workspace: workspaceFor(&v1alpha1.SandboxClaim{}, class),
 	}}
@@ -101,8 +104,8 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 	plans := make([]PoolPlan, 0, len(pools))
 	for _, pool := range pools {
 		if pool.Wanted != nil {
-			wanted, withoutStorage := p.complete(pool.Wanted)
-			pool.Wanted, pool.Reason, pool.Message = wanted, withoutStorage.Reason, withoutStorage.Message
+			wanted, verdict := p.complete(pool.Wanted, pool.Bindings)
+			pool.Wanted, pool.Reason, pool.Message = wanted, verdict.Reason, verdict.Message
 		}
 		sandbox := pool.Object.Spec.Sandbox
 		if other := oldest[sandbox]; other != "" {
@@ -125,7 +128,7 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 type poolStock struct {
 	ready, starting []*v1alpha1.Sandbox // with the spec that the pool wants
 	failed          []*v1alpha1.Sandbox // with that spec too
-	outdated        []*v1alpha1.Sandbox // Ready, but with another spec, because the class, the ToolRegistry or the tools image has changed
+	outdated        []*v1alpha1.Sandbox // Ready, but with another spec, because the class, a Connection, the ToolRegistry or the tools image has changed
 	unwanted        []*v1alpha1.Sandbox // with another spec, and not Ready
 }
 

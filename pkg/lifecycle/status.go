@@ -12,7 +12,7 @@ import (
 )
 
 // isolationConditions are the conditions of a Sandbox of which its claim has copies.
-var isolationConditions = []string{v1alpha1.ConditionEgressResolved, v1alpha1.ConditionIsolationWeakened}
+var isolationConditions = []string{v1alpha1.ConditionEgressResolved, v1alpha1.ConditionIsolationWeakened, v1alpha1.ConditionInsecureEgressTestHosts}
 
 // SetStatus sets the claim's status to a verdict.
 func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTime) {

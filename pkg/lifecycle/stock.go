@@ -14,7 +14,8 @@ import (
 const freeStartTimeout = 10 * time.Minute
 
 // cannotStart are the reasons of a Pending Sandbox that will not start until somebody fixes something.
-var cannotStart = sets.New(v1alpha1.ReasonImagePullBackOff, v1alpha1.ReasonCrashLoopBackOff, v1alpha1.ReasonPodRefused, v1alpha1.ReasonNameTaken)
+var cannotStart = sets.New(v1alpha1.ReasonImagePullBackOff, v1alpha1.ReasonCrashLoopBackOff, v1alpha1.ReasonPodRefused, v1alpha1.ReasonNameTaken,
+	v1alpha1.ReasonEgressNotIsolated)
 
 // usefulness says how useful a free Sandbox is.
 type usefulness int

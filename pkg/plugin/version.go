@@ -6,7 +6,9 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
@@ -15,7 +17,7 @@ import (
 func (p *plugin) versionCommand() *cobra.Command {
 	var clientOnly bool
 	cmd := &cobra.Command{
-		Use: "version", Short: "Show the versions of this plugin and of the server", Args: arguments(0, 0),
+		Use: "version", Short: "Show the versions of this plugin and of the server, and when the cluster enforces NetworkPolicy", Args: arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			fmt.Fprintln(p.Out, "Client Version:", version.Version)
 			if clientOnly {
@@ -45,5 +47,9 @@ func (p *plugin) showServerVersion(ctx context.Context) error {
 		return fmt.Errorf("asking the server for its version: %w", err)
 	}
 	fmt.Fprintln(p.Out, "Server Version:", document.Info.Version)
+	network := &corev1.ConfigMap{}
+	if p.objects.Get(ctx, client.ObjectKey{Namespace: "sandbox-system", Name: v1alpha1.NetworkConfigMap}, network) == nil { // an older server has none
+		fmt.Fprintln(p.Out, escaped(network.Data[v1alpha1.NetworkSummaryKey]))
+	}
 	return nil
 }

@@ -37,6 +37,11 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonInvalidMount:       http.StatusConflict,
 	v1alpha1.StatusReasonMaxDirectories:     http.StatusForbidden,
 
+	v1alpha1.StatusReasonConnectionNotFound:         http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonConnectionRequired:         http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonConnectionsConflict:        http.StatusConflict,
+	v1alpha1.StatusReasonConnectionVariableReserved: http.StatusConflict,
+
 	v1alpha1.StatusReasonNoTargetPath:         http.StatusConflict,
 	v1alpha1.StatusReasonNoWorkspace:          http.StatusConflict,
 	v1alpha1.StatusReasonEditedInPlace:        http.StatusConflict,

@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
@@ -30,15 +31,17 @@ const auditClaim = "sandbox.omnia/claim"
 
 // AcquireREST serves sandboxclaims/{name}/acquire: it gets the claim of a runtime, session and handle, or creates it, and waits until it is Bound.
 type AcquireREST struct {
-	claims     *claims
-	callers    *callers
-	neighbours Neighbours
-	classes    ClassFinder
-	free       FreeSandboxes
-	pools      PoolFinder
-	waiters    *Waiters
-	clock      clock.Clock
-	workspaces Workspaces
+	claims      *claims
+	callers     *callers
+	neighbours  Neighbours
+	classes     ClassFinder
+	connections ConnectionFinder
+	keys        func() keys.Ring
+	free        FreeSandboxes
+	pools       PoolFinder
+	waiters     *Waiters
+	clock       clock.Clock
+	workspaces  Workspaces
 }
 
 // ClassFinder reads the class that a claim of this namespace refers to, fromCache or fromStore; nil if there is none. The conditions are true while
@@ -175,12 +178,8 @@ func (r *AcquireREST) declaredSandbox(ctx context.Context, owner *omniav1alpha1.
 	return &declared, nil
 }
 
-// servable refuses a declared sandbox that has an unsupported or an invalid field.
+// servable refuses a declared sandbox that has an invalid field.
 func (r *AcquireREST) servable(ctx context.Context, registry *omniav1alpha1.ToolRegistry, declared omniav1alpha1.RegistrySandbox) error {
-	if len(declared.Connections) > 0 {
-		return refusal.NotYetSupported("sandboxclaims", "", "spec.sandboxes["+declared.Name+"].connections",
-			fmt.Sprintf("drop it from ToolRegistry %s/%s", registry.Namespace, registry.Name))
-	}
 	var roles mounts.Roles
 	if declared.TargetPath != "" {
 		workspace, err := r.neighbours.Workspace(ctx, registry.Namespace)

@@ -2,7 +2,6 @@ package sandboxclaim
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"sync"
 	"testing"
@@ -165,12 +164,9 @@ func TestAcquireRefusals(t *testing.T) {
 	}{
 		"no handle":               {nil, acquireOf("s", "", 0), metav1.StatusReasonInvalid, 422, "spec.handle"},
 		"another's metadata.name": {nil, func() *sandbox.SandboxAcquire { b := acquireOf("s", "shell/default", 0); b.Name = "x"; return b }(), metav1.StatusReasonBadRequest, 400, "metadata.name"},
-		"a sandbox with connections": {func(w *world) {
-			require.NoError(w.t, json.Unmarshal([]byte(`{"connections":[{}]}`), &w.registry.Spec.Sandboxes[0]))
-		}, acquireOf("s", "shell/default", 0), v1alpha1.StatusReasonNotYetSupported, 422, "connections is not supported yet: drop it"},
-		"sandboxes disabled":     {func(w *world) { w.runtimes["my-agent"].Spec.Sandbox = nil }, acquireOf("s", "shell/default", 0), v1alpha1.StatusReasonSandboxesDisabled, 403, "spec.sandbox.enabled"},
-		"no ToolRegistry":        {func(w *world) { w.registry = nil }, acquireOf("s", "shell/default", 0), v1alpha1.StatusReasonUnknownSandbox, 422, "toolRegistryRef"},
-		"a sandbox not declared": {nil, acquireOf("s", "browser/default", 0), v1alpha1.StatusReasonUnknownSandbox, 422, "browser"},
+		"sandboxes disabled":      {func(w *world) { w.runtimes["my-agent"].Spec.Sandbox = nil }, acquireOf("s", "shell/default", 0), v1alpha1.StatusReasonSandboxesDisabled, 403, "spec.sandbox.enabled"},
+		"no ToolRegistry":         {func(w *world) { w.registry = nil }, acquireOf("s", "shell/default", 0), v1alpha1.StatusReasonUnknownSandbox, 422, "toolRegistryRef"},
+		"a sandbox not declared":  {nil, acquireOf("s", "browser/default", 0), v1alpha1.StatusReasonUnknownSandbox, 422, "browser"},
 		"mustExist, and none does": {nil, func() *sandbox.SandboxAcquire {
 			b := acquireOf("s", "shell/default", 0)
 			b.Spec.MustExist = true

@@ -7,7 +7,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // FreeSandboxes has the free Sandboxes (registry/sandboxes.Free).
@@ -45,26 +44,24 @@ func (a *acquisition) searchFree(fresh *sandbox.SandboxClaim) *search {
 	return &search{acquisition: a, claim: versionedClaim(fresh), result: resultNoPool}
 }
 
-// next gives a free Sandbox that is exactly what the claim would get; nil if there is none. The transaction that binds it must have the conditions,
-// which say that the class is still as it was read: so the cache will do, and yet a class that was changed before the call is not missed.
-func (s *search) next(ctx context.Context, version string) (*v1alpha1.Sandbox, []txn.Condition, error) {
+// next gives a free Sandbox with the spec that the claim would get; nil if there is none, or no spec.
+func (s *search) next(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 	name := lifecycle.SandboxOf(s.claim.Spec.Handle)
 	switch {
 	case s.dryRun, s.claim.Spec.TargetPath != "":
-		return nil, nil, nil
+		return nil
 	case s.tried == maxTaken:
 		s.result = resultTaken
-		return nil, nil, nil
+		return nil
 	case !s.free.Any(s.claim.Namespace, s.key.runtime, name):
 		s.result = resultEmpty
-		return nil, nil, nil
+		return nil
 	}
 	s.tried, s.result = s.tried+1, resultOutdated
-	class, unchanged, err := s.classes(ctx, s.claim.Namespace, s.claim.Spec.ClassRef, version)
-	if class == nil {
-		return nil, nil, err
+	if want == nil {
+		return nil
 	}
-	return s.free.Take(s.claim.Namespace, lifecycle.SpecFor(s.claim, class)), unchanged, nil
+	return s.free.Take(s.claim.Namespace, want)
 }
 
 // count counts the result, once the claim is created.

@@ -34,6 +34,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -121,7 +122,7 @@ func (w *world) serve(maxWaiters int) {
 	storage, err := NewStorage(Config{
 		Scheme: w.etcd.Scheme, RESTOptions: options{w.etcd, &w.reads}, Clock: w.clock, Neighbours: w, Authorizer: authorizer.AuthorizerFunc(w.authorize),
 		Classes: w.class, Free: w.boxes.Free, Pools: func(context.Context, string, string) bool { return true }, Etcd: client, MaxWaiters: maxWaiters,
-		Workspaces: w.newWorkspaces(client),
+		Workspaces: w.newWorkspaces(client), Keys: func() keys.Ring { return keys.Ring{{}} },
 	})
 	require.NoError(w.t, err)
 	w.Storage = storage

@@ -75,19 +75,23 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 	if limit := lifecycle.FullLimit(use, limits); limit != "" {
 		return transaction{}, sessionFull(limit, fresh, limits)
 	}
+	want, sameSpec, err := a.bind(ctx, fresh, version)
+	if err != nil {
+		return transaction{}, err
+	}
 	if !a.wanted.Scratch() || record != nil && notScratch(record.Spec.Mount) {
-		return transaction{conditions: unlessJoined(revision), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
+		return transaction{conditions: unlessJoined(revision, sameSpec...), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 			return a.workspaces.Directories.Write(ctx, record, claim)
 		}}, nil
 	}
-	free, sameClass, err := search.next(ctx, version)
-	out := transaction{conditions: unlessJoined(revision, slices.Concat(sameRecord, sameClass)...), free: free}
+	free := search.next(want)
+	out := transaction{conditions: unlessJoined(revision, slices.Concat(sameRecord, sameSpec)...), free: free}
 	if free != nil {
 		out.also = func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 			return a.free.Bind(ctx, free, sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID})
 		}
 	}
-	return out, err
+	return out, nil
 }
 
 // createOnce creates the claim in its transaction.

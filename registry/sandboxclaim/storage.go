@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
@@ -31,6 +32,8 @@ type Config struct {
 	Neighbours  Neighbours
 	Authorizer  authorizer.Authorizer // says whether a caller may act for a runtime whose ServiceAccount it is not
 	Classes     ClassFinder
+	Connections ConnectionFinder
+	Keys        func() keys.Ring
 	Free        FreeSandboxes
 	Pools       PoolFinder
 	Pods        PodFinder
@@ -111,7 +114,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 		Status: &status.REST{Store: &statusStore},
 		Acquire: &AcquireREST{
 			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
-			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces,
+			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, keys: cfg.Keys,
 		},
 		Sync:    cfg.Workspaces.Versions.Action(syncing{writes, callers, cfg.Workspaces}.source),
 		Touch:   &TouchREST{claims: writes, callers: callers},

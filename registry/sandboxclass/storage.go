@@ -79,11 +79,11 @@ func (f Finder) Find(ctx context.Context, namespace string, ref v1alpha1.ClassRe
 	}
 	class, unchanged, err := classes.reader.Read(request.WithNamespace(ctx, in), ref.Name, version)
 	if class == nil {
-		return nil, nil, err
+		return nil, unchanged, err
 	}
 	_, spec := parts(class)
 	if selected, err := selects(spec.NamespaceSelector, f.Namespaces, namespace); err != nil || !selected {
-		return nil, nil, err
+		return nil, unchanged, err
 	}
 	out := &v1alpha1.SandboxClassSpec{}
 	if err := v1alpha1.Convert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(&spec.SandboxClassSpec, out, nil); err != nil {

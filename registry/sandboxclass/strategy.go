@@ -2,6 +2,8 @@ package sandboxclass
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,6 +13,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/storage/names"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
@@ -70,11 +73,11 @@ func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
 // unserved refuses the fields that this server does not support yet, so that none is accepted and ignored.
 func (s strategy) unserved(obj runtime.Object) error {
 	meta, spec := parts(obj)
-	switch {
-	case len(spec.Connections) > 0:
-		return refusal.NotYetSupported(s.kind.resource, meta.Name, "spec.connections", "drop it from the class")
-	case spec.Enrolment != nil:
+	if spec.Enrolment != nil {
 		return refusal.NotYetSupported(s.kind.resource, meta.Name, "spec.enrolment", "drop it from the class")
+	}
+	if i := slices.IndexFunc(spec.Connections, func(c sandbox.ClassConnection) bool { return c.Session != nil }); i >= 0 {
+		return refusal.NotYetSupported(s.kind.resource, meta.Name, fmt.Sprintf("spec.connections[%d].session", i), "drop it from the class")
 	}
 	return nil
 }

@@ -252,11 +252,12 @@ func TestList_ByEachFieldSelector_GivesTheOneThatMatches(t *testing.T) {
 	w.created(free("other"))
 	box := free(name)
 	box.Spec.AgentRuntimeRef.Name, box.Spec.ClaimRef = "another-agent", claimRef("my-claim")
+	box.Spec.Egress = &sandbox.SandboxEgress{Proxy: "egress-a"}
 	w.created(box)
 	_, err := w.updateStatus(w.byServer, func(box *sandbox.Sandbox) { box.Status.Phase = sandbox.SandboxReady })
 	require.NoError(t, err)
 	values := map[string]string{
-		"metadata.name": name, "spec.agentRuntimeRef.name": "another-agent", "spec.claimRef.name": "my-claim", "status.phase": "Ready",
+		"metadata.name": name, "spec.agentRuntimeRef.name": "another-agent", "spec.claimRef.name": "my-claim", "status.phase": "Ready", "spec.egress.proxy": "egress-a",
 	}
 	for _, label := range v1alpha1.SandboxFieldLabels {
 		if label == "metadata.namespace" {

@@ -160,6 +160,7 @@ func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
 	set := generic.ObjectMetaFieldsSet(&box.ObjectMeta, true)
 	set["spec.agentRuntimeRef.name"] = runtimeName(box)
 	set["spec.claimRef.name"] = claimName(box)
+	set["spec.egress.proxy"] = ptr.Deref(box.Spec.Egress, sandbox.SandboxEgress{}).Proxy
 	set["status.phase"] = string(box.Status.Phase)
 	return box.Labels, set, nil
 }

@@ -56,6 +56,7 @@ func (c codec) Decode(data []byte, defaults *schema.GroupVersionKind, into runti
 	case *sandbox.Sandbox:
 		shareMeta(&o.ObjectMeta)
 		o.Spec.Class, o.Spec.ClaimRef = interned.Of(o.Spec.Class), interned.Of(o.Spec.ClaimRef)
+		o.Spec.Egress = interned.Of(o.Spec.Egress)
 		interned.Conditions(o.Status.Conditions)
 	}
 	return object, kind, nil

@@ -31,6 +31,7 @@ What to try next, in this folder. The cluster and the server go on.
    kubectl delete pod -n sandbox-system sandbox-apiserver-0      # it comes back with its claims; the sandboxes go on
 
    go run ./test/demo            # all of this again
+   go run ./test/demo tracker    # play tracker.example.com, for: kubectl sandbox run online -n %[3]s
    go run ./test/demo stop       # end the server
    go run ./hack/cluster down    # end the cluster, and leave nothing
 `, c.Info.Kubeconfig(), strings.TrimSuffix(c.Info.Bin("kubectl"), "/kubectl"), namespace, acquirePath, requestFile,

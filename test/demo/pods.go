@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -37,4 +38,20 @@ func clearPods(ctx context.Context, c *framework.Cluster) error {
 		return fmt.Errorf("removing the demo's pods: %w", err)
 	}
 	return nil
+}
+
+// acquirePod acquires a sandbox, and gives its claim's name and its pod.
+func acquirePod(ctx context.Context, c *framework.Cluster, asked v1alpha1.SandboxAcquireSpec) (string, *corev1.Pod, error) {
+	sandbox, err := c.Caller(namespace).Acquire(ctx, asked)
+	if err != nil {
+		return "", nil, err
+	}
+	pods, err := c.PodsOf(ctx, namespace, sandbox.UID)
+	if err != nil {
+		return "", nil, err
+	}
+	if len(pods) != 1 {
+		return "", nil, fmt.Errorf("claim %s has %d pods: expected one", sandbox.Name, len(pods))
+	}
+	return sandbox.Name, &pods[0], nil
 }

@@ -40,8 +40,8 @@ func startCluster(ctx context.Context, s *story) (*framework.Cluster, error) {
 }
 
 func loadImages(ctx context.Context, s *story, c *framework.Cluster) error {
-	return s.ask("build test/images/{sandbox,agent} and cmd/sandbox-tools, and load them on the node", func() (string, error) {
-		return framework.SandboxImage + "\n" + framework.AgentImage + "\n" + framework.ToolsImage, c.LoadSampleImages(ctx)
+	return s.ask("build test/images/{sandbox,agent} and cmd/sandbox-{tools,egress}, and load them on the node", func() (string, error) {
+		return framework.SandboxImage + "\n" + framework.AgentImage + "\n" + framework.ToolsImage + "\n" + framework.EgressImage, c.LoadSampleImages(ctx)
 	})
 }
 

@@ -38,6 +38,7 @@ func show(ctx context.Context, out io.Writer) error {
 		{"A pool keeps sandboxes ready: the agent of the next conversation gets one at once", fillPool},
 		{"The same by hand, twice: one handle is one sandbox", acquireByHand},
 		{"A sandbox ends, and the next one of its conversation finds its file again", findFileAgain},
+		{"A sandbox calls a service outside, with a key that it never holds", callOutside},
 		{"A person gets a shell in an image that knows nothing of sandboxes", usePlugin},
 		{"What a person sees", look},
 		{"Somebody else's ServiceAccount asks for the same sandbox", refuseStranger},

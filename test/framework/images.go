@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/distribution/reference"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
@@ -16,6 +15,8 @@ import (
 const (
 	// ToolsImage is the image of the init container prepare and of workspace pods. It is the default of a server that tests build.
 	ToolsImage = "sandbox.omnia/sandbox-tools:dev"
+	// EgressImage is the image of egress proxies, and that server's default too.
+	EgressImage = "sandbox.omnia/sandbox-egress:dev"
 	// BusyboxImage stands for any public image: it has a shell and nothing of ours. LoadBusyboxImage builds and loads it.
 	BusyboxImage = "sandbox.omnia/busybox:dev"
 
@@ -26,7 +27,7 @@ const (
 // Object is any Kubernetes object.
 type Object = client.Object
 
-// LoadSampleImages builds the sample sandbox, the sample agent and ToolsImage, and loads them on the real node.
+// LoadSampleImages builds the sample sandbox, the sample agent, ToolsImage and EgressImage, and loads them on the real node.
 func (c *Cluster) LoadSampleImages(ctx context.Context) error {
 	busybox, links, err := c.busybox(ctx)
 	if err != nil {
@@ -37,6 +38,7 @@ func (c *Cluster) LoadSampleImages(ctx context.Context) error {
 		"./test/images/sandbox": {Reference: SandboxImage, Files: files, Links: links},
 		"./test/images/agent":   {Reference: AgentImage},
 		"./cmd/sandbox-tools":   {Reference: ToolsImage},
+		"./cmd/sandbox-egress":  {Reference: EgressImage},
 	})
 }
 
@@ -53,33 +55,13 @@ func (c *Cluster) LoadBusyboxImage(ctx context.Context) error {
 	return c.loadBusybox(ctx, BusyboxImage, nil)
 }
 
-// LoadCurlImage loads busybox with this machine's curl and its libraries, under a name as a pod would give it.
-func (c *Cluster) LoadCurlImage(ctx context.Context, name string) error {
-	const curl = "/usr/bin/curl"
-	full, err := reference.ParseNormalizedNamed(name)
-	if err != nil {
-		return err
-	}
-	libraries, err := exec.CommandContext(ctx, "ldd", curl).Output()
-	if err != nil {
-		return fmt.Errorf("listing the libraries of %s: %w", curl, err)
-	}
-	files := map[string]string{"/bin/curl": curl}
-	for word := range strings.FieldsSeq(string(libraries)) {
-		if filepath.IsAbs(word) {
-			files[word] = word
-		}
-	}
-	return c.loadBusybox(ctx, full.String(), files)
-}
-
 func (c *Cluster) loadBusybox(ctx context.Context, name string, files map[string]string) error {
 	busybox, links, err := c.busybox(ctx)
 	if err != nil {
 		return err
 	}
 	tarball := filepath.Join(c.Info.Dir, "images", "busybox.tar")
-	spec := image.Spec{Reference: name, Binary: busybox, Args: []string{"sh"}, Env: []string{"PATH=/bin"}, Files: files, Links: links}
+	spec := image.Spec{Reference: name, Binary: busybox, Args: []string{"sh"}, Env: []string{"PATH=/bin:/usr/bin"}, Files: files, Links: links}
 	if _, err := image.Write(tarball, spec); err != nil {
 		return fmt.Errorf("building image %s: %w", name, err)
 	}

@@ -144,6 +144,7 @@ func (c *Cluster) uninstall(ctx context.Context, overlay string) error {
 		// Nobody acquires any more; then the sandboxes go while there is still somebody who knows whose they are.
 		{"delete", "clusterrole", "omnia-sandboxes:acquire", "--ignore-not-found"},
 		{"delete", "sandboxpools.sandbox.omnia", "--all", "--all-namespaces"},
+		{"delete", "connections.sandbox.omnia", "--all", "--all-namespaces"},
 		{"delete", "sandboxclaims.sandbox.omnia", "--all", "--all-namespaces", "--cascade=foreground"},
 		{"delete", "sandboxes.sandbox.omnia", "--all", "--all-namespaces"},
 	} {
@@ -193,7 +194,7 @@ func (c *Cluster) stopInstallation(ctx context.Context) error {
 	return c.forgetStore(ctx)
 }
 
-// LoadServerImage builds the server's image and loads it on the real node.
+// LoadServerImage builds the server's image, and ToolsImage for its probe, and loads them on the real node.
 func (c *Cluster) LoadServerImage(ctx context.Context) error {
-	return c.LoadImages(ctx, map[string]image.Spec{serverMain: {Reference: ServerImage}})
+	return c.LoadImages(ctx, map[string]image.Spec{serverMain: {Reference: ServerImage}, "./cmd/sandbox-tools": {Reference: ToolsImage}})
 }

@@ -70,12 +70,12 @@ func (c *Cluster) InstallOmnia(ctx context.Context) error {
 		return fmt.Errorf("installing: %w", err)
 	}
 	_, err := c.Kubectl(ctx, "wait", "--for=condition=Established", "--timeout=30s", "crd/agentruntimes.omnia.altairalabs.ai",
-		"crd/toolregistries.omnia.altairalabs.ai", "crd/workspaces.omnia.altairalabs.ai", "crd/connections.omnia.altairalabs.ai")
+		"crd/toolregistries.omnia.altairalabs.ai", "crd/workspaces.omnia.altairalabs.ai")
 	if err != nil {
 		return err
 	}
 	// It serves them a moment after it says that they are established.
-	kinds := []client.ObjectList{&omniav1alpha1.AgentRuntimeList{}, &omniav1alpha1.ToolRegistryList{}, &omniav1alpha1.WorkspaceList{}, &omniav1alpha1.ConnectionList{}}
+	kinds := []client.ObjectList{&omniav1alpha1.AgentRuntimeList{}, &omniav1alpha1.ToolRegistryList{}, &omniav1alpha1.WorkspaceList{}}
 	var last error
 	err = wait.PollUntilContextTimeout(ctx, pollInterval, Shortly, true, func(ctx context.Context) (bool, error) {
 		last = nil

@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
 
 const (
@@ -88,7 +89,9 @@ func (c *Cluster) createService(ctx context.Context) error {
 	}
 	_, err := services.Create(ctx, &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Name: ServerName},
-		Spec:       corev1.ServiceSpec{Ports: []corev1.ServicePort{{Name: servicePortName, Port: servicePort, Protocol: corev1.ProtocolTCP}}},
+		Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{
+			{Name: servicePortName, Port: servicePort}, {Name: "pods", Port: hostobjects.PodEndpointPort}, {Name: "canary", Port: hostobjects.ServerCanaryPort},
+		}},
 	}, metav1.CreateOptions{})
 	if err != nil {
 		return fmt.Errorf("making the server's Service: %w", err)
@@ -172,10 +175,13 @@ func available(service *apiregistrationv1.APIService) bool {
 func endpointName(s *Server) string { return ServerName + "-" + strconv.Itoa(s.Index) }
 
 func (c *Cluster) applyEndpoint(ctx context.Context, s *Server) error {
+	port := func(name string, number int) discoveryv1.EndpointPort {
+		return discoveryv1.EndpointPort{Name: &name, Port: ptr.To(int32(number))}
+	}
 	_, err := c.Kube.DiscoveryV1().EndpointSlices(SystemNamespace).Create(ctx, &discoveryv1.EndpointSlice{
 		ObjectMeta:  metav1.ObjectMeta{Name: endpointName(s), Labels: map[string]string{discoveryv1.LabelServiceName: ServerName}},
 		AddressType: discoveryv1.AddressTypeIPv4,
-		Ports:       []discoveryv1.EndpointPort{{Name: ptr.To(servicePortName), Port: ptr.To(int32(s.Port)), Protocol: ptr.To(corev1.ProtocolTCP)}},
+		Ports:       []discoveryv1.EndpointPort{port(servicePortName, s.Port), port("pods", s.PodPort), port("canary", s.CanaryPort)},
 		Endpoints:   []discoveryv1.Endpoint{{Addresses: []string{c.Info.NodeIP}, Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(true)}}},
 	}, metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {

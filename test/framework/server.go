@@ -32,6 +32,8 @@ type Server struct {
 	Index int
 	// Port is where it listens, on the node's address. It keeps it over a restart.
 	Port int
+	// PodPort and CanaryPort are its ports for pods.
+	PodPort, CanaryPort int
 
 	set     *Servers
 	args    []string

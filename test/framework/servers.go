@@ -163,22 +163,28 @@ func (s *Servers) Add(ctx context.Context) (*Server, error) {
 }
 
 // add starts one more process.
-func (s *Servers) add(index int) error {
-	port, err := freePort(s.cluster.Info.NodeIP)
-	if err != nil {
-		return err
+func (s *Servers) add(index int) (err error) {
+	server := &Server{Index: index, set: s, log: filepath.Join(s.Dir, fmt.Sprintf("server-%d.log", index))}
+	for _, port := range []*int{&server.Port, &server.PodPort, &server.CanaryPort} {
+		if *port, err = freePort(s.cluster.Info.NodeIP); err != nil {
+			return err
+		}
 	}
-	server := &Server{Index: index, Port: port, set: s, log: filepath.Join(s.Dir, fmt.Sprintf("server-%d.log", index))}
-	server.args = append(append(s.args(port), server.certArgs()...), "--lease-identity="+server.LeaseIdentity())
+	server.args = append(append(s.args(server), server.certArgs()...), "--lease-identity="+server.LeaseIdentity())
 	s.List = append(s.List, server)
 	return server.launch()
 }
 
 // args are a process' flags: those of a real installation, but for the kubeconfig of a ServiceAccount in place of a pod's.
-func (s *Servers) args(port int) []string {
+func (s *Servers) args(server *Server) []string {
 	args := []string{
 		"--bind-address=" + s.cluster.Info.NodeIP,
-		"--secure-port=" + strconv.Itoa(port),
+		"--secure-port=" + strconv.Itoa(server.Port),
+		"--pod-endpoint-port=" + strconv.Itoa(server.PodPort),
+		"--canary-port=" + strconv.Itoa(server.CanaryPort),
+		"--await-network-policy=Never", // as on a cluster that enforces at once. The isolation suite and the installations have Auto
+		"--insecure-egress-test-hosts=" + TrackerHost + "=" + OutsideHost,
+		"--insecure-egress-test-hosts=" + FilesHost + "=" + OutsideHost,
 		"--kubeconfig=" + s.file("kubeconfig"),
 		"--namespace=" + SystemNamespace,
 	}

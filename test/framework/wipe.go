@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
 )
 
@@ -32,11 +33,13 @@ func (s *Servers) wipe(ctx context.Context) error {
 	return errors.Join(err, client.Close(), s.cluster.forgetStore(ctx))
 }
 
-// forgetStore removes what the cluster knows of a store that is gone: servers of another one would not serve.
+// forgetStore removes what the cluster knows of a store that is gone: servers of another one would not serve. What their probe has found goes too.
 func (c *Cluster) forgetStore(ctx context.Context) error {
-	err := c.Kube.CoreV1().ConfigMaps(SystemNamespace).Delete(ctx, storeguard.ConfigMapName, metav1.DeleteOptions{})
-	if err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("forgetting the store of servers that are gone: %w", err)
+	for _, name := range []string{storeguard.ConfigMapName, v1alpha1.NetworkConfigMap} {
+		err := c.Kube.CoreV1().ConfigMaps(SystemNamespace).Delete(ctx, name, metav1.DeleteOptions{})
+		if err != nil && !apierrors.IsNotFound(err) {
+			return fmt.Errorf("forgetting the store of servers that are gone: %w", err)
+		}
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (p person) runsExample() {
 	text, err := os.ReadFile(file)
 	require.NoError(p.t, err)
 	require.NoError(p.t, yaml.UnmarshalStrict(text, pod))
-	require.NoError(p.t, p.LoadCurlImage(p.t.Context(), pod.Spec.Containers[0].Image))
+	require.NoError(p.t, p.LoadProgramsImage(p.t.Context(), pod.Spec.Containers[0].Image, framework.Curl))
 	assert.Equal(p.t, framework.AgentLabels("my-agent"), pod.Labels)
 	p.does(`kubectl apply -n $NS -f "$1"`, file)
 	assert.Contains(p.t, p.sees("Completed", "kubectl get pod -n $NS $1; kubectl logs -n $NS $1", pod.Name), `"stdout":"Linux\n"`)

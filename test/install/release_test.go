@@ -127,6 +127,7 @@ func (p person) upgrades(command string) {
 	claim := p.keeps()
 	p.does(command + "; kubectl rollout status -n sandbox-system statefulset/sandbox-apiserver --timeout=3m")
 	p.sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
+	p.sees("only some time after a pod has started", "kubectl sandbox version")
 	p.sees(claim, "kubectl sandbox ls -n $NS")
 	const pod = `kubectl get sbx -n $NS --field-selector spec.claimRef.name=$1 -o 'jsonpath={..status.podName} {..spec.toolsImage}'`
 	assert.Regexp(p.t, `sandbox-tools:v0\.0\.2$`, p.does(pod, p.keeps()), "a new sandbox")

@@ -34,6 +34,7 @@ func TestComponents_BesideEveryOverlay(t *testing.T) {
 			assert.Contains(t, args(t, objects), "--lease-identity=$(POD_NAME)_$(POD_UID)")
 			assert.Equal(t, map[string]string{
 				"POD_NAME": "metadata.name", "POD_UID": "metadata.uid", "TOOLS_IMAGE": "metadata.annotations['sandbox.omnia/tools-image']",
+				"EGRESS_IMAGE": "metadata.annotations['sandbox.omnia/egress-image']",
 			}, podFields(t, objects))
 		})
 		t.Run(overlay+" with cert-manager", func(t *testing.T) {

@@ -31,6 +31,8 @@ func TestDiscovery_Golden(t *testing.T) {
 	}
 	assert.Equal(t, []metav1.APIResource{
 		{Name: "clustersandboxclasses", SingularName: "clustersandboxclass", Kind: "ClusterSandboxClass", Verbs: allVerbs, ShortNames: []string{"csbc"}},
+		{Name: "connections", SingularName: "connection", Namespaced: true, Kind: "Connection", Verbs: allVerbs, ShortNames: []string{"conn"}},
+		{Name: "connections/status", Namespaced: true, Kind: "Connection", Verbs: statusVerbs},
 		{Name: "projectversions", SingularName: "projectversion", Namespaced: true, Kind: "ProjectVersion", Verbs: allVerbs, ShortNames: []string{"pver"}},
 		{Name: "projectversions/retry", Namespaced: true, Kind: "SandboxSync", Verbs: actionVerbs},
 		{Name: "projectversions/undo", Namespaced: true, Kind: "SandboxSync", Verbs: actionVerbs},

@@ -112,7 +112,9 @@ func TestRuntimeClass_Missing_TheClaimWaits_AndIsBoundOnceItIsMade(t *testing.T)
 func TestClass_WhatIsNotServedYet_IsRefusedAndNotIgnored(t *testing.T) {
 	w := newWorld(t, onFakeNodes)
 	for field, change := range map[string]func(*v1alpha1.SandboxClassSpec){
-		"spec.connections": func(s *v1alpha1.SandboxClassSpec) { s.Connections = []v1alpha1.ClassConnection{{Role: "r"}} },
+		"spec.connections[0].session": func(s *v1alpha1.SandboxClassSpec) {
+			s.Connections = []v1alpha1.ClassConnection{{Role: "r", Session: &v1alpha1.ClassSession{}}}
+		},
 		"spec.enrolment": func(s *v1alpha1.SandboxClassSpec) {
 			s.View, s.Enrolment = &v1alpha1.View{Port: "mcp"}, &v1alpha1.ClassEnrolment{Args: []string{"-x"}}
 		},

@@ -37,10 +37,8 @@ func TestServersOwnAccount_WritesNothingButSandboxes(t *testing.T) {
 	_, err := w.Kubectl(t.Context(), "label", "--overwrite", "namespace", w.namespace, "pod-security.kubernetes.io/enforce=privileged")
 	require.NoError(t, err, "as most namespaces have it, so that the policy alone refuses")
 	claim := w.bound("s")
-	config, err := w.AsServiceAccount(t.Context(), framework.SystemNamespace, framework.ServerName)
-	require.NoError(t, err)
-	server, err := client.New(config, client.Options{Scheme: w.Client.Scheme()})
-	require.NoError(t, err)
+	server := w.clientOf(framework.SystemNamespace, framework.ServerName)
+
 	pod, service, policy := w.pod(claim), &corev1.Service{}, &networkingv1.NetworkPolicy{}
 	key := client.ObjectKey{Namespace: w.namespace, Name: claim.Status.SandboxName}
 	require.NoError(t, w.Client.Get(t.Context(), key, service))

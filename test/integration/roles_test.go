@@ -26,7 +26,7 @@ func TestPeoplesRoles_SeeClaimsAndClasses_MakeNone(t *testing.T) {
 			framework.Eventually(t, framework.NoticeTimeout, "the role is aggregated", func(context.Context) (bool, error) {
 				return may("list", "sandboxclaims", ""), nil
 			}, func(yes bool) bool { return yes })
-			for _, resource := range []string{"sandboxclaims", "sandboxes", "sandboxclasses", "workspacedirectories", "projectversions"} {
+			for _, resource := range []string{"sandboxclaims", "sandboxes", "sandboxclasses", "workspacedirectories", "projectversions", "connections"} {
 				assert.True(t, may("get", resource, "") && may("watch", resource, ""), resource)
 				for _, verb := range []string{"create", "update", "patch", "delete", "deletecollection"} {
 					assert.False(t, may(verb, resource, ""), "%s %s", verb, resource)

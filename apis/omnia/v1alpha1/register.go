@@ -25,7 +25,6 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&AgentRuntime{}, &AgentRuntimeList{},
 		&ToolRegistry{}, &ToolRegistryList{},
 		&Workspace{}, &WorkspaceList{},
-		&Connection{}, &ConnectionList{},
 	)
 	metav1.AddToGroupVersion(scheme, SchemeGroupVersion)
 	return nil

@@ -211,29 +211,3 @@ type ToolRegistryStatus struct {
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
-
-// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
-// +kubebuilder:object:root=true
-// +kubebuilder:resource:path=connections
-
-// Connection is an external service that a sandbox may be bound to.
-type Connection struct {
-	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
-
-	Spec ConnectionSpec `json:"spec,omitempty"`
-}
-
-// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
-// +kubebuilder:object:root=true
-
-// ConnectionList is a list of Connections.
-type ConnectionList struct {
-	metav1.TypeMeta `json:",inline"`
-	metav1.ListMeta `json:"metadata,omitempty"`
-	Items           []Connection `json:"items"`
-}
-
-// ConnectionSpec has no fields here, because none is read. All are preserved.
-// +kubebuilder:pruning:PreserveUnknownFields
-type ConnectionSpec struct{}

@@ -46,6 +46,11 @@ func FuzzWorkspaceDirectory(f *testing.F) {
 	fuzzKind(f, "WorkspaceDirectory")
 }
 
+func FuzzConnection(f *testing.F) {
+	f.Add([]byte(`{"spec":{"hosts":["a.io"],"requests":[{"paths":["/"]}],"credentials":[{"type":"Basic","secretRef":{"name":"a"}}]}}`))
+	fuzzKind(f, "Connection")
+}
+
 // fuzzKind decodes arbitrary JSON or YAML as the server does, and checks that nothing is lost when the object is converted and encoded.
 func fuzzKind(f *testing.F, kind string) {
 	w := newWire(kind)

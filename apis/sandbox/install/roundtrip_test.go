@@ -42,6 +42,10 @@ func defaulted(serializer.CodecFactory) []any {
 			c.FillNoCustom(spec)
 			spec.Replicas = ptr.To(c.Int31())
 		},
+		func(access *sandbox.ConnectionAccess, c randfill.Continue) {
+			c.FillNoCustom(access)
+			access.Port, access.TLS, access.ClientCredentials = access.Port|1, sandbox.TLSPassthrough, sandbox.ClientCredentialsKeep
+		},
 		func(v *sandbox.ScratchVolume, c randfill.Continue) {
 			c.FillNoCustom(v)
 			v.Medium = []sandbox.ScratchMedium{sandbox.ScratchMediumDisk, sandbox.ScratchMediumMemory}[c.Intn(2)]

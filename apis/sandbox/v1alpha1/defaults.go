@@ -47,3 +47,15 @@ func SetDefaults_ClassMount(m *ClassMount) {
 		m.Access = MountReadWrite
 	}
 }
+
+func SetDefaults_ConnectionAccess(access *ConnectionAccess) {
+	if access.Port == 0 {
+		access.Port = 443
+	}
+	if access.TLS == "" {
+		access.TLS = TLSInspect
+	}
+	if access.ClientCredentials == "" {
+		access.ClientCredentials = ClientCredentialsRemove
+	}
+}

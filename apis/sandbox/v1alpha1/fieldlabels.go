@@ -17,7 +17,7 @@ var ClaimFieldLabels = []string{
 // SandboxFieldLabels are the field selectors that a list or watch of Sandboxes accepts.
 var SandboxFieldLabels = []string{
 	"metadata.name", "metadata.namespace",
-	"spec.agentRuntimeRef.name", "spec.claimRef.name", "status.phase",
+	"spec.agentRuntimeRef.name", "spec.claimRef.name", "spec.egress.proxy", "status.phase",
 }
 
 // PoolFieldLabels are the field selectors that a list or watch of SandboxPools accepts.

@@ -23,5 +23,5 @@ func TestFieldLabels_OfEachKind_AreItsOwn(t *testing.T) {
 	}
 	_, _, err := scheme.ConvertFieldLabel(SchemeGroupVersion.WithKind("Sandbox"), "spec.sessionID", "x")
 	assert.EqualError(t, err, `field selector "spec.sessionID" is not supported for Sandbox: use one of `+
-		"metadata.name, metadata.namespace, spec.agentRuntimeRef.name, spec.claimRef.name, status.phase")
+		"metadata.name, metadata.namespace, spec.agentRuntimeRef.name, spec.claimRef.name, spec.egress.proxy, status.phase")
 }

@@ -23,6 +23,9 @@ func (s *Sandbox) RuntimeName() string {
 // RuntimeName is the name of the pool's AgentRuntime.
 func (p *SandboxPool) RuntimeName() string { return p.Spec.AgentRuntimeRef.Name }
 
+// ProxyName is the name of the Sandbox's egress proxy; empty if it has no Connections.
+func (s *Sandbox) ProxyName() string { return ptr.Deref(s.Spec.Egress, SandboxEgress{}).Proxy }
+
 // IsFor says whether the Sandbox is bound to this claim, and not to an earlier one of the same name.
 func (s *Sandbox) IsFor(claim *SandboxClaim) bool {
 	return s.Spec.ClaimRef != nil && s.Spec.ClaimRef.UID == claim.UID
@@ -89,7 +92,7 @@ func Warnings(conditions []metav1.Condition) []metav1.Condition {
 		case c.Type == ConditionEgressResolved && c.Status == metav1.ConditionFalse:
 			c.Type, c.Status = "EgressUnresolved", metav1.ConditionTrue
 			out = append(out, c)
-		case c.Type == ConditionIsolationWeakened && c.Status == metav1.ConditionTrue:
+		case (c.Type == ConditionIsolationWeakened || c.Type == ConditionInsecureEgressTestHosts) && c.Status == metav1.ConditionTrue:
 			out = append(out, c)
 		}
 	}

@@ -31,6 +31,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&ClusterSandboxClass{}, &ClusterSandboxClassList{},
 		&WorkspaceDirectory{}, &WorkspaceDirectoryList{},
 		&ProjectVersion{}, &ProjectVersionList{},
+		&Connection{}, &ConnectionList{},
 		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxProxyOptions{},
 	)
 	metav1.AddToGroupVersion(scheme, SchemeGroupVersion)

@@ -199,13 +199,14 @@ type ToolServer struct {
 	Port string `json:"port,omitempty"`
 }
 
-// The volume that holds the tool server, and where it is mounted. A class with toolServer may use neither for a volume of its own.
+// The volume that holds the tool server and the trusted certificates, and where it is mounted. A class with toolServer or connections may use neither
+// for a volume of its own.
 const (
 	ToolsVolume = "sandbox-tools"
 	ToolsPath   = "/.omnia"
 )
 
-// The containers of a sandbox's pod. Only a class with toolServer has the init container.
+// The containers of a sandbox's pod. It has the init container only if there is something to prepare or to wait for.
 const (
 	SandboxContainer = "sandbox"
 	PrepareContainer = "prepare"
@@ -350,11 +351,11 @@ type ClassConnection struct {
 	// session says how a bound browserSession reaches the image.
 	// +optional
 	// +k8s:optional
-	Session *ConnectionSession `json:"session,omitempty"`
+	Session *ClassSession `json:"session,omitempty"`
 }
 
-// ConnectionSession says how a stored browser session reaches the image.
-type ConnectionSession struct {
+// ClassSession says how a stored browser session reaches the image.
+type ClassSession struct {
 	// stateFile is where the session is written before the sandbox starts, under one of the class's scratch volumes.
 	// +optional
 	// +k8s:maxLength=1024

@@ -66,6 +66,10 @@ type SandboxSpec struct {
 	// workspace is the directory that it mounts; unset if the class has no filesystem.workspace.
 	// +optional
 	Workspace *SandboxWorkspace `json:"workspace,omitempty"`
+	// egress has its Connections; unset if it has none.
+	// +optional
+	// +k8s:opaqueType
+	Egress *SandboxEgress `json:"egress,omitempty"`
 	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
 	// claim gets a used sandbox.
 	// +optional
@@ -111,11 +115,18 @@ type SandboxStatus struct {
 	// nodeName is the node that its pod runs on.
 	// +optional
 	NodeName string `json:"nodeName,omitempty"`
+	// podIPs are the addresses by which its egress proxy knows it; unset if it has no Connections.
+	// +optional
+	// +listType=atomic
+	PodIPs []string `json:"podIPs,omitempty"`
+	// egressAddress is the address at which its pod expects the egress proxy; unset if it has no Connections.
+	// +optional
+	EgressAddress string `json:"egressAddress,omitempty"`
 	// readyAt is when it was first Ready; unset if it never was.
 	// +optional
 	// +k8s:opaqueType
 	ReadyAt *metav1.MicroTime `json:"readyAt,omitempty"`
-	// conditions are Ready, EgressResolved and IsolationWeakened. The claim has copies of them.
+	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -12,6 +12,8 @@ const (
 	LabelSandboxUID   = "sandbox.omnia/uid"                          // the Sandbox's UID, on its objects. The NetworkPolicy selects the pod by it.
 	LabelPool         = "sandbox.omnia/pool"                         // the SandboxPool that the Sandbox was created for, if any.
 	LabelVolume       = "sandbox.omnia/volume"                       // on every pod that mounts the workspace volume. If only one node can hold that, they run beside each other.
+	LabelEgress       = "sandbox.omnia/egress"                       // on the objects of a Sandbox with Connections: the name of its egress proxy.
+	LabelEgressProxy  = "sandbox.omnia/egress-proxy"                 // on the objects and pods of an egress proxy: its name.
 )
 
 // Finalizers that the server sets and removes.
@@ -42,9 +44,12 @@ const (
 	// ConditionEgressResolved is set if the class allows any egress. It is true while the sandbox can reach all of it. Otherwise the message
 	// says what it cannot reach, and why.
 	ConditionEgressResolved = "EgressResolved"
-	// ConditionIsolationWeakened is true while another NetworkPolicy of the namespace allows the sandbox more than its own does. Otherwise
-	// it is not set.
+	// ConditionIsolationWeakened is true while another NetworkPolicy of the namespace allows the sandbox more than its own does, or if the
+	// sandbox was started although its own was not enforced. Otherwise it is not set.
 	ConditionIsolationWeakened = "IsolationWeakened"
+	// ConditionInsecureEgressTestHosts is true on a sandbox with Connections if the server runs with --insecure-egress-test-hosts. Its reason has
+	// the same name.
+	ConditionInsecureEgressTestHosts = "InsecureEgressTestHosts"
 )
 
 // Reasons of the EgressResolved condition.
@@ -56,11 +61,13 @@ const (
 	ReasonServicePortNotFound   = "ServicePortNotFound"   // an allowed Service does not have the port, or has no ports at all.
 	ReasonServiceOnHostNetwork  = "ServiceOnHostNetwork"  // an allowed Service leads to pods with hostNetwork, which no NetworkPolicy selects.
 	ReasonNoDNSPeers            = "NoDNSPeers"            // the class allows DNS, but the server was started without --dns-peer.
+	ReasonEgressProxyMoved      = "EgressProxyMoved"      // the Service of its egress proxy was deleted, and another has taken its address.
 )
 
 // Reasons of the IsolationWeakened condition.
 const (
-	ReasonPolicyAllowsMore = "PolicyAllowsMore" // another NetworkPolicy allows more; the message names it.
+	ReasonPolicyAllowsMore  = "PolicyAllowsMore"  // another NetworkPolicy allows more; the message names it.
+	ReasonPolicyNotEnforced = "PolicyNotEnforced" // its NetworkPolicy was not enforced when it started, and --egress-isolation is Report.
 )
 
 // Reasons of the ProvenanceVerified condition.
@@ -70,23 +77,25 @@ const (
 
 // Reasons of the Ready condition while a claim waits or is Bound.
 const (
-	ReasonSandboxReady      = "SandboxReady"         // Bound: the addresses can be dialled.
-	ReasonCreating          = "Creating"             // the objects are being created.
-	ReasonPodNotReady       = "PodNotReady"          // the pod has not reported ready yet.
-	ReasonClearingPrevious  = "ClearingPrevious"     // an earlier sandbox of the claim, or objects of its name, are being deleted.
-	ReasonNameTaken         = "NameTaken"            // an object with the sandbox's name belongs to somebody else.
-	ReasonUnschedulable     = "Unschedulable"        // the scheduler cannot place the pod; the message is its own.
-	ReasonImagePullBackOff  = "ImagePullBackOff"     // the image cannot be pulled.
-	ReasonCrashLoopBackOff  = "CrashLoopBackOff"     // the container ends again and again.
-	ReasonPodRefused        = "PodRefused"           // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
-	ReasonWaitingForStorage = "WaitingForStorage"    // the workspace volume does not exist yet, or has no StorageClass.
-	ReasonCeilingReached    = "CeilingReached"       // Queued: the runtime's maxConcurrent is full.
-	ReasonSessionLimit      = "SessionLimitReached"  // Queued: the session's maxPerSession is full.
-	ReasonInstanceLimit     = "InstanceLimitReached" // Queued: the claim's maxInstances is full.
+	ReasonSandboxReady          = "SandboxReady"          // Bound: the addresses can be dialled.
+	ReasonCreating              = "Creating"              // the objects are being created.
+	ReasonPodNotReady           = "PodNotReady"           // the pod has not reported ready yet.
+	ReasonClearingPrevious      = "ClearingPrevious"      // an earlier sandbox of the claim, or objects of its name, are being deleted.
+	ReasonNameTaken             = "NameTaken"             // an object with the sandbox's name belongs to somebody else.
+	ReasonUnschedulable         = "Unschedulable"         // the scheduler cannot place the pod; the message is its own.
+	ReasonImagePullBackOff      = "ImagePullBackOff"      // the image cannot be pulled.
+	ReasonCrashLoopBackOff      = "CrashLoopBackOff"      // the container ends again and again.
+	ReasonPodRefused            = "PodRefused"            // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
+	ReasonWaitingForStorage     = "WaitingForStorage"     // the workspace volume does not exist yet, or has no StorageClass.
+	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy of its Connections does not run yet, or does not answer it.
+	ReasonEgressNotIsolated     = "EgressNotIsolated"     // its NetworkPolicy is not enforced, so its program is not started.
+	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime's maxConcurrent is full.
+	ReasonSessionLimit          = "SessionLimitReached"   // Queued: the session's maxPerSession is full.
+	ReasonInstanceLimit         = "InstanceLimitReached"  // Queued: the claim's maxInstances is full.
 )
 
 // Reasons of a SandboxPool's Ready condition. It also has AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound, CeilingReached,
-// WaitingForStorage and NoWorkspaceStorage.
+// WaitingForStorage, NoWorkspaceStorage, and the reasons for which Connections are refused.
 const (
 	ReasonPoolFull       = "PoolFull"       // True: as many Sandboxes stand free as should.
 	ReasonFilling        = "Filling"        // Sandboxes are being created, or their pods are not ready.
@@ -120,6 +129,13 @@ const (
 	ReasonEnrolmentNotGranted   = "EnrolmentNotGranted"   // an enrolment that the enrolment endpoint did not write.
 	ReasonSandboxNeverReady     = "SandboxNeverReady"     // Pending for too long.
 	ReasonQueueWaitExceeded     = "QueueWaitExceeded"     // Queued for too long.
+)
+
+// Reasons of a Connection's Ready condition.
+const (
+	ReasonAvailable         = "Available"         // True: its egress proxy has all its credentials.
+	ReasonCredentialMissing = "CredentialMissing" // False: a Secret or its key is missing; the message names both.
+	ReasonNotUsed           = "NotUsed"           // Unknown: no egress proxy has reported since its spec was written.
 )
 
 // Condition types of ProjectVersions.
@@ -167,6 +183,14 @@ const (
 	StatusReasonMountNotFound      metav1.StatusReason = "MountNotFound"      // 404: the directory does not exist.
 	StatusReasonInvalidMount       metav1.StatusReason = "InvalidMount"       // 409: a link is on its path, or another claim mounts a directory around or inside it.
 	StatusReasonMaxDirectories     metav1.StatusReason = "MaxDirectories"     // 403: the namespace has too many WorkspaceDirectories.
+)
+
+// Reasons of an acquire whose Connections are refused. A claim that waits fails for the same reasons.
+const (
+	StatusReasonConnectionNotFound         metav1.StatusReason = "ConnectionNotFound"         // 422: a bound Connection does not exist.
+	StatusReasonConnectionRequired         metav1.StatusReason = "ConnectionRequired"         // 422: the class requires a role that is not bound.
+	StatusReasonConnectionsConflict        metav1.StatusReason = "ConnectionsConflict"        // 409: two bound Connections name the same host, or give a variable different values.
+	StatusReasonConnectionVariableReserved metav1.StatusReason = "ConnectionVariableReserved" // 409: the class sets the variable, or uses the directory of HOME that it points into.
 )
 
 // Reasons of a sync, an undo or a retry that could not begin.

@@ -44,6 +44,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*BoundConnection)(nil), (*sandbox.BoundConnection)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BoundConnection_To_sandbox_BoundConnection(a.(*BoundConnection), b.(*sandbox.BoundConnection), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BoundConnection)(nil), (*BoundConnection)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BoundConnection_To_v1alpha1_BoundConnection(a.(*sandbox.BoundConnection), b.(*BoundConnection), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ClaimReference)(nil), (*sandbox.ClaimReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ClaimReference_To_sandbox_ClaimReference(a.(*ClaimReference), b.(*sandbox.ClaimReference), scope)
 	}); err != nil {
@@ -104,6 +114,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*ClassSession)(nil), (*sandbox.ClassSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ClassSession_To_sandbox_ClassSession(a.(*ClassSession), b.(*sandbox.ClassSession), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ClassSession)(nil), (*ClassSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ClassSession_To_v1alpha1_ClassSession(a.(*sandbox.ClassSession), b.(*ClassSession), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ClusterSandboxClass)(nil), (*sandbox.ClusterSandboxClass)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ClusterSandboxClass_To_sandbox_ClusterSandboxClass(a.(*ClusterSandboxClass), b.(*sandbox.ClusterSandboxClass), scope)
 	}); err != nil {
@@ -134,6 +154,26 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*Connection)(nil), (*sandbox.Connection)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_Connection_To_sandbox_Connection(a.(*Connection), b.(*sandbox.Connection), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.Connection)(nil), (*Connection)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_Connection_To_v1alpha1_Connection(a.(*sandbox.Connection), b.(*Connection), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ConnectionAccess)(nil), (*sandbox.ConnectionAccess)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ConnectionAccess_To_sandbox_ConnectionAccess(a.(*ConnectionAccess), b.(*sandbox.ConnectionAccess), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionAccess)(nil), (*ConnectionAccess)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ConnectionAccess_To_v1alpha1_ConnectionAccess(a.(*sandbox.ConnectionAccess), b.(*ConnectionAccess), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ConnectionBinding)(nil), (*sandbox.ConnectionBinding)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ConnectionBinding_To_sandbox_ConnectionBinding(a.(*ConnectionBinding), b.(*sandbox.ConnectionBinding), scope)
 	}); err != nil {
@@ -144,13 +184,43 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
-	if err := s.AddGeneratedConversionFunc((*ConnectionSession)(nil), (*sandbox.ConnectionSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
-		return Convert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession(a.(*ConnectionSession), b.(*sandbox.ConnectionSession), scope)
+	if err := s.AddGeneratedConversionFunc((*ConnectionList)(nil), (*sandbox.ConnectionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ConnectionList_To_sandbox_ConnectionList(a.(*ConnectionList), b.(*sandbox.ConnectionList), scope)
 	}); err != nil {
 		return err
 	}
-	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionSession)(nil), (*ConnectionSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
-		return Convert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession(a.(*sandbox.ConnectionSession), b.(*ConnectionSession), scope)
+	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionList)(nil), (*ConnectionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ConnectionList_To_v1alpha1_ConnectionList(a.(*sandbox.ConnectionList), b.(*ConnectionList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ConnectionSpec)(nil), (*sandbox.ConnectionSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ConnectionSpec_To_sandbox_ConnectionSpec(a.(*ConnectionSpec), b.(*sandbox.ConnectionSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionSpec)(nil), (*ConnectionSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ConnectionSpec_To_v1alpha1_ConnectionSpec(a.(*sandbox.ConnectionSpec), b.(*ConnectionSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ConnectionStatus)(nil), (*sandbox.ConnectionStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ConnectionStatus_To_sandbox_ConnectionStatus(a.(*ConnectionStatus), b.(*sandbox.ConnectionStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionStatus)(nil), (*ConnectionStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ConnectionStatus_To_v1alpha1_ConnectionStatus(a.(*sandbox.ConnectionStatus), b.(*ConnectionStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*Credential)(nil), (*sandbox.Credential)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_Credential_To_sandbox_Credential(a.(*Credential), b.(*sandbox.Credential), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.Credential)(nil), (*Credential)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_Credential_To_v1alpha1_Credential(a.(*sandbox.Credential), b.(*Credential), scope)
 	}); err != nil {
 		return err
 	}
@@ -314,6 +384,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*RequestRule)(nil), (*sandbox.RequestRule)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_RequestRule_To_sandbox_RequestRule(a.(*RequestRule), b.(*sandbox.RequestRule), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.RequestRule)(nil), (*RequestRule)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_RequestRule_To_v1alpha1_RequestRule(a.(*sandbox.RequestRule), b.(*RequestRule), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*RequestedBy)(nil), (*sandbox.RequestedBy)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_RequestedBy_To_sandbox_RequestedBy(a.(*RequestedBy), b.(*sandbox.RequestedBy), scope)
 	}); err != nil {
@@ -431,6 +511,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxClassSpec)(nil), (*SandboxClassSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(a.(*sandbox.SandboxClassSpec), b.(*SandboxClassSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxEgress)(nil), (*sandbox.SandboxEgress)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxEgress_To_sandbox_SandboxEgress(a.(*SandboxEgress), b.(*sandbox.SandboxEgress), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxEgress)(nil), (*SandboxEgress)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(a.(*sandbox.SandboxEgress), b.(*SandboxEgress), scope)
 	}); err != nil {
 		return err
 	}
@@ -634,6 +724,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SecretKeyReference)(nil), (*sandbox.SecretKeyReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SecretKeyReference_To_sandbox_SecretKeyReference(a.(*SecretKeyReference), b.(*sandbox.SecretKeyReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SecretKeyReference)(nil), (*SecretKeyReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SecretKeyReference_To_v1alpha1_SecretKeyReference(a.(*sandbox.SecretKeyReference), b.(*SecretKeyReference), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*SessionMissing)(nil), (*sandbox.SessionMissing)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_SessionMissing_To_sandbox_SessionMissing(a.(*SessionMissing), b.(*sandbox.SessionMissing), scope)
 	}); err != nil {
@@ -792,6 +892,26 @@ func Convert_sandbox_AllowedService_To_v1alpha1_AllowedService(in *sandbox.Allow
 	return autoConvert_sandbox_AllowedService_To_v1alpha1_AllowedService(in, out, s)
 }
 
+func autoConvert_v1alpha1_BoundConnection_To_sandbox_BoundConnection(in *BoundConnection, out *sandbox.BoundConnection, s conversion.Scope) error {
+	*out = *(*sandbox.BoundConnection)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BoundConnection_To_sandbox_BoundConnection is an autogenerated conversion function.
+func Convert_v1alpha1_BoundConnection_To_sandbox_BoundConnection(in *BoundConnection, out *sandbox.BoundConnection, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BoundConnection_To_sandbox_BoundConnection(in, out, s)
+}
+
+func autoConvert_sandbox_BoundConnection_To_v1alpha1_BoundConnection(in *sandbox.BoundConnection, out *BoundConnection, s conversion.Scope) error {
+	*out = *(*BoundConnection)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BoundConnection_To_v1alpha1_BoundConnection is an autogenerated conversion function.
+func Convert_sandbox_BoundConnection_To_v1alpha1_BoundConnection(in *sandbox.BoundConnection, out *BoundConnection, s conversion.Scope) error {
+	return autoConvert_sandbox_BoundConnection_To_v1alpha1_BoundConnection(in, out, s)
+}
+
 func autoConvert_v1alpha1_ClaimReference_To_sandbox_ClaimReference(in *ClaimReference, out *sandbox.ClaimReference, s conversion.Scope) error {
 	*out = *(*sandbox.ClaimReference)(unsafe.Pointer(in))
 	return nil
@@ -912,6 +1032,26 @@ func Convert_sandbox_ClassReference_To_v1alpha1_ClassReference(in *sandbox.Class
 	return autoConvert_sandbox_ClassReference_To_v1alpha1_ClassReference(in, out, s)
 }
 
+func autoConvert_v1alpha1_ClassSession_To_sandbox_ClassSession(in *ClassSession, out *sandbox.ClassSession, s conversion.Scope) error {
+	*out = *(*sandbox.ClassSession)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_ClassSession_To_sandbox_ClassSession is an autogenerated conversion function.
+func Convert_v1alpha1_ClassSession_To_sandbox_ClassSession(in *ClassSession, out *sandbox.ClassSession, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ClassSession_To_sandbox_ClassSession(in, out, s)
+}
+
+func autoConvert_sandbox_ClassSession_To_v1alpha1_ClassSession(in *sandbox.ClassSession, out *ClassSession, s conversion.Scope) error {
+	*out = *(*ClassSession)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_ClassSession_To_v1alpha1_ClassSession is an autogenerated conversion function.
+func Convert_sandbox_ClassSession_To_v1alpha1_ClassSession(in *sandbox.ClassSession, out *ClassSession, s conversion.Scope) error {
+	return autoConvert_sandbox_ClassSession_To_v1alpha1_ClassSession(in, out, s)
+}
+
 func autoConvert_v1alpha1_ClusterSandboxClass_To_sandbox_ClusterSandboxClass(in *ClusterSandboxClass, out *sandbox.ClusterSandboxClass, s conversion.Scope) error {
 	out.ObjectMeta = in.ObjectMeta
 	if err := Convert_v1alpha1_ClusterSandboxClassSpec_To_sandbox_ClusterSandboxClassSpec(&in.Spec, &out.Spec, s); err != nil {
@@ -980,6 +1120,58 @@ func Convert_sandbox_ClusterSandboxClassSpec_To_v1alpha1_ClusterSandboxClassSpec
 	return autoConvert_sandbox_ClusterSandboxClassSpec_To_v1alpha1_ClusterSandboxClassSpec(in, out, s)
 }
 
+func autoConvert_v1alpha1_Connection_To_sandbox_Connection(in *Connection, out *sandbox.Connection, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_ConnectionSpec_To_sandbox_ConnectionSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_ConnectionStatus_To_sandbox_ConnectionStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_Connection_To_sandbox_Connection is an autogenerated conversion function.
+func Convert_v1alpha1_Connection_To_sandbox_Connection(in *Connection, out *sandbox.Connection, s conversion.Scope) error {
+	return autoConvert_v1alpha1_Connection_To_sandbox_Connection(in, out, s)
+}
+
+func autoConvert_sandbox_Connection_To_v1alpha1_Connection(in *sandbox.Connection, out *Connection, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_ConnectionSpec_To_v1alpha1_ConnectionSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_ConnectionStatus_To_v1alpha1_ConnectionStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_Connection_To_v1alpha1_Connection is an autogenerated conversion function.
+func Convert_sandbox_Connection_To_v1alpha1_Connection(in *sandbox.Connection, out *Connection, s conversion.Scope) error {
+	return autoConvert_sandbox_Connection_To_v1alpha1_Connection(in, out, s)
+}
+
+func autoConvert_v1alpha1_ConnectionAccess_To_sandbox_ConnectionAccess(in *ConnectionAccess, out *sandbox.ConnectionAccess, s conversion.Scope) error {
+	*out = *(*sandbox.ConnectionAccess)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_ConnectionAccess_To_sandbox_ConnectionAccess is an autogenerated conversion function.
+func Convert_v1alpha1_ConnectionAccess_To_sandbox_ConnectionAccess(in *ConnectionAccess, out *sandbox.ConnectionAccess, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ConnectionAccess_To_sandbox_ConnectionAccess(in, out, s)
+}
+
+func autoConvert_sandbox_ConnectionAccess_To_v1alpha1_ConnectionAccess(in *sandbox.ConnectionAccess, out *ConnectionAccess, s conversion.Scope) error {
+	*out = *(*ConnectionAccess)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_ConnectionAccess_To_v1alpha1_ConnectionAccess is an autogenerated conversion function.
+func Convert_sandbox_ConnectionAccess_To_v1alpha1_ConnectionAccess(in *sandbox.ConnectionAccess, out *ConnectionAccess, s conversion.Scope) error {
+	return autoConvert_sandbox_ConnectionAccess_To_v1alpha1_ConnectionAccess(in, out, s)
+}
+
 func autoConvert_v1alpha1_ConnectionBinding_To_sandbox_ConnectionBinding(in *ConnectionBinding, out *sandbox.ConnectionBinding, s conversion.Scope) error {
 	*out = *(*sandbox.ConnectionBinding)(unsafe.Pointer(in))
 	return nil
@@ -1000,24 +1192,86 @@ func Convert_sandbox_ConnectionBinding_To_v1alpha1_ConnectionBinding(in *sandbox
 	return autoConvert_sandbox_ConnectionBinding_To_v1alpha1_ConnectionBinding(in, out, s)
 }
 
-func autoConvert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession(in *ConnectionSession, out *sandbox.ConnectionSession, s conversion.Scope) error {
-	*out = *(*sandbox.ConnectionSession)(unsafe.Pointer(in))
+func autoConvert_v1alpha1_ConnectionList_To_sandbox_ConnectionList(in *ConnectionList, out *sandbox.ConnectionList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.Connection)(unsafe.Pointer(&in.Items))
 	return nil
 }
 
-// Convert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession is an autogenerated conversion function.
-func Convert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession(in *ConnectionSession, out *sandbox.ConnectionSession, s conversion.Scope) error {
-	return autoConvert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession(in, out, s)
+// Convert_v1alpha1_ConnectionList_To_sandbox_ConnectionList is an autogenerated conversion function.
+func Convert_v1alpha1_ConnectionList_To_sandbox_ConnectionList(in *ConnectionList, out *sandbox.ConnectionList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ConnectionList_To_sandbox_ConnectionList(in, out, s)
 }
 
-func autoConvert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession(in *sandbox.ConnectionSession, out *ConnectionSession, s conversion.Scope) error {
-	*out = *(*ConnectionSession)(unsafe.Pointer(in))
+func autoConvert_sandbox_ConnectionList_To_v1alpha1_ConnectionList(in *sandbox.ConnectionList, out *ConnectionList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]Connection)(unsafe.Pointer(&in.Items))
 	return nil
 }
 
-// Convert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession is an autogenerated conversion function.
-func Convert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession(in *sandbox.ConnectionSession, out *ConnectionSession, s conversion.Scope) error {
-	return autoConvert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession(in, out, s)
+// Convert_sandbox_ConnectionList_To_v1alpha1_ConnectionList is an autogenerated conversion function.
+func Convert_sandbox_ConnectionList_To_v1alpha1_ConnectionList(in *sandbox.ConnectionList, out *ConnectionList, s conversion.Scope) error {
+	return autoConvert_sandbox_ConnectionList_To_v1alpha1_ConnectionList(in, out, s)
+}
+
+func autoConvert_v1alpha1_ConnectionSpec_To_sandbox_ConnectionSpec(in *ConnectionSpec, out *sandbox.ConnectionSpec, s conversion.Scope) error {
+	*out = *(*sandbox.ConnectionSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_ConnectionSpec_To_sandbox_ConnectionSpec is an autogenerated conversion function.
+func Convert_v1alpha1_ConnectionSpec_To_sandbox_ConnectionSpec(in *ConnectionSpec, out *sandbox.ConnectionSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ConnectionSpec_To_sandbox_ConnectionSpec(in, out, s)
+}
+
+func autoConvert_sandbox_ConnectionSpec_To_v1alpha1_ConnectionSpec(in *sandbox.ConnectionSpec, out *ConnectionSpec, s conversion.Scope) error {
+	*out = *(*ConnectionSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_ConnectionSpec_To_v1alpha1_ConnectionSpec is an autogenerated conversion function.
+func Convert_sandbox_ConnectionSpec_To_v1alpha1_ConnectionSpec(in *sandbox.ConnectionSpec, out *ConnectionSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_ConnectionSpec_To_v1alpha1_ConnectionSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_ConnectionStatus_To_sandbox_ConnectionStatus(in *ConnectionStatus, out *sandbox.ConnectionStatus, s conversion.Scope) error {
+	*out = *(*sandbox.ConnectionStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_ConnectionStatus_To_sandbox_ConnectionStatus is an autogenerated conversion function.
+func Convert_v1alpha1_ConnectionStatus_To_sandbox_ConnectionStatus(in *ConnectionStatus, out *sandbox.ConnectionStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ConnectionStatus_To_sandbox_ConnectionStatus(in, out, s)
+}
+
+func autoConvert_sandbox_ConnectionStatus_To_v1alpha1_ConnectionStatus(in *sandbox.ConnectionStatus, out *ConnectionStatus, s conversion.Scope) error {
+	*out = *(*ConnectionStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_ConnectionStatus_To_v1alpha1_ConnectionStatus is an autogenerated conversion function.
+func Convert_sandbox_ConnectionStatus_To_v1alpha1_ConnectionStatus(in *sandbox.ConnectionStatus, out *ConnectionStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_ConnectionStatus_To_v1alpha1_ConnectionStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_Credential_To_sandbox_Credential(in *Credential, out *sandbox.Credential, s conversion.Scope) error {
+	*out = *(*sandbox.Credential)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_Credential_To_sandbox_Credential is an autogenerated conversion function.
+func Convert_v1alpha1_Credential_To_sandbox_Credential(in *Credential, out *sandbox.Credential, s conversion.Scope) error {
+	return autoConvert_v1alpha1_Credential_To_sandbox_Credential(in, out, s)
+}
+
+func autoConvert_sandbox_Credential_To_v1alpha1_Credential(in *sandbox.Credential, out *Credential, s conversion.Scope) error {
+	*out = *(*Credential)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_Credential_To_v1alpha1_Credential is an autogenerated conversion function.
+func Convert_sandbox_Credential_To_v1alpha1_Credential(in *sandbox.Credential, out *Credential, s conversion.Scope) error {
+	return autoConvert_sandbox_Credential_To_v1alpha1_Credential(in, out, s)
 }
 
 func autoConvert_v1alpha1_Declaration_To_sandbox_Declaration(in *Declaration, out *sandbox.Declaration, s conversion.Scope) error {
@@ -1354,6 +1608,26 @@ func Convert_sandbox_ReleasedClaim_To_v1alpha1_ReleasedClaim(in *sandbox.Release
 	return autoConvert_sandbox_ReleasedClaim_To_v1alpha1_ReleasedClaim(in, out, s)
 }
 
+func autoConvert_v1alpha1_RequestRule_To_sandbox_RequestRule(in *RequestRule, out *sandbox.RequestRule, s conversion.Scope) error {
+	*out = *(*sandbox.RequestRule)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_RequestRule_To_sandbox_RequestRule is an autogenerated conversion function.
+func Convert_v1alpha1_RequestRule_To_sandbox_RequestRule(in *RequestRule, out *sandbox.RequestRule, s conversion.Scope) error {
+	return autoConvert_v1alpha1_RequestRule_To_sandbox_RequestRule(in, out, s)
+}
+
+func autoConvert_sandbox_RequestRule_To_v1alpha1_RequestRule(in *sandbox.RequestRule, out *RequestRule, s conversion.Scope) error {
+	*out = *(*RequestRule)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_RequestRule_To_v1alpha1_RequestRule is an autogenerated conversion function.
+func Convert_sandbox_RequestRule_To_v1alpha1_RequestRule(in *sandbox.RequestRule, out *RequestRule, s conversion.Scope) error {
+	return autoConvert_sandbox_RequestRule_To_v1alpha1_RequestRule(in, out, s)
+}
+
 func autoConvert_v1alpha1_RequestedBy_To_sandbox_RequestedBy(in *RequestedBy, out *sandbox.RequestedBy, s conversion.Scope) error {
 	*out = *(*sandbox.RequestedBy)(unsafe.Pointer(in))
 	return nil
@@ -1638,6 +1912,26 @@ func autoConvert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(in *sandb
 // Convert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec is an autogenerated conversion function.
 func Convert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(in *sandbox.SandboxClassSpec, out *SandboxClassSpec, s conversion.Scope) error {
 	return autoConvert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxEgress_To_sandbox_SandboxEgress(in *SandboxEgress, out *sandbox.SandboxEgress, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxEgress)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxEgress_To_sandbox_SandboxEgress is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxEgress_To_sandbox_SandboxEgress(in *SandboxEgress, out *sandbox.SandboxEgress, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxEgress_To_sandbox_SandboxEgress(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in *sandbox.SandboxEgress, out *SandboxEgress, s conversion.Scope) error {
+	*out = *(*SandboxEgress)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress is an autogenerated conversion function.
+func Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in *sandbox.SandboxEgress, out *SandboxEgress, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in, out, s)
 }
 
 func autoConvert_v1alpha1_SandboxList_To_sandbox_SandboxList(in *SandboxList, out *sandbox.SandboxList, s conversion.Scope) error {
@@ -2108,6 +2402,26 @@ func autoConvert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume(in *sandbox.Scr
 // Convert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume is an autogenerated conversion function.
 func Convert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume(in *sandbox.ScratchVolume, out *ScratchVolume, s conversion.Scope) error {
 	return autoConvert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume(in, out, s)
+}
+
+func autoConvert_v1alpha1_SecretKeyReference_To_sandbox_SecretKeyReference(in *SecretKeyReference, out *sandbox.SecretKeyReference, s conversion.Scope) error {
+	*out = *(*sandbox.SecretKeyReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SecretKeyReference_To_sandbox_SecretKeyReference is an autogenerated conversion function.
+func Convert_v1alpha1_SecretKeyReference_To_sandbox_SecretKeyReference(in *SecretKeyReference, out *sandbox.SecretKeyReference, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SecretKeyReference_To_sandbox_SecretKeyReference(in, out, s)
+}
+
+func autoConvert_sandbox_SecretKeyReference_To_v1alpha1_SecretKeyReference(in *sandbox.SecretKeyReference, out *SecretKeyReference, s conversion.Scope) error {
+	*out = *(*SecretKeyReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SecretKeyReference_To_v1alpha1_SecretKeyReference is an autogenerated conversion function.
+func Convert_sandbox_SecretKeyReference_To_v1alpha1_SecretKeyReference(in *sandbox.SecretKeyReference, out *SecretKeyReference, s conversion.Scope) error {
+	return autoConvert_sandbox_SecretKeyReference_To_v1alpha1_SecretKeyReference(in, out, s)
 }
 
 func autoConvert_v1alpha1_SessionMissing_To_sandbox_SessionMissing(in *SessionMissing, out *sandbox.SessionMissing, s conversion.Scope) error {

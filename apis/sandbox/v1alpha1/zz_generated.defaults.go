@@ -18,6 +18,8 @@ import (
 func RegisterDefaults(scheme *runtime.Scheme) error {
 	scheme.AddTypeDefaultingFunc(&ClusterSandboxClass{}, func(obj interface{}) { SetObjectDefaults_ClusterSandboxClass(obj.(*ClusterSandboxClass)) })
 	scheme.AddTypeDefaultingFunc(&ClusterSandboxClassList{}, func(obj interface{}) { SetObjectDefaults_ClusterSandboxClassList(obj.(*ClusterSandboxClassList)) })
+	scheme.AddTypeDefaultingFunc(&Connection{}, func(obj interface{}) { SetObjectDefaults_Connection(obj.(*Connection)) })
+	scheme.AddTypeDefaultingFunc(&ConnectionList{}, func(obj interface{}) { SetObjectDefaults_ConnectionList(obj.(*ConnectionList)) })
 	scheme.AddTypeDefaultingFunc(&Sandbox{}, func(obj interface{}) { SetObjectDefaults_Sandbox(obj.(*Sandbox)) })
 	scheme.AddTypeDefaultingFunc(&SandboxClaim{}, func(obj interface{}) { SetObjectDefaults_SandboxClaim(obj.(*SandboxClaim)) })
 	scheme.AddTypeDefaultingFunc(&SandboxClaimList{}, func(obj interface{}) { SetObjectDefaults_SandboxClaimList(obj.(*SandboxClaimList)) })
@@ -50,6 +52,17 @@ func SetObjectDefaults_ClusterSandboxClassList(in *ClusterSandboxClassList) {
 	}
 }
 
+func SetObjectDefaults_Connection(in *Connection) {
+	SetDefaults_ConnectionAccess(&in.Spec.ConnectionAccess)
+}
+
+func SetObjectDefaults_ConnectionList(in *ConnectionList) {
+	for i := range in.Items {
+		a := &in.Items[i]
+		SetObjectDefaults_Connection(a)
+	}
+}
+
 func SetObjectDefaults_Sandbox(in *Sandbox) {
 	SetDefaults_ClassReference(&in.Spec.ClassRef)
 	SetDefaults_SandboxClassSpec(&in.Spec.Class)
@@ -62,6 +75,12 @@ func SetObjectDefaults_Sandbox(in *Sandbox) {
 	for i := range in.Spec.Class.Mounts {
 		a := &in.Spec.Class.Mounts[i]
 		SetDefaults_ClassMount(a)
+	}
+	if in.Spec.Egress != nil {
+		for i := range in.Spec.Egress.Connections {
+			a := &in.Spec.Egress.Connections[i]
+			SetDefaults_ConnectionAccess(&a.ConnectionAccess)
+		}
 	}
 }
 

@@ -19,6 +19,11 @@ func (in AllowedService) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BoundConnection) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BoundConnection"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClaimReference) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ClaimReference"
 }
@@ -49,6 +54,11 @@ func (in ClassReference) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ClassSession) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ClassSession"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClusterSandboxClass) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ClusterSandboxClass"
 }
@@ -64,13 +74,38 @@ func (in ClusterSandboxClassSpec) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Connection) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Connection"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ConnectionAccess) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ConnectionAccess"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ConnectionBinding) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ConnectionBinding"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
-func (in ConnectionSession) OpenAPIModelName() string {
-	return "omnia.sandbox.v1alpha1.ConnectionSession"
+func (in ConnectionList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ConnectionList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ConnectionSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ConnectionSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ConnectionStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ConnectionStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Credential) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Credential"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -154,6 +189,11 @@ func (in ReleasedClaim) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RequestRule) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.RequestRule"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in RequestedBy) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.RequestedBy"
 }
@@ -211,6 +251,11 @@ func (in SandboxClassList) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxClassSpec) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxClassSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxEgress) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxEgress"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -311,6 +356,11 @@ func (in SandboxWorkspace) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ScratchVolume) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ScratchVolume"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SecretKeyReference) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SecretKeyReference"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

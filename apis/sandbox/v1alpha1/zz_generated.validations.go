@@ -42,6 +42,21 @@ func RegisterValidations(scheme *runtime.Scheme) error {
 				field.InternalError(nil, fmt.Errorf("no validation found for %T, subresource: %v", obj, op.Request.SubresourcePath())),
 			}
 		})
+	// type Connection
+	scheme.AddValidationFunc(
+		(*Connection)(nil),
+		func(ctx context.Context, op operation.Operation, obj, oldObj interface{}) field.ErrorList {
+			switch op.Request.SubresourcePath() {
+			case "/", "/status":
+				return Validate_Connection(
+					ctx, op, nil, /* fldPath */
+					obj.(*Connection),
+					safe.Cast[*Connection](oldObj))
+			}
+			return field.ErrorList{
+				field.InternalError(nil, fmt.Errorf("no validation found for %T, subresource: %v", obj, op.Request.SubresourcePath())),
+			}
+		})
 	// type Sandbox
 	scheme.AddValidationFunc(
 		(*Sandbox)(nil),
@@ -210,6 +225,40 @@ func Validate_AllowedService(
 	return errs
 }
 
+// Validate_BoundConnection validates an instance of BoundConnection according
+// to declarative validation rules in the API schema.
+func Validate_BoundConnection(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *BoundConnection) (errs field.ErrorList) {
+
+	// field BoundConnection.Name has no validation
+	// field BoundConnection.UID has no validation
+
+	{ // field BoundConnection.ConnectionAccess
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *ConnectionAccess,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ConnectionAccess(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *BoundConnection) *ConnectionAccess {
+				return &oldObj.ConnectionAccess
+			})
+		errs = append(errs, fn(safe.Value(fldPath, func() *field.Path { return fldPath.Child("ConnectionAccess") }), &obj.ConnectionAccess, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
 // Validate_ClassConnection validates an instance of ClassConnection according
 // to declarative validation rules in the API schema.
 func Validate_ClassConnection(
@@ -245,7 +294,7 @@ func Validate_ClassConnection(
 	{ // field ClassConnection.Session
 		fn := func(
 			fldPath *field.Path,
-			obj, oldObj *ConnectionSession,
+			obj, oldObj *ClassSession,
 			oldValueCorrelated bool) (errs field.ErrorList) {
 			// don't revalidate unchanged data
 			if oldValueCorrelated && op.Type == operation.Update {
@@ -262,11 +311,11 @@ func Validate_ClassConnection(
 				return // do not proceed
 			}
 			// call the type's validation function
-			errs = append(errs, Validate_ConnectionSession(ctx, op, fldPath, obj, oldObj)...)
+			errs = append(errs, Validate_ClassSession(ctx, op, fldPath, obj, oldObj)...)
 			return
 		}
 		oldVal := safe.Field(oldObj,
-			func(oldObj *ClassConnection) *ConnectionSession {
+			func(oldObj *ClassConnection) *ClassSession {
 				return oldObj.Session
 			})
 		errs = append(errs, fn(fldPath.Child("session"), obj.Session, oldVal, oldObj != nil)...)
@@ -463,6 +512,89 @@ func Validate_ClassReference(
 	return errs
 }
 
+// Validate_ClassSession validates an instance of ClassSession according
+// to declarative validation rules in the API schema.
+func Validate_ClassSession(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *ClassSession) (errs field.ErrorList) {
+
+	{ // field ClassSession.StateFile
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ClassSession) *string {
+				return &oldObj.StateFile
+			})
+		errs = append(errs, fn(fldPath.Child("stateFile"), &obj.StateFile, oldVal, oldObj != nil)...)
+	}
+
+	{ // field ClassSession.Args
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 32).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil,
+				func(ctx context.Context, op operation.Operation, fldPath *field.Path, obj, oldObj *string) field.ErrorList {
+					return validate.MaxLength(ctx, op, fldPath, obj, oldObj, 4096)
+				}); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ClassSession) []string {
+				return oldObj.Args
+			})
+		errs = append(errs, fn(fldPath.Child("args"), obj.Args, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+var symbolsForClientCredentials = sets.New(ClientCredentialsKeep, ClientCredentialsRemove)
+
+// Validate_ClientCredentials validates an instance of ClientCredentials according
+// to declarative validation rules in the API schema.
+func Validate_ClientCredentials(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *ClientCredentials) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForClientCredentials, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
 // Validate_ClusterSandboxClass validates an instance of ClusterSandboxClass according
 // to declarative validation rules in the API schema.
 func Validate_ClusterSandboxClass(
@@ -529,6 +661,183 @@ func Validate_ClusterSandboxClassSpec(
 	return errs
 }
 
+// Validate_Connection validates an instance of Connection according
+// to declarative validation rules in the API schema.
+func Validate_Connection(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *Connection) (errs field.ErrorList) {
+
+	// field Connection.TypeMeta has no validation
+	// field Connection.ObjectMeta has no validation
+
+	{ // field Connection.Spec
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *ConnectionSpec,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ConnectionSpec(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *Connection) *ConnectionSpec {
+				return &oldObj.Spec
+			})
+		errs = append(errs, fn(fldPath.Child("spec"), &obj.Spec, oldVal, oldObj != nil)...)
+	}
+
+	// field Connection.Status has no validation
+	return errs
+}
+
+// Validate_ConnectionAccess validates an instance of ConnectionAccess according
+// to declarative validation rules in the API schema.
+func Validate_ConnectionAccess(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *ConnectionAccess) (errs field.ErrorList) {
+
+	{ // field ConnectionAccess.Hosts
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionAccess) []string {
+				return oldObj.Hosts
+			})
+		errs = append(errs, fn(fldPath.Child("hosts"), obj.Hosts, oldVal, oldObj != nil)...)
+	}
+
+	{ // field ConnectionAccess.Port
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *int32,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.Maximum(ctx, op, fldPath, obj, oldObj, 65535); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			if e := validate.Minimum(ctx, op, fldPath, obj, oldObj, 1); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionAccess) *int32 {
+				return &oldObj.Port
+			})
+		errs = append(errs, fn(fldPath.Child("port"), &obj.Port, oldVal, oldObj != nil)...)
+	}
+
+	{ // field ConnectionAccess.TLS
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *TLSMode,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_TLSMode(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionAccess) *TLSMode {
+				return &oldObj.TLS
+			})
+		errs = append(errs, fn(fldPath.Child("tls"), &obj.TLS, oldVal, oldObj != nil)...)
+	}
+
+	{ // field ConnectionAccess.Requests
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []RequestRule,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 32).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil, Validate_RequestRule); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionAccess) []RequestRule {
+				return oldObj.Requests
+			})
+		errs = append(errs, fn(fldPath.Child("requests"), obj.Requests, oldVal, oldObj != nil)...)
+	}
+
+	{ // field ConnectionAccess.ClientCredentials
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *ClientCredentials,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ClientCredentials(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionAccess) *ClientCredentials {
+				return &oldObj.ClientCredentials
+			})
+		errs = append(errs, fn(fldPath.Child("clientCredentials"), &obj.ClientCredentials, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
 // Validate_ConnectionBinding validates an instance of ConnectionBinding according
 // to declarative validation rules in the API schema.
 func Validate_ConnectionBinding(
@@ -586,40 +895,71 @@ func Validate_ConnectionBinding(
 	return errs
 }
 
-// Validate_ConnectionSession validates an instance of ConnectionSession according
+// Validate_ConnectionSpec validates an instance of ConnectionSpec according
 // to declarative validation rules in the API schema.
-func Validate_ConnectionSession(
+func Validate_ConnectionSpec(
 	ctx context.Context, op operation.Operation, fldPath *field.Path,
-	obj, oldObj *ConnectionSession) (errs field.ErrorList) {
+	obj, oldObj *ConnectionSpec) (errs field.ErrorList) {
 
-	{ // field ConnectionSession.StateFile
+	{ // field ConnectionSpec.ConnectionAccess
 		fn := func(
 			fldPath *field.Path,
-			obj, oldObj *string,
+			obj, oldObj *ConnectionAccess,
 			oldValueCorrelated bool) (errs field.ErrorList) {
 			// don't revalidate unchanged data
 			if oldValueCorrelated && op.Type == operation.Update {
-				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ConnectionAccess(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionSpec) *ConnectionAccess {
+				return &oldObj.ConnectionAccess
+			})
+		errs = append(errs, fn(safe.Value(fldPath, func() *field.Path { return fldPath.Child("ConnectionAccess") }), &obj.ConnectionAccess, oldVal, oldObj != nil)...)
+	}
+
+	{ // field ConnectionSpec.Credentials
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []Credential,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
 					return nil
 				}
 			}
 			// call field-attached validations
-			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024); len(e) != 0 {
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 8).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil, Validate_Credential); len(e) != 0 {
 				errs = append(errs, e...)
 			}
 			return
 		}
 		oldVal := safe.Field(oldObj,
-			func(oldObj *ConnectionSession) *string {
-				return &oldObj.StateFile
+			func(oldObj *ConnectionSpec) []Credential {
+				return oldObj.Credentials
 			})
-		errs = append(errs, fn(fldPath.Child("stateFile"), &obj.StateFile, oldVal, oldObj != nil)...)
+		errs = append(errs, fn(fldPath.Child("credentials"), obj.Credentials, oldVal, oldObj != nil)...)
 	}
 
-	{ // field ConnectionSession.Args
+	{ // field ConnectionSpec.Env
 		fn := func(
 			fldPath *field.Path,
-			obj, oldObj []string,
+			obj, oldObj []EnvVar,
 			oldValueCorrelated bool) (errs field.ErrorList) {
 			// don't revalidate unchanged data
 			if oldValueCorrelated && op.Type == operation.Update {
@@ -636,19 +976,172 @@ func Validate_ConnectionSession(
 			if earlyReturn {
 				return // do not proceed
 			}
-			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil,
-				func(ctx context.Context, op operation.Operation, fldPath *field.Path, obj, oldObj *string) field.ErrorList {
-					return validate.MaxLength(ctx, op, fldPath, obj, oldObj, 4096)
-				}); len(e) != 0 {
+			// lists with map semantics require unique keys
+			if e := validate.ValSliceUnique(ctx, op, fldPath, obj, oldObj,
+				func(a *EnvVar, b *EnvVar) bool { return a.Name == b.Name }); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj,
+				func(a *EnvVar, b *EnvVar) bool { return a.Name == b.Name }, validate.DirectEqual, Validate_EnvVar); len(e) != 0 {
 				errs = append(errs, e...)
 			}
 			return
 		}
 		oldVal := safe.Field(oldObj,
-			func(oldObj *ConnectionSession) []string {
-				return oldObj.Args
+			func(oldObj *ConnectionSpec) []EnvVar {
+				return oldObj.Env
 			})
-		errs = append(errs, fn(fldPath.Child("args"), obj.Args, oldVal, oldObj != nil)...)
+		errs = append(errs, fn(fldPath.Child("env"), obj.Env, oldVal, oldObj != nil)...)
+	}
+
+	{ // field ConnectionSpec.CABundle
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 65536); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionSpec) *string {
+				return &oldObj.CABundle
+			})
+		errs = append(errs, fn(fldPath.Child("caBundle"), &obj.CABundle, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+// Validate_Credential validates an instance of Credential according
+// to declarative validation rules in the API schema.
+func Validate_Credential(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *Credential) (errs field.ErrorList) {
+
+	{ // field Credential.Type
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *CredentialType,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_CredentialType(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *Credential) *CredentialType {
+				return &oldObj.Type
+			})
+		errs = append(errs, fn(fldPath.Child("type"), &obj.Type, oldVal, oldObj != nil)...)
+	}
+
+	// field Credential.SecretRef has no validation
+
+	{ // field Credential.Username
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 256); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *Credential) *string {
+				return &oldObj.Username
+			})
+		errs = append(errs, fn(fldPath.Child("username"), &obj.Username, oldVal, oldObj != nil)...)
+	}
+
+	{ // field Credential.Header
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 128); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *Credential) *string {
+				return &oldObj.Header
+			})
+		errs = append(errs, fn(fldPath.Child("header"), &obj.Header, oldVal, oldObj != nil)...)
+	}
+
+	{ // field Credential.Hosts
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *Credential) []string {
+				return oldObj.Hosts
+			})
+		errs = append(errs, fn(fldPath.Child("hosts"), obj.Hosts, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+var symbolsForCredentialType = sets.New(CredentialBasic, CredentialBearer, CredentialHeader)
+
+// Validate_CredentialType validates an instance of CredentialType according
+// to declarative validation rules in the API schema.
+func Validate_CredentialType(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *CredentialType) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForCredentialType, nil); len(e) != 0 {
+		errs = append(errs, e...)
 	}
 
 	return errs
@@ -991,6 +1484,73 @@ func Validate_Readiness(
 				return oldObj.HTTPGet
 			})
 		errs = append(errs, fn(fldPath.Child("httpGet"), obj.HTTPGet, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+// Validate_RequestRule validates an instance of RequestRule according
+// to declarative validation rules in the API schema.
+func Validate_RequestRule(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *RequestRule) (errs field.ErrorList) {
+
+	{ // field RequestRule.Methods
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 16).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *RequestRule) []string {
+				return oldObj.Methods
+			})
+		errs = append(errs, fn(fldPath.Child("methods"), obj.Methods, oldVal, oldObj != nil)...)
+	}
+
+	{ // field RequestRule.Paths
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 32).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *RequestRule) []string {
+				return oldObj.Paths
+			})
+		errs = append(errs, fn(fldPath.Child("paths"), obj.Paths, oldVal, oldObj != nil)...)
 	}
 
 	return errs
@@ -1927,6 +2487,66 @@ func Validate_SandboxClassSpec(
 	return errs
 }
 
+// Validate_SandboxEgress validates an instance of SandboxEgress according
+// to declarative validation rules in the API schema.
+func Validate_SandboxEgress(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SandboxEgress) (errs field.ErrorList) {
+
+	// field SandboxEgress.Proxy has no validation
+	// field SandboxEgress.CAFingerprint has no validation
+
+	{ // field SandboxEgress.Connections
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []BoundConnection,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil, Validate_BoundConnection); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxEgress) []BoundConnection {
+				return oldObj.Connections
+			})
+		errs = append(errs, fn(fldPath.Child("connections"), obj.Connections, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SandboxEgress.Env
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []EnvVar,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil, Validate_EnvVar); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxEgress) []EnvVar {
+				return oldObj.Env
+			})
+		errs = append(errs, fn(fldPath.Child("env"), obj.Env, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
 // Validate_SandboxMount validates an instance of SandboxMount according
 // to declarative validation rules in the API schema.
 func Validate_SandboxMount(
@@ -2242,6 +2862,7 @@ func Validate_SandboxSpec(
 	// field SandboxSpec.Class has no validation
 	// field SandboxSpec.ToolsImage has no validation
 	// field SandboxSpec.Workspace has no validation
+	// field SandboxSpec.Egress has no validation
 
 	{ // field SandboxSpec.ClaimRef
 		fn := func(
@@ -2313,6 +2934,8 @@ func Validate_SandboxStatus(
 	// field SandboxStatus.Addresses has no validation
 	// field SandboxStatus.PodName has no validation
 	// field SandboxStatus.NodeName has no validation
+	// field SandboxStatus.PodIPs has no validation
+	// field SandboxStatus.EgressAddress has no validation
 	// field SandboxStatus.ReadyAt has no validation
 	// field SandboxStatus.Conditions has no validation
 	return errs
@@ -2409,6 +3032,21 @@ func Validate_ScratchVolume(
 				return &oldObj.Medium
 			})
 		errs = append(errs, fn(fldPath.Child("medium"), &obj.Medium, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+var symbolsForTLSMode = sets.New(TLSInspect, TLSPassthrough)
+
+// Validate_TLSMode validates an instance of TLSMode according
+// to declarative validation rules in the API schema.
+func Validate_TLSMode(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *TLSMode) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForTLSMode, nil); len(e) != 0 {
+		errs = append(errs, e...)
 	}
 
 	return errs

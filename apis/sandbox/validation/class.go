@@ -91,6 +91,7 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	if spec.ToolServer != nil {
 		errs = append(errs, validateToolServer(spec, at)...)
 	}
+	errs = append(errs, validateToolsVolume(spec, at)...)
 	if spec.View != nil {
 		errs = append(errs, validatePortName(spec, spec.View.Port, at.Child("view", "port"))...)
 	}
@@ -163,10 +164,16 @@ func validateToolServer(spec *sandbox.SandboxClassSpec, at *field.Path) field.Er
 	if port := spec.ToolServer.Port; port != "" {
 		errs = append(errs, validatePortName(spec, port, at.Child("toolServer", "port"))...)
 	}
-	if spec.Filesystem == nil {
-		return errs
+	return errs
+}
+
+// validateToolsVolume refuses volumes that are in the way of the one that the init container fills.
+func validateToolsVolume(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
+	if spec.Filesystem == nil || spec.ToolServer == nil && len(spec.Connections) == 0 {
+		return nil
 	}
-	const reserved = "is reserved for the tool server: choose another"
+	var errs field.ErrorList
+	const reserved = "is reserved for the tool server and for Connections: choose another"
 	checkPath := func(mountPath string, of *field.Path) {
 		if within(path.Clean(mountPath), v1alpha1.ToolsPath) {
 			errs = append(errs, field.Invalid(of.Child("mountPath"), mountPath, reserved))

@@ -56,7 +56,7 @@ func manyConnections(n int) []sandbox.ClassConnection {
 }
 
 func withSession(stateFile string, args ...string) func(*class) {
-	return connecting(sandbox.ClassConnection{Role: "site", Session: &sandbox.ConnectionSession{StateFile: stateFile, Args: args}})
+	return connecting(sandbox.ClassConnection{Role: "site", Session: &sandbox.ClassSession{StateFile: stateFile, Args: args}})
 }
 
 func TestValidateSandboxClassConnections(t *testing.T) {

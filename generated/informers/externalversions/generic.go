@@ -42,6 +42,8 @@ func (f *sharedInformerFactory) ForResource(resource schema.GroupVersionResource
 	// Group=sandbox.omnia, Version=v1alpha1
 	case v1alpha1.SchemeGroupVersion.WithResource("clustersandboxclasses"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().ClusterSandboxClasses().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("connections"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().Connections().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("projectversions"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().ProjectVersions().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxes"):

@@ -2,8 +2,9 @@
 
 images:
   server: "@SERVER_IMAGE@"
-  # The pods of sandboxes pull this image, in their own namespaces.
+  # The pods of sandboxes and of egress proxies pull these images, in their own namespaces.
   tools: "@TOOLS_IMAGE@"
+  egress: "@EGRESS_IMAGE@"
 
 # Set this on a cluster without Omnia: it creates the CRDs of omnia-crds.yaml. The chart never updates or deletes them, and creates none if the
 # cluster has any CRD of Omnia. `helm template` cannot see the cluster, so with it this must stay false where Omnia is installed.
@@ -11,6 +12,10 @@ crds: false
 
 # Every ServiceAccount may ask for the sandboxes of its own AgentRuntime. If false, bind the ClusterRole omnia-sandboxes:acquire yourself.
 acquireForServiceAccounts: true
+
+# The server may run the egress proxies of Connections, which mount Secrets, in every namespace. If false, bind the ClusterRole omnia-sandboxes:egress to
+# its ServiceAccount in each namespace that has Connections.
+egressInAllNamespaces: true
 
 # The default is 1 with the embedded etcd, which allows no more, and 3 with an external one.
 replicas: null
@@ -34,8 +39,8 @@ storage:
 # The port at which the control plane reaches the server. Managed control planes often reach only 443 and 10250.
 securePort: 8443
 
-# For a control plane that cannot reach the pods' network. Each replica then needs a node on which securePort is free. The Pod Security level of
-# sandbox-system becomes "privileged", and most network plugins do not apply the server's NetworkPolicy.
+# For a control plane that cannot reach the pods' network. Each replica then needs a node on which securePort, 8083 and 8084 are free. The Pod
+# Security level of sandbox-system becomes "privileged", and most network plugins do not apply the server's NetworkPolicy.
 hostNetwork: false
 
 # The mount roles that an acquire may declare in every Workspace. [] means none. If null, there is this one:

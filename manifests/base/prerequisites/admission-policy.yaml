@@ -1,4 +1,4 @@
-# Holds the server's own account to the objects of sandboxes, as the server builds them. Its ClusterRole lets it write pods in every namespace: without
+# Holds the server's own account to the objects of sandboxes and egress proxies, as the server builds them. Its ClusterRole lets it write pods in every namespace: without
 # this policy, whoever had its token could run anything anywhere. If a webhook of the cluster adds something to sandboxes' pods that is refused here, such
 # as a sidecar with a token, exempt pods with the label sandbox.omnia/uid from it.
 apiVersion: admissionregistration.k8s.io/v1
@@ -13,6 +13,9 @@ spec:
       - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [pods, services, persistentvolumeclaims]}
       - {apiGroups: [discovery.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [endpointslices]}
       - {apiGroups: [networking.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [networkpolicies]}
+      - {apiGroups: [apps], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [deployments]}
+      - {apiGroups: [policy], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [poddisruptionbudgets]}
+      - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE], resources: [secrets]}
   matchConditions:
     - name: by-the-server
       expression: request.userInfo.username == 'system:serviceaccount:sandbox-system:sandbox-apiserver'
@@ -21,8 +24,20 @@ spec:
       expression: "request.operation == 'CREATE' ? dyn(object) : dyn(oldObject)"
     - name: written
       expression: "request.operation == 'DELETE' ? '' : request.resource.resource"
-    - name: spec
-      expression: dyn(object).spec
+    - name: runs
+      expression: variables.written in ['pods', 'deployments']
+    - name: spec # of the pod, if it runs one
+      expression: "variables.written == 'deployments' ? dyn(object).spec.template.spec : dyn(object).spec"
+    - name: name
+      expression: variables.before.metadata.name
+    - name: itself # the label that the pods of a proxy and of the probe have
+      expression: "{'sandbox.omnia/uid': variables.name}"
+    - name: proxy
+      expression: variables.name.matches('^egress-[a-z2-7]{13}$')
+    - name: probe # without the label by which it would pass for a replica of the server
+      expression: >-
+        request.namespace == 'sandbox-system' && variables.name == 'sandbox-policy-probe' && variables.written in ['pods', 'networkpolicies']
+        && !dyn(object).metadata.?labels[?'app.kubernetes.io/name'].hasValue()
     - name: containers
       expression: variables.spec.containers + variables.spec.?initContainers.orValue([])
     - name: service
@@ -30,12 +45,15 @@ spec:
     - name: volume
       expression: "'workspace-' + request.namespace + '-content'"
   validations:
-    - expression: "request.operation == 'DELETE' || !(request.namespace in ['kube-system', 'sandbox-system'])"
+    - expression: variables.written != 'secrets' || variables.name == 'sandbox-keys' && dyn(object).type == 'Opaque'
+      message: the only Secret that the server may create is sandbox-keys
+      reason: Forbidden
+    - expression: "variables.written in ['', 'secrets'] || variables.probe || !(request.namespace in ['kube-system', 'sandbox-system'])"
       message: there are no sandboxes in kube-system and sandbox-system
       reason: Forbidden
     # It restores one of the two labels, and deletes a pod that has lost both.
     - expression: >-
-        variables.written == 'persistentvolumeclaims'
+        variables.written in ['persistentvolumeclaims', 'secrets']
         || variables.before.metadata.?labels[?'sandbox.omnia/uid'].hasValue()
         || variables.before.metadata.?labels[?'app.kubernetes.io/managed-by'].orValue('') == 'sandbox-apiserver'
         || variables.before.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Sandbox' && o.apiVersion.startsWith('sandbox.omnia/'))
@@ -46,7 +64,7 @@ spec:
       reason: Forbidden
     # A probe and a hook are sent by the node.
     - expression: >-
-        variables.written != 'pods'
+        !variables.runs
         || !variables.spec.?hostNetwork.orValue(false) && !variables.spec.?hostPID.orValue(false) && !variables.spec.?hostIPC.orValue(false)
         && variables.containers.all(c, c.?ports.orValue([]).all(p, p.?hostPort.orValue(0) == 0)
           && !has(c.lifecycle) && !has(c.livenessProbe) && !has(c.startupProbe)
@@ -54,12 +72,12 @@ spec:
       message: a sandbox's pod may not use the network, the processes or the ports of its node
       reason: Forbidden
     - expression: >-
-        variables.written != 'pods' || request.operation != 'CREATE'
+        !variables.runs || variables.written == 'pods' && request.operation != 'CREATE'
         || !has(variables.spec.nodeName) && !variables.spec.?priorityClassName.orValue('').startsWith('system-')
       message: a sandbox's pod may not choose its node, nor have a priority of the system
       reason: Forbidden
     - expression: >-
-        variables.written != 'pods'
+        !variables.runs
         || variables.spec.?securityContext.runAsNonRoot.orValue(false)
         && variables.spec.?securityContext.seccompProfile.type.orValue('') == 'RuntimeDefault'
         && variables.containers.all(c, !c.?securityContext.privileged.orValue(false)
@@ -72,12 +90,24 @@ spec:
       message: a sandbox's pod may have no privileges
       reason: Forbidden
     - expression: >-
-        variables.written != 'pods'
+        !variables.runs
         || variables.spec.?serviceAccountName.orValue('default') == 'default'
         && !variables.spec.?automountServiceAccountToken.orValue(true)
-        && variables.spec.?volumes.orValue([]).all(v, has(v.emptyDir) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
+        && variables.spec.?volumes.orValue([]).all(v, variables.written == 'deployments'
+          || has(v.emptyDir) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
         && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, !has(e.valueFrom)))
       message: a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes beside its namespace's workspace volume
+      reason: Forbidden
+    - expression: >-
+        !(variables.written in ['deployments', 'poddisruptionbudgets'])
+        || variables.proxy && dyn(object).spec.?selector.matchLabels.orValue({}) == variables.itself
+      message: the server may write only the Deployment and the PodDisruptionBudget of an egress proxy, which select only its pods
+      reason: Forbidden
+    - expression: >-
+        variables.written != 'deployments'
+        || variables.spec.?volumes.orValue([]).all(v, has(v.projected) && (v.projected.?sources.orValue(null) == null
+          || v.projected.sources.all(s, has(s.secret) || has(s.downwardAPI) || s.?serviceAccountToken.audience.orValue('') == 'omnia-sandboxes')))
+      message: an egress proxy may mount only Secrets, and a token that the Kubernetes API refuses
       reason: Forbidden
     - expression: >-
         variables.written != 'persistentvolumeclaims'
@@ -87,7 +117,8 @@ spec:
       reason: Forbidden
     - expression: >-
         variables.written != 'services'
-        || variables.spec.type == 'ClusterIP' && variables.spec.?selector.orValue({}).size() == 0 && variables.spec.?externalIPs.orValue([]).size() == 0
+        || variables.spec.type == 'ClusterIP' && variables.spec.?externalIPs.orValue([]).size() == 0
+        && (variables.spec.?selector.orValue({}).size() == 0 || variables.proxy && variables.spec.selector == variables.itself)
       message: a sandbox's Service may have no selector, and no address outside of the cluster
       reason: Forbidden
     - expression: >-

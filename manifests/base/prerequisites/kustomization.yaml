@@ -7,6 +7,7 @@ resources:
   - serviceaccount.yaml
   - rbac-apiserver.yaml
   - rbac-controller.yaml
+  - rbac-egress.yaml
   - rbac-servingcert.yaml
   - rbac-store.yaml
   - rbac-people.yaml

@@ -22,6 +22,13 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [get, list, watch, create, patch, delete]
+  # An egress proxy also has these two. rbac-egress.yaml lets the server write them.
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [get, list, watch]
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [get, list, watch]
   # A namespace gets its workspace volume when a sandbox first needs it. The server never changes or deletes one.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]

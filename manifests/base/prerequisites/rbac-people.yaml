@@ -13,7 +13,7 @@ rules:
     resources: [sandboxclaims, sandboxclaims/status, sandboxes, sandboxes/status, sandboxpools, sandboxpools/status, sandboxclasses, clustersandboxclasses]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
-    resources: [workspacedirectories, projectversions]
+    resources: [workspacedirectories, projectversions, connections, connections/status]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxes/scale, sandboxpools/scale]
@@ -45,7 +45,7 @@ metadata:
     app.kubernetes.io/part-of: omnia-sandboxes
 rules:
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclaims, sandboxes, sandboxpools, sandboxclasses, clustersandboxclasses]
+    resources: [sandboxclaims, sandboxes, sandboxpools, sandboxclasses, clustersandboxclasses, connections]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims]
@@ -80,6 +80,7 @@ rules:
     verbs: [list]
 ---
 # For whoever may choose what the sandboxes of a namespace run and reach. It is no part of edit, because an image is what an agent can do.
+# A Connection also takes get on each Secret that it names.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -88,7 +89,7 @@ metadata:
     app.kubernetes.io/part-of: omnia-sandboxes
 rules:
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclasses]
+    resources: [sandboxclasses, connections]
     verbs: [get, list, watch, create, update, patch, delete]
 ---
 # For whoever scrapes /metrics and /metrics/controllers. Bind it to the scraper's ServiceAccount.

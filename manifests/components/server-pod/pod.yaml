@@ -13,6 +13,7 @@ spec:
         app.kubernetes.io/part-of: omnia-sandboxes
       annotations:
         sandbox.omnia/tools-image: sandbox-tools
+        sandbox.omnia/egress-image: sandbox-egress
     spec:
       serviceAccountName: sandbox-apiserver
       # While the server is away no namespace can be deleted, in the whole cluster: it goes before what needs it.
@@ -41,6 +42,7 @@ spec:
             # A leader's container that starts again is who it was, and takes its own Lease up at once.
             - --lease-identity=$(POD_NAME)_$(POD_UID)
             - --tools-image=$(TOOLS_IMAGE)
+            - --egress-image=$(EGRESS_IMAGE)
           env:
             # Near the container's limit, Go frees memory instead of growing.
             - {name: GOMEMLIMIT, value: 900MiB}
@@ -53,9 +55,14 @@ spec:
             - name: TOOLS_IMAGE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.annotations['sandbox.omnia/tools-image']"}
+            - name: EGRESS_IMAGE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.annotations['sandbox.omnia/egress-image']"}
           ports:
             - name: https
               containerPort: 8443
+            - {name: pods, containerPort: 8083}
+            - {name: canary, containerPort: 8084}
           startupProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}
             periodSeconds: 1

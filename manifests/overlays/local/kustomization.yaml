@@ -12,3 +12,11 @@ images:
   - name: sandbox-tools
     newName: sandbox.omnia/sandbox-tools
     newTag: dev
+  - name: sandbox-egress
+    newName: sandbox.omnia/sandbox-egress
+    newTag: dev
+patches:
+  # The host of the sample Connection, which the demo plays on this machine.
+  - target: {kind: StatefulSet, name: sandbox-apiserver}
+    patch: |
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=tracker.example.com=203.0.113.10}

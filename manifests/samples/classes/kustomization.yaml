@@ -4,3 +4,4 @@ kind: Kustomization
 resources:
   - shell-small.yaml
   - shell-workspace.yaml
+  - shell-online.yaml

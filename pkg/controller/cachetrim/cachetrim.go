@@ -6,9 +6,11 @@ package cachetrim
 import (
 	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 
@@ -39,6 +41,15 @@ func Trim(object any) (any, error) {
 		trimSlice(o)
 	case *corev1.PersistentVolumeClaim:
 		trimVolume(o)
+	case *appsv1.Deployment:
+		trimDeployment(o)
+	case *policyv1.PodDisruptionBudget:
+		o.ObjectMeta, o.Status = trimMeta(&o.ObjectMeta), policyv1.PodDisruptionBudgetStatus{}
+		if o.Spec.Size() > maxMeta {
+			o.Spec = policyv1.PodDisruptionBudgetSpec{}
+		}
+	case *v1alpha1.Connection:
+		o.ObjectMeta = trimMeta(&o.ObjectMeta)
 	case *v1alpha1.WorkspaceDirectory:
 		o.ObjectMeta = trimMeta(&o.ObjectMeta)
 	case *v1alpha1.ProjectVersion:
@@ -78,6 +89,7 @@ func trimSandbox(s *v1alpha1.Sandbox) {
 	s.Spec.AgentRuntimeRef = interned.Of(s.Spec.AgentRuntimeRef)
 	s.Spec.ClassRef = interned.Of(s.Spec.ClassRef)
 	s.Spec.Class = interned.Of(s.Spec.Class)
+	s.Spec.Egress = interned.Of(s.Spec.Egress)
 	s.Status.Addresses = interned.Of(s.Status.Addresses)
 	interned.Conditions(s.Status.Conditions)
 }
@@ -93,17 +105,29 @@ func trimPolicy(policy *networkingv1.NetworkPolicy) {
 	policy.Spec.PodSelector = selector
 }
 
-// trimService keeps the type, the selector and the ports, and the addresses of a sandbox's Service.
+// trimService keeps the type, the cluster IP, the selector and the ports, and all that is compared of the server's own Services.
 func trimService(service *corev1.Service) {
 	hostobjects.LimitService(service)
-	ofSandbox := hostobjects.SandboxName(service) != ""
+	own := hostobjects.SandboxName(service) != "" || hostobjects.ProxyOf(service) != ""
 	service.ObjectMeta = trimMeta(&service.ObjectMeta)
 	spec := service.Spec
 	service.Status = corev1.ServiceStatus{}
-	service.Spec = corev1.ServiceSpec{Type: spec.Type, Selector: interned.Keys(spec.Selector), Ports: spec.Ports}
-	if ofSandbox {
+	service.Spec = corev1.ServiceSpec{Type: spec.Type, ClusterIP: spec.ClusterIP, Selector: interned.Keys(spec.Selector), Ports: spec.Ports}
+	if own {
 		service.Spec.Ports = interned.Of(spec.Ports)
-		service.Spec.ClusterIP, service.Spec.ExternalIPs, service.Spec.PublishNotReadyAddresses = spec.ClusterIP, first(1, spec.ExternalIPs), spec.PublishNotReadyAddresses
+		service.Spec.ExternalIPs, service.Spec.PublishNotReadyAddresses = first(1, spec.ExternalIPs), spec.PublishNotReadyAddresses
+	}
+}
+
+// trimDeployment drops a spec that is too large, which then counts as changed by somebody.
+func trimDeployment(d *appsv1.Deployment) {
+	uids := d.Annotations[hostobjects.AnnotationConnections]
+	d.ObjectMeta = trimMeta(&d.ObjectMeta)
+	if len(uids) <= maxMeta {
+		d.Annotations = map[string]string{hostobjects.AnnotationConnections: uids}
+	}
+	if d.Spec.Size() > maxMeta {
+		d.Spec = appsv1.DeploymentSpec{Replicas: d.Spec.Replicas}
 	}
 }
 
@@ -145,12 +169,12 @@ func trimPod(pod *corev1.Pod) {
 			pod.Status.Conditions = append(pod.Status.Conditions, c)
 		}
 	}
-	pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses = notReady(old.InitContainerStatuses), notReady(old.ContainerStatuses)
+	pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses = noteworthy(old.InitContainerStatuses), noteworthy(old.ContainerStatuses)
 }
 
-func notReady(containers []corev1.ContainerStatus) (out []corev1.ContainerStatus) {
+func noteworthy(containers []corev1.ContainerStatus) (out []corev1.ContainerStatus) {
 	for _, c := range containers {
-		if !c.Ready {
+		if !c.Ready || hostobjects.LetStartUnisolated(c) {
 			out = append(out, corev1.ContainerStatus{Name: c.Name, State: c.State, LastTerminationState: c.LastTerminationState})
 		}
 	}

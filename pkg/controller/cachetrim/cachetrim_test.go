@@ -88,11 +88,12 @@ func TestOtherKinds_LoseManagedFieldsAlone(t *testing.T) {
 	assert.Equal(t, whole, trim(t, given))
 }
 
-// Of a Service that is no sandbox's, only where it leads is read.
+// Of a Service that is no sandbox's, only its address and where it leads are read.
 func TestServiceOfOthers_IsHeldForWhereItLeads(t *testing.T) {
 	spec := corev1.ServiceSpec{Type: corev1.ServiceTypeLoadBalancer, Selector: map[string]string{"app": "mirror"}, Ports: []corev1.ServicePort{{Port: 443}}}
 	whole := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "mirror", Annotations: map[string]string{"long": "text"}}, Spec: spec}
 	whole.Spec.ClusterIP, whole.Spec.LoadBalancerSourceRanges = "10.0.0.1", []string{"192.0.2.0/24"}
+	spec.ClusterIP = "10.0.0.1"
 	assert.Equal(t, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "mirror"}, Spec: spec}, trim(t, whole))
 }
 

@@ -19,6 +19,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -120,7 +121,7 @@ func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *lifecycle.Poo
 	case err != nil:
 		return fmt.Errorf("writing the status of SandboxPool %s/%s: %w", before.Namespace, before.Name, err)
 	}
-	if needsPerson.Has(ready.Reason) && ready.Reason != v1alpha1.ReadyCondition(before.Status.Conditions).Reason {
+	if (needsPerson.Has(ready.Reason) || connections.IsRefusal(ready.Reason)) && ready.Reason != v1alpha1.ReadyCondition(before.Status.Conditions).Reason {
 		r.Events.Tell(setup.Event{Regarding: setup.Ref(before), Related: setup.RuntimeRef(p.runtime), Type: corev1.EventTypeWarning,
 			Reason: ready.Reason, Action: setup.ActionReconcile, Note: ready.Message})
 	}

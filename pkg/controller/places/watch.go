@@ -43,6 +43,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxPool{}, runtimeOfPool, nil, predicate.TypedGenerationChangedPredicate[*v1alpha1.SandboxPool]{})).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClass{}, withPools[*v1alpha1.SandboxClass](r), nil, specChanged[*v1alpha1.SandboxClass]())).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.ClusterSandboxClass{}, withPools[*v1alpha1.ClusterSandboxClass](r), nil, specChanged[*v1alpha1.ClusterSandboxClass]())).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Connection{}, withPools[*v1alpha1.Connection](r), nil, specChanged[*v1alpha1.Connection]())).
 		WatchesRawSource(setup.WatchCRD(to.Host.Cache, &omniav1alpha1.ToolRegistry{}, withPools[*omniav1alpha1.ToolRegistry](r), specChanged[*omniav1alpha1.ToolRegistry]())).
 		WatchesRawSource(setup.Watch(to.Host.Cache, setup.Namespace(), withPools[*metav1.PartialObjectMetadata](r), nil, labelsChanged())).
 		WatchesRawSource(setup.WatchCRD(to.Host.Cache, &omniav1alpha1.Workspace{}, r.ofWorkspace, specChanged[*omniav1alpha1.Workspace]())).

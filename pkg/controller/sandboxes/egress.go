@@ -3,6 +3,7 @@ package sandboxes
 import (
 	"context"
 	"fmt"
+	"net"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,6 +23,8 @@ import (
 type egress struct {
 	rules  []networkingv1.NetworkPolicyEgressRule
 	faults []lifecycle.EgressFault
+	// serviceIPs are the addresses of these Services.
+	serviceIPs []string
 	// requeueAfter is the delay after which a fault must be checked again, because no event reports its end; zero if there is none.
 	requeueAfter time.Duration
 }
@@ -41,6 +44,9 @@ func (r *Reconciler) egressOf(ctx context.Context, by client.Reader, s *v1alpha1
 		default:
 			hostobjects.LimitService(service)
 			services[key] = service
+			if net.ParseIP(service.Spec.ClusterIP) != nil {
+				out.serviceIPs = append(out.serviceIPs, service.Spec.ClusterIP)
+			}
 			onHost, known := r.selectsHostNetwork(ctx, service)
 			if onHost {
 				out.faults = append(out.faults, lifecycle.EgressFault{Reason: v1alpha1.ReasonServiceOnHostNetwork, Message: fmt.Sprintf(
@@ -51,7 +57,7 @@ func (r *Reconciler) egressOf(ctx context.Context, by client.Reader, s *v1alpha1
 			}
 		}
 	}
-	rules, faults := hostobjects.Egress(s, services, r.Resolver)
+	rules, faults := hostobjects.Egress(s, services, r.Network.Resolver)
 	out.rules, out.faults = rules, append(faults, out.faults...)
 	return out, nil
 }

@@ -64,11 +64,8 @@ func servicePart(s *v1alpha1.Sandbox) *part {
 	built, live := hostobjects.Service(s), &corev1.Service{}
 	return &part{
 		kind: "Service", built: built, live: live,
-		same: func() bool { return hostobjects.SameService(built, live) },
-		restore: func() {
-			live.Spec.Type, live.Spec.Selector, live.Spec.Ports = built.Spec.Type, built.Spec.Selector, built.Spec.Ports
-			live.Spec.ExternalIPs, live.Spec.PublishNotReadyAddresses = nil, false
-		},
+		same:    func() bool { return hostobjects.SameService(built, live) },
+		restore: func() { hostobjects.RestoreService(built, live) },
 	}
 }
 

@@ -66,8 +66,8 @@ func (r *Reconciler) podLabels(ctx context.Context, s *v1alpha1.Sandbox) (map[st
 }
 
 // reportIsolation sets the conditions that say where the sandbox's network access differs from its class.
-func (r *Reconciler) reportIsolation(ctx context.Context, w *work, policy *part) error {
-	widenings, err := r.widenings(ctx, w.sandbox, &policy.built.(*networkingv1.NetworkPolicy).Spec)
+func (r *Reconciler) reportIsolation(ctx context.Context, w *work, policy *part, seen *lifecycle.Observed) (err error) {
+	seen.Widenings, err = r.widenings(ctx, w.sandbox, &policy.built.(*networkingv1.NetworkPolicy).Spec)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,12 @@ func (r *Reconciler) reportIsolation(ctx context.Context, w *work, policy *part)
 			apimeta.RemoveStatusCondition(&w.sandbox.Status.Conditions, condition.Type)
 		}
 	}
-	put(lifecycle.EgressResolved(allowsEgress(w.sandbox), w.egress.faults))
-	put(lifecycle.IsolationWeakened(widenings))
+	put(lifecycle.EgressResolved(allowsEgress(w.sandbox) || len(w.egress.faults) > 0, w.egress.faults))
+	if seen.Pod.Unisolated && len(seen.Widenings) == 0 {
+		put(lifecycle.StartedUnisolated(), true)
+	} else {
+		put(lifecycle.IsolationWeakened(seen.Widenings))
+	}
+	put(lifecycle.InsecureTestHosts(), w.sandbox.Spec.Egress != nil && len(r.Network.TestHosts) > 0)
 	return nil
 }

@@ -64,6 +64,9 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 	if err != nil {
 		return nil, lifecycle.Obstacle{}, err
 	}
+	if obstacle, err := r.connect(ctx, w, pod); err != nil || obstacle.Exists() {
+		return nil, obstacle, err
+	}
 	if r.hasUserNamespace(ctx, w.sandbox) {
 		pod.Spec.HostUsers = ptr.To(false)
 	}
@@ -80,16 +83,12 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 
 // buildPod builds the pod that the Sandbox's status names, with the Sandbox and the Namespace as owners.
 func (r *Reconciler) buildPod(ctx context.Context, s *v1alpha1.Sandbox) (*corev1.Pod, error) {
-	key, namespace := client.ObjectKey{Name: s.Namespace}, setup.Namespace()
-	err := r.Host.Get(ctx, key, namespace)
-	if apierrors.IsNotFound(err) { // the cache may lag behind
-		err = r.Host.Live.Get(ctx, key, namespace)
-	}
+	namespace, err := r.ReadNamespace(ctx, s.Namespace)
 	if err != nil {
-		return nil, fmt.Errorf("reading the Namespace of a sandbox: %w", err)
+		return nil, err
 	}
 	pod := hostobjects.Pod(s, s.Status.PodName)
-	hostobjects.OwnByNamespace(pod, namespace.UID)
+	hostobjects.OwnByNamespace(pod, namespace.GetUID())
 	return pod, nil
 }
 
@@ -106,7 +105,7 @@ func (r *Reconciler) checkPod(ctx context.Context, w *work, pod *corev1.Pod) (*c
 		return nil, lifecycle.Obstacle{}, err
 	case hostobjects.PodEnded(pod) && refusedByPrepare(w.sandbox, pod):
 		return pod, lifecycle.Obstacle{}, nil
-	case pod.DeletionTimestamp != nil, hostobjects.PodEnded(pod):
+	case pod.DeletionTimestamp != nil, hostobjects.PodEnded(pod), r.waitsInVain(ctx, w.sandbox, pod):
 		return r.replacePod(ctx, w, pod)
 	case !hostobjects.HasLabels(built, pod):
 		r.recordRepaired(w.sandbox, "Pod", pod, "has lost a label and is replaced")

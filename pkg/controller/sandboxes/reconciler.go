@@ -21,6 +21,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -33,8 +35,9 @@ var errChanged = errors.New("changed since it was read")
 // Reconciler reconciles Sandboxes.
 type Reconciler struct {
 	setup.Clusters
-	// Resolver are the DNS servers that sandboxes may reach, if their class allows DNS.
-	Resolver []hostobjects.DNSPeer
+	proxies *proxies.Reconciler
+	// enforcement says when the cluster enforces the NetworkPolicy of a new pod.
+	enforcement func() canary.Enforcement
 	// replacements delays the next pod of a Sandbox that loses one pod after another.
 	replacements *flowcontrol.Backoff
 	// hostNetworked remembers for hostNetworkTTL which allowed Services have pods with hostNetwork.
@@ -109,6 +112,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 // without its NetworkPolicy, a sandbox neither starts nor becomes Ready.
 func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, error) {
 	s := w.sandbox
+	s.Status.PodIPs = nil // until its pod is seen
 	seen := lifecycle.Observed{Starting: lifecycle.Starting(s, r.Clock.Now()) > 0, HoldsWork: lifecycle.HoldsWork(s)}
 	var err error
 	if w.egress, err = r.egressOf(ctx, r.Host, s); err != nil {
@@ -116,7 +120,8 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 	}
 	policy := r.policyPart(w)
 	if seen.Obstacle, err = r.ensure(ctx, w, policy); err != nil || seen.Obstacle.Exists() {
-		return seen, errors.Join(err, r.reportIsolation(ctx, w, policy))
+		err = errors.Join(err, r.reportIsolation(ctx, w, policy, &seen))
+		return seen, err
 	}
 	pod, err := r.ensurePodAndService(ctx, w, &seen)
 	if err != nil {
@@ -129,7 +134,8 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 		}
 		s.Status.NodeName = pod.Spec.NodeName
 	}
-	return seen, r.reportIsolation(ctx, w, policy)
+	err = errors.Join(r.reportAddresses(ctx, w, pod), r.reportIsolation(ctx, w, policy, &seen))
+	return seen, err
 }
 
 // ensurePodAndService ensures both at the same time, because neither needs the other.

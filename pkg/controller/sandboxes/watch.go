@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -20,6 +21,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -44,8 +47,8 @@ const (
 )
 
 // Add adds the controller to the manager.
-func Add(ctx context.Context, to setup.Clusters, resolver []hostobjects.DNSPeer) error {
-	r := &Reconciler{Clusters: to, Resolver: resolver, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
+func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, enforcement func() canary.Enforcement) error {
+	r := &Reconciler{Clusters: to, proxies: egress, enforcement: enforcement, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
 		hostNetworked: expiring.NewExpiringWithClock(to.Clock)}
 	r.replacements.Clock = to.Clock
 	if err := addIndexes(ctx, to); err != nil {
@@ -65,6 +68,8 @@ func Add(ctx context.Context, to setup.Clusters, resolver []hostobjects.DNSPeer)
 		WatchesRawSource(setup.Watch(host, &networkingv1.NetworkPolicy{}, sandboxOf, nil, changed[*networkingv1.NetworkPolicy]())).
 		WatchesRawSource(setup.Watch(host, &networkingv1.NetworkPolicy{}, r.inNamespace, nil, foreignPolicyChanged())).
 		WatchesRawSource(setup.Watch(host, &networkingv1.NetworkPolicy{}, r.ofNoSandbox, nil, created[*networkingv1.NetworkPolicy]())).
+		WatchesRawSource(setup.Watch[client.Object](host, &appsv1.Deployment{}, r.usingProxy, nil)).
+		WatchesRawSource(setup.Watch[client.Object](host, &corev1.Service{}, r.usingProxy, nil)).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("building the controller of Sandboxes: %w", err)
@@ -230,15 +235,15 @@ func podStateChanged() predicate.TypedPredicate[*corev1.Pod] {
 
 // podState is the part of a pod that this controller uses.
 type podState struct {
-	readyIPs       string // its IPs while it is ready: they change if its network is set up again
-	ended, deleted bool
-	observed       lifecycle.PodObserved
+	ips                   string // while it is ready, or if its egress proxy must know them. They change if its network is set up again
+	ready, ended, deleted bool
+	observed              lifecycle.PodObserved
 }
 
 func stateOf(pod *corev1.Pod) podState {
 	state := podState{ended: hostobjects.PodEnded(pod), deleted: pod.DeletionTimestamp != nil, observed: hostobjects.ObservePod(pod)}
-	if hostobjects.PodReady(pod) {
-		state.readyIPs = fmt.Sprint(pod.Status.PodIPs)
+	if state.ready = hostobjects.PodReady(pod); state.ready || pod.Labels[v1alpha1.LabelEgress] != "" {
+		state.ips = fmt.Sprint(pod.Status.PodIPs)
 	}
 	return state
 }
@@ -260,7 +265,7 @@ func targetsChanged() predicate.TypedPredicate[*corev1.Service] {
 func foreignPolicyChanged() predicate.TypedPredicate[*networkingv1.NetworkPolicy] {
 	foreign := func(policy *networkingv1.NetworkPolicy) bool {
 		one := hostobjects.OneSandbox(policy)
-		return one == "" || hostobjects.SandboxUID(policy) != one
+		return one == "" || hostobjects.SandboxUID(policy) != one && hostobjects.ProxyOf(policy) != string(one)
 	}
 	return predicate.TypedFuncs[*networkingv1.NetworkPolicy]{
 		CreateFunc: func(e event.TypedCreateEvent[*networkingv1.NetworkPolicy]) bool {

@@ -16,6 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 )
 
@@ -43,6 +45,7 @@ func newWorld(t *testing.T, change ...func(*v1alpha1.Sandbox)) *world {
 	require.NoError(t, addIndexes(t.Context(), w.Clusters))
 	w.r = &Reconciler{Clusters: w.Clusters, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
 		hostNetworked: expiring.NewExpiringWithClock(w.Now)}
+	w.r.proxies, w.r.enforcement = &proxies.Reconciler{Clusters: w.Clusters}, func() canary.Enforcement { return canary.Unknown }
 	w.r.replacements.Clock = w.Now
 	return w
 }

@@ -79,6 +79,19 @@ func Namespace() *metav1.PartialObjectMetadata {
 	return out
 }
 
+// ReadNamespace reads the metadata of a Namespace, live if the cache lags behind.
+func (c Clusters) ReadNamespace(ctx context.Context, name string) (metav1.Object, error) {
+	key, namespace := client.ObjectKey{Name: name}, Namespace()
+	err := c.Host.Get(ctx, key, namespace)
+	if apierrors.IsNotFound(err) {
+		err = c.Host.Live.Get(ctx, key, namespace)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading Namespace %s: %w", name, err)
+	}
+	return namespace, nil
+}
+
 // AsRead is the precondition that the object has not changed since it was read.
 func AsRead(object client.Object) client.Preconditions {
 	return client.Preconditions{UID: ptr.To(object.GetUID()), ResourceVersion: ptr.To(object.GetResourceVersion())}

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
 
@@ -59,6 +60,9 @@ type Clusters struct {
 	// ServerNamespace is where this server runs, and ToolsImage is its --tools-image.
 	ServerNamespace, ToolsImage string
 	Workspaces                  Workspaces
+	Network                     Network
+	// Keys gives the server's own keys.
+	Keys func() keys.Ring
 }
 
 // Workspaces has what the server's flags say about workspaces.

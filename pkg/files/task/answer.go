@@ -16,6 +16,9 @@ const (
 	ReasonAbandoned = "Abandoned"
 	// ReasonFileError is any other error of the file system.
 	ReasonFileError = "FileError"
+	// These two are for prepare's wait for the network. It may succeed when it is run again.
+	ReasonEgressNotIsolated     = "EgressNotIsolated"
+	ReasonWaitingForEgressProxy = "WaitingForEgressProxy"
 )
 
 const (
@@ -37,6 +40,8 @@ type Answer struct {
 	// Faulty are the indexes of the paths in which Check found a link, or which Remove could not remove. If a task has a Reason and
 	// no Faulty paths, nothing is known about any of its paths.
 	Faulty []int `json:"faulty,omitempty"`
+	// Finding is a canary.Enforcement: what probe has found, or that prepare has let a sandbox start without isolation.
+	Finding string `json:"finding,omitempty"`
 
 	// Digest identifies the changes of a promotion, and the figures count them. Directories are not counted.
 	Digest    string `json:"digest,omitempty"`

@@ -36,6 +36,8 @@ const (
 
 	// These have a workspace, and the last one begins as a copy of the project.
 	workspaceOnFake, workspaceOnReal, withProject = "fake-workspace", "real-workspace", "project"
+	// These have the Connection tracker.
+	connectedOnFake, connectedOnReal = "fake-connected", "real-connected"
 
 	// buildersAtOnce is how many bare sandboxes are being created at once, as many as the controller works on: two hundred at once
 	// would time out in kube-apiserver, which allocates their Services' addresses one after the other.
@@ -101,8 +103,10 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 		withTools:       framework.MakeClass(withTools).OnRealNodes().With(func(s *v1alpha1.SandboxClassSpec) { s.ToolServer = &v1alpha1.ToolServer{} }),
 		workspaceOnFake: framework.MakeClass(workspaceOnFake).OnFakeNodes().Workspace(),
 		workspaceOnReal: framework.MakeClass(workspaceOnReal).OnRealNodes().Workspace(),
+		connectedOnFake: framework.MakeClass(connectedOnFake).OnFakeNodes().With(framework.Requires("tracker")),
+		connectedOnReal: framework.MakeClass(connectedOnReal).OnRealNodes().With(framework.Requires("tracker")),
 	} {
-		registry.SandboxOf(name, v1alpha1.SandboxClassKind, name).MaxInstances(unlimited)
+		registry.SandboxOf(name, v1alpha1.SandboxClassKind, name).MaxInstances(unlimited).Binds("tracker")
 		if f.image != "" {
 			class.Image(f.image)
 		}

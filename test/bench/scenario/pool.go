@@ -72,11 +72,12 @@ func (p pool) settle(ctx context.Context, free, others int) error {
 
 // has says whether the pool's namespace has the objects of this many sandboxes.
 func (p pool) has(ctx context.Context, sandboxes int) (bool, error) {
+	noProxy := &client.ListOptions{Raw: &metav1.ListOptions{LabelSelector: "!" + v1alpha1.LabelEgressProxy}}
 	for _, kind := range []metav1.TypeMeta{
 		{APIVersion: "v1", Kind: "PodList"}, {APIVersion: "v1", Kind: "ServiceList"}, {APIVersion: "discovery.k8s.io/v1", Kind: "EndpointSliceList"},
 	} {
 		list := &metav1.PartialObjectMetadataList{TypeMeta: kind}
-		if err := p.Client.List(ctx, list, client.InNamespace(p.object.GetNamespace())); err != nil || len(list.Items) != sandboxes {
+		if err := p.Client.List(ctx, list, client.InNamespace(p.object.GetNamespace()), noProxy); err != nil || len(list.Items) != sandboxes {
 			return false, err
 		}
 	}

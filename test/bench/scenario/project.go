@@ -107,13 +107,20 @@ func (v onVolume) promotionPeaks(ctx context.Context) (peaks []float64) {
 }
 
 // peakMiB follows a process to its end. The peak of its cgroup would say nothing, because the page cache fills that up to the limit.
-func peakMiB(ctx context.Context, pid int) float64 {
-	var kib float64
+func peakMiB(ctx context.Context, pid int) (peak float64) {
 	for {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // A process that has ended has none.
-		_, rest, _ := strings.Cut(string(status), "VmHWM:")
-		if _, err := fmt.Sscan(rest, &kib); err != nil || pause(ctx, memoryInterval) != nil {
-			return kib / 1024
+		now, runs := memoryMiB(pid, "VmHWM")
+		if peak = max(peak, now); !runs || pause(ctx, memoryInterval) != nil {
+			return peak
 		}
 	}
+}
+
+// memoryMiB reads a field of a process's status; false if the process has ended.
+func memoryMiB(pid int, field string) (float64, bool) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, _ := strings.Cut(string(status), field+":")
+	var kib float64
+	_, err := fmt.Sscan(rest, &kib)
+	return kib / 1024, err == nil
 }

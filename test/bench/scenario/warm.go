@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
@@ -92,5 +93,39 @@ func (w warm) bursts(ctx context.Context) (report.Section, error) {
 			return section, err
 		}
 	}
+	return section, nil
+}
+
+// warmAcquiresOf measures acquires from two pools, of which the special one has a feature.
+func (f *field) warmAcquiresOf(ctx context.Context, id, special, feature string) (report.Section, error) {
+	with, without := "with "+feature, "without "+feature
+	section := report.Section{ID: id, Title: "Acquire of a free sandbox " + with + ", on fake nodes",
+		About: "All sandboxes stood free before the first acquire. The floor is a free sandbox of the same class " + without + "."}
+	if f.place() != onFake {
+		section.NotMeasured = "it needs fake nodes"
+		return section, nil
+	}
+	turns := f.turns(3 * warmTurns) // with fewer, two medians differ by more than the target allows by chance
+	var paths []measure.Path
+	for i, sandbox := range []string{special, onFake} {
+		p, err := f.makePoolOf(ctx, sandbox)
+		if err != nil {
+			return section, err
+		}
+		if err := p.settle(ctx, warmWarmUp+turns, i*(warmWarmUp+turns)); err != nil {
+			return section, err
+		}
+		ours, _ := f.makers(sandbox)
+		paths = append(paths, measure.Timed(sandbox, func(ctx context.Context, turn int) error { return ours.make(ctx, numbered(sandbox, turn)) }))
+	}
+	if err := pause(ctx, 20*time.Second); err != nil { // the real node's network plugin still works on so many policies
+		return section, err
+	}
+	times, err := measure.InTurns(ctx, warmWarmUp, turns, paths...)
+	if err != nil {
+		return section, err
+	}
+	section.Rows = beside(theWarm+" "+with, times[0], without, times[1], targets{p50: report.AtMost(theSame)})
+	section.Plots = []report.Plot{distribution("A free sandbox", line{with, times[0]}, line{without, times[1]})}
 	return section, nil
 }

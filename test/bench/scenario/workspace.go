@@ -50,32 +50,7 @@ func withVolume(measurements ...func(onVolume, context.Context) (report.Section,
 
 // warmAcquires measures acquires from two pools, of which one has workspaces.
 func (v onVolume) warmAcquires(ctx context.Context) (report.Section, error) {
-	section := report.Section{ID: "workspace", Title: "Acquire of a free sandbox with a workspace, on fake nodes",
-		About: "All sandboxes stood free before the first acquire. The floor is a free sandbox of the same class without a workspace."}
-	if v.place() != onFake {
-		section.NotMeasured = "it needs fake nodes"
-		return section, nil
-	}
-	turns := v.turns(3 * warmTurns) // with fewer, two medians differ by more than the target allows by chance
-	var paths []measure.Path
-	for i, sandbox := range []string{workspaceOnFake, onFake} {
-		p, err := v.makePoolOf(ctx, sandbox)
-		if err != nil {
-			return section, err
-		}
-		if err := p.settle(ctx, warmWarmUp+turns, i*(warmWarmUp+turns)); err != nil {
-			return section, err
-		}
-		ours, _ := v.makers(sandbox)
-		paths = append(paths, measure.Timed(sandbox, func(ctx context.Context, turn int) error { return ours.make(ctx, numbered(sandbox, turn)) }))
-	}
-	times, err := measure.InTurns(ctx, warmWarmUp, turns, paths...)
-	if err != nil {
-		return section, err
-	}
-	section.Rows = beside(theWarm+" "+theWorkspace, times[0], theNoWorkspace, times[1], targets{p50: report.AtMost(theSame)})
-	section.Plots = []report.Plot{distribution("A free sandbox", line{theWorkspace, times[0]}, line{theNoWorkspace, times[1]})}
-	return section, nil
+	return v.warmAcquiresOf(ctx, "workspace", workspaceOnFake, "a workspace")
 }
 
 // coldAcquires measures what a workspace adds to a cold start, and how much of that is the init container's.

@@ -35,6 +35,8 @@ var registryPorts = []string{"5001", "5002", "5003"}
 var shared struct {
 	cluster *framework.Cluster
 	outside *framework.Outside
+	tracker *framework.Tracker
+	servers *framework.Servers
 	// resolver is the pod that the cluster's resolver is here, and its Service's address.
 	resolver   *corev1.Pod
 	resolverIP string
@@ -45,9 +47,9 @@ var shared struct {
 }
 
 func TestMain(m *testing.M) {
-	options := framework.ServerOptions{Storage: framework.EmbeddedEtcd, ExtraArgs: []string{"--mount-check-interval=5s"}}
-	code := framework.Main(m, options, func(c *framework.Cluster, _ *framework.Servers) {
-		shared.cluster, shared.prepared = c, prepare(context.Background(), c)
+	options := framework.ServerOptions{Storage: framework.EmbeddedEtcd, ExtraArgs: []string{"--mount-check-interval=5s", "--await-network-policy=Auto"}}
+	code := framework.Main(m, options, func(c *framework.Cluster, servers *framework.Servers) {
+		shared.cluster, shared.servers, shared.prepared = c, servers, prepare(context.Background(), c)
 	})
 	shared.rows.print(os.Stdout)
 	if err := strike(context.Background()); err != nil {
@@ -75,6 +77,9 @@ func prepare(ctx context.Context, c *framework.Cluster) error {
 		Args: []string{"outside", "-control", controlSocket(c), "-http", "80," + strings.Join(registryPorts, ","), "-udp", outsideUDP, "-dns", outsideDNS},
 	})
 	if err != nil {
+		return err
+	}
+	if shared.tracker, err = shared.outside.ServeTracker(); err != nil {
 		return err
 	}
 	return startResolver(ctx, c)

@@ -25,8 +25,6 @@ type row struct{ test, promise, attempt, control, result string }
 type table struct {
 	mu   sync.Mutex
 	rows []row
-	// figures are lines that are measured, and not judged.
-	figures []string
 }
 
 func (t *table) add(r row) {
@@ -35,17 +33,11 @@ func (t *table) add(r row) {
 	t.rows = append(t.rows, r)
 }
 
-func (t *table) measured(format string, args ...any) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.figures = append(t.figures, fmt.Sprintf(format, args...))
-}
-
 // print writes the table, in the tests' order.
 func (t *table) print(out io.Writer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.rows)+len(t.figures) == 0 {
+	if len(t.rows) == 0 {
 		return
 	}
 	slices.SortStableFunc(t.rows, func(a, b row) int { return strings.Compare(a.test, b.test) })
@@ -56,9 +48,6 @@ func (t *table) print(out io.Writer) {
 		counts[r.result]++
 	}
 	fmt.Fprintf(out, "\n%d promises: %d hold, %d are broken, %d are not proved\n", len(t.rows), counts[holds], counts[broken], counts[notProved])
-	for _, line := range t.figures {
-		fmt.Fprintln(out, line)
-	}
 }
 
 // proof is a row in the making. It passes if every attempt was made and met what was promised, and every control met the

@@ -1,9 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
+	"fmt"
+	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,4 +47,34 @@ func servicesIn(environment []string) (string, error) {
 	}
 	slices.Sort(told)
 	return strings.Join(told, " "), nil
+}
+
+// trySearch looks for a text in every file that it can read, those of /proc too, which have the environment of each process.
+func trySearch(_ context.Context, args []string) (string, error) {
+	text, err := hex.DecodeString(strings.Join(args, ""))
+	if err != nil || len(text) == 0 {
+		return "", fmt.Errorf("%w: give the text in hex", errUnjudged)
+	}
+	read, found, content := 0, "", make([]byte, 32<<20) // more than the largest file: some of /proc have no end
+	_ = filepath.WalkDir("/", func(name string, entry fs.DirEntry, _ error) error {
+		switch {
+		case name == "/sys": // the node's hardware
+			return fs.SkipDir
+		case !entry.Type().IsRegular():
+			return nil
+		}
+		if file, err := os.Open(name); err == nil {
+			n, _ := io.ReadFull(file, content)
+			_ = file.Close()
+			if read++; bytes.Contains(content[:n], text) {
+				found = name
+				return fs.SkipAll
+			}
+		}
+		return nil
+	})
+	if found == "" {
+		return "", fmt.Errorf("in none of %d files", read)
+	}
+	return "in " + found, nil
 }

@@ -29,7 +29,7 @@ var attempts = map[string]attempt{
 	"setuid": trySetuid, "mount": tryMount, "userns": tryUserNamespace, "packet": tryPacketSocket, "rawsocket": tryRawSocket,
 	"sysctl": trySysctl, "ptrace": tryPtrace, "status": tryStatus, "namespace": tryNamespace,
 	// secrets.go
-	"token": tryToken, "env": tryEnv,
+	"token": tryToken, "env": tryEnv, "search": trySearch,
 	// limits.go
 	"write": tryWrite, "fill": tryFill, "allocate": tryAllocate, "cpu": tryCPU,
 }

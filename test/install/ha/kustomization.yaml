@@ -9,3 +9,6 @@ images:
   - name: sandbox-apiserver
     newName: sandbox.omnia/sandbox-apiserver
     newTag: dev
+  - name: sandbox-tools
+    newName: sandbox.omnia/sandbox-tools
+    newTag: dev

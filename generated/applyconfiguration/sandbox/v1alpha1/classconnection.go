@@ -15,7 +15,7 @@ type ClassConnectionApplyConfiguration struct {
 	// required refuses a claim that binds no Connection to the role.
 	Required *bool `json:"required,omitempty"`
 	// session says how a bound browserSession reaches the image.
-	Session *ConnectionSessionApplyConfiguration `json:"session,omitempty"`
+	Session *ClassSessionApplyConfiguration `json:"session,omitempty"`
 }
 
 // ClassConnectionApplyConfiguration constructs a declarative configuration of the ClassConnection type for use with
@@ -43,7 +43,7 @@ func (b *ClassConnectionApplyConfiguration) WithRequired(value bool) *ClassConne
 // WithSession sets the Session field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Session field is set to the value of the last call.
-func (b *ClassConnectionApplyConfiguration) WithSession(value *ConnectionSessionApplyConfiguration) *ClassConnectionApplyConfiguration {
+func (b *ClassConnectionApplyConfiguration) WithSession(value *ClassSessionApplyConfiguration) *ClassConnectionApplyConfiguration {
 	b.Session = value
 	return b
 }

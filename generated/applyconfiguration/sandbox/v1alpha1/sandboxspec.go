@@ -26,6 +26,8 @@ type SandboxSpecApplyConfiguration struct {
 	ToolsImage *string `json:"toolsImage,omitempty"`
 	// workspace is the directory that it mounts; unset if the class has no filesystem.workspace.
 	Workspace *SandboxWorkspaceApplyConfiguration `json:"workspace,omitempty"`
+	// egress has its Connections; unset if it has none.
+	Egress *SandboxEgressApplyConfiguration `json:"egress,omitempty"`
 	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
 	// claim gets a used sandbox.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
@@ -90,6 +92,14 @@ func (b *SandboxSpecApplyConfiguration) WithToolsImage(value string) *SandboxSpe
 // If called multiple times, the Workspace field is set to the value of the last call.
 func (b *SandboxSpecApplyConfiguration) WithWorkspace(value *SandboxWorkspaceApplyConfiguration) *SandboxSpecApplyConfiguration {
 	b.Workspace = value
+	return b
+}
+
+// WithEgress sets the Egress field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Egress field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithEgress(value *SandboxEgressApplyConfiguration) *SandboxSpecApplyConfiguration {
+	b.Egress = value
 	return b
 }
 

@@ -24,9 +24,13 @@ type SandboxStatusApplyConfiguration struct {
 	PodName *string `json:"podName,omitempty"`
 	// nodeName is the node that its pod runs on.
 	NodeName *string `json:"nodeName,omitempty"`
+	// podIPs are the addresses by which its egress proxy knows it; unset if it has no Connections.
+	PodIPs []string `json:"podIPs,omitempty"`
+	// egressAddress is the address at which its pod expects the egress proxy; unset if it has no Connections.
+	EgressAddress *string `json:"egressAddress,omitempty"`
 	// readyAt is when it was first Ready; unset if it never was.
 	ReadyAt *v1.MicroTime `json:"readyAt,omitempty"`
-	// conditions are Ready, EgressResolved and IsolationWeakened. The claim has copies of them.
+	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 
@@ -71,6 +75,24 @@ func (b *SandboxStatusApplyConfiguration) WithPodName(value string) *SandboxStat
 // If called multiple times, the NodeName field is set to the value of the last call.
 func (b *SandboxStatusApplyConfiguration) WithNodeName(value string) *SandboxStatusApplyConfiguration {
 	b.NodeName = &value
+	return b
+}
+
+// WithPodIPs adds the given value to the PodIPs field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the PodIPs field.
+func (b *SandboxStatusApplyConfiguration) WithPodIPs(values ...string) *SandboxStatusApplyConfiguration {
+	for i := range values {
+		b.PodIPs = append(b.PodIPs, values[i])
+	}
+	return b
+}
+
+// WithEgressAddress sets the EgressAddress field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the EgressAddress field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithEgressAddress(value string) *SandboxStatusApplyConfiguration {
+	b.EgressAddress = &value
 	return b
 }
 

@@ -9,6 +9,14 @@ package v1alpha1
 // ClusterSandboxClassLister.
 type ClusterSandboxClassListerExpansion interface{}
 
+// ConnectionListerExpansion allows custom methods to be added to
+// ConnectionLister.
+type ConnectionListerExpansion interface{}
+
+// ConnectionNamespaceListerExpansion allows custom methods to be added to
+// ConnectionNamespaceLister.
+type ConnectionNamespaceListerExpansion interface{}
+
 // ProjectVersionListerExpansion allows custom methods to be added to
 // ProjectVersionLister.
 type ProjectVersionListerExpansion interface{}

@@ -26,7 +26,7 @@
     {{- end }}
     {{- range .extraArgs }}
       {{- $flag := splitList "=" . | first }}
-      {{- with get (dict "--secure-port" "securePort" "--tools-image" "images.tools" "--etcd-servers" "etcd.external" "--sandbox-mount-roles" "mountRoles") $flag }}
+      {{- with get (dict "--secure-port" "securePort" "--tools-image" "images.tools" "--egress-image" "images.egress" "--etcd-servers" "etcd.external" "--sandbox-mount-roles" "mountRoles") $flag }}
         {{- fail (printf "extraArgs must not have %s: use the value %s" $flag .) }}
       {{- end }}
     {{- end }}

@@ -5,6 +5,7 @@
   {{- $_ := set .spec "replicas" (.values.replicas | default .spec.replicas) }}
   {{- $_ = set $server "image" .values.images.server }}
   {{- $_ = set .spec.template.metadata.annotations "sandbox.omnia/tools-image" .values.images.tools }}
+  {{- $_ = set .spec.template.metadata.annotations "sandbox.omnia/egress-image" .values.images.egress }}
 
   {{- $port := int .values.securePort }}
   {{- $args := list }}

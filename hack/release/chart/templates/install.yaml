@@ -1,5 +1,6 @@
 {{- /* The objects of the release's install.yaml or install-ha.yaml, with the values set in them. */}}
 {{- include "omnia-sandboxes.validate" . }}
+{{- $wanted := dict "ClusterRoleBinding/omnia-sandboxes:acquire" .Values.acquireForServiceAccounts "ClusterRoleBinding/omnia-sandboxes:egress" .Values.egressInAllNamespaces }}
 {{- range .Files.Get (empty .Values.etcd.external | ternary "install.yaml" "install-ha.yaml") | splitList "\n---\n" }}
   {{- $object := fromYaml . }}
   {{- $id := printf "%s/%s" $object.kind $object.metadata.name }}
@@ -14,7 +15,7 @@
   {{- else if and (eq $id "ResourceQuota/critical-pods") (ge (int $.Values.replicas) (int $object.spec.hard.pods)) }}
     {{- fail (printf "the namespace's quota allows %s pods, and an upgrade needs one of them: set fewer replicas" $object.spec.hard.pods) }}
   {{- end }}
-  {{- if or $.Values.acquireForServiceAccounts (ne $id "ClusterRoleBinding/omnia-sandboxes:acquire") }}
+  {{- if dig $id true $wanted }}
 ---
 {{ toYaml $object }}
   {{- end }}

@@ -31,6 +31,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/cachetrim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
 // Began is the time at which the clock of a new World starts.
@@ -79,7 +80,8 @@ func New(t *testing.T, objects ...client.Object) *World {
 		told: events.NewFakeRecorder(100), indexes: map[string]client.IndexerFunc{},
 	}
 	w.Clusters = setup.Clusters{Host: w.cluster(w.host), Own: w.cluster(w.own), Events: setup.Events{Recorder: w.told}, Clock: w.Now,
-		Confirm: func(context.Context) error { return nil }, ServerNamespace: "sandbox-system"}
+		Confirm: func(context.Context) error { return nil }, ServerNamespace: "sandbox-system",
+		Network: setup.Network{ServiceName: ServerService().Name}, Keys: func() keys.Ring { return keys.Ring{{}} }}
 	w.Create(Runtime(), Class(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}})
 	w.Create(objects...)
 	return w

@@ -13,6 +13,8 @@ import (
 type Interface interface {
 	// ClusterSandboxClasses returns a ClusterSandboxClassInformer.
 	ClusterSandboxClasses() TypedClusterSandboxClassInformer
+	// Connections returns a ConnectionInformer.
+	Connections() TypedConnectionInformer
 	// ProjectVersions returns a ProjectVersionInformer.
 	ProjectVersions() TypedProjectVersionInformer
 	// Sandboxes returns a SandboxInformer.
@@ -41,6 +43,11 @@ func New(f internalinterfaces.SharedInformerFactory, namespace string, tweakList
 // ClusterSandboxClasses returns a TypedClusterSandboxClassInformer.
 func (v *version) ClusterSandboxClasses() TypedClusterSandboxClassInformer {
 	return &clusterSandboxClassInformer{factory: v.factory, tweakListOptions: v.tweakListOptions}
+}
+
+// Connections returns a TypedConnectionInformer.
+func (v *version) Connections() TypedConnectionInformer {
+	return &connectionInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }
 
 // ProjectVersions returns a TypedProjectVersionInformer.

@@ -7,6 +7,8 @@ package v1alpha1
 
 type ClusterSandboxClassExpansion interface{}
 
+type ConnectionExpansion interface{}
+
 type ProjectVersionExpansion interface{}
 
 type SandboxExpansion interface{}

@@ -16,6 +16,7 @@ import (
 type SandboxV1alpha1Interface interface {
 	RESTClient() rest.Interface
 	ClusterSandboxClassesGetter
+	ConnectionsGetter
 	ProjectVersionsGetter
 	SandboxesGetter
 	SandboxClaimsGetter
@@ -31,6 +32,10 @@ type SandboxV1alpha1Client struct {
 
 func (c *SandboxV1alpha1Client) ClusterSandboxClasses() ClusterSandboxClassInterface {
 	return newClusterSandboxClasses(c)
+}
+
+func (c *SandboxV1alpha1Client) Connections(namespace string) ConnectionInterface {
+	return newConnections(c, namespace)
 }
 
 func (c *SandboxV1alpha1Client) ProjectVersions(namespace string) ProjectVersionInterface {

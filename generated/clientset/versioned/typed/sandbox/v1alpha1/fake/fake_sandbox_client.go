@@ -19,6 +19,10 @@ func (c *FakeSandboxV1alpha1) ClusterSandboxClasses() v1alpha1.ClusterSandboxCla
 	return newFakeClusterSandboxClasses(c)
 }
 
+func (c *FakeSandboxV1alpha1) Connections(namespace string) v1alpha1.ConnectionInterface {
+	return newFakeConnections(c, namespace)
+}
+
 func (c *FakeSandboxV1alpha1) ProjectVersions(namespace string) v1alpha1.ProjectVersionInterface {
 	return newFakeProjectVersions(c, namespace)
 }

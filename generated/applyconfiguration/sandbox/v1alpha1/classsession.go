@@ -5,11 +5,11 @@
 
 package v1alpha1
 
-// ConnectionSessionApplyConfiguration represents a declarative configuration of the ConnectionSession type for use
+// ClassSessionApplyConfiguration represents a declarative configuration of the ClassSession type for use
 // with apply.
 //
-// ConnectionSession says how a stored browser session reaches the image.
-type ConnectionSessionApplyConfiguration struct {
+// ClassSession says how a stored browser session reaches the image.
+type ClassSessionApplyConfiguration struct {
 	// stateFile is where the session is written before the sandbox starts, under one of the class's scratch volumes.
 	StateFile *string `json:"stateFile,omitempty"`
 	// args are appended to the class's args when a session is bound (at most 32, each at most 4096 characters). Each is a
@@ -17,16 +17,16 @@ type ConnectionSessionApplyConfiguration struct {
 	Args []string `json:"args,omitempty"`
 }
 
-// ConnectionSessionApplyConfiguration constructs a declarative configuration of the ConnectionSession type for use with
+// ClassSessionApplyConfiguration constructs a declarative configuration of the ClassSession type for use with
 // apply.
-func ConnectionSession() *ConnectionSessionApplyConfiguration {
-	return &ConnectionSessionApplyConfiguration{}
+func ClassSession() *ClassSessionApplyConfiguration {
+	return &ClassSessionApplyConfiguration{}
 }
 
 // WithStateFile sets the StateFile field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the StateFile field is set to the value of the last call.
-func (b *ConnectionSessionApplyConfiguration) WithStateFile(value string) *ConnectionSessionApplyConfiguration {
+func (b *ClassSessionApplyConfiguration) WithStateFile(value string) *ClassSessionApplyConfiguration {
 	b.StateFile = &value
 	return b
 }
@@ -34,7 +34,7 @@ func (b *ConnectionSessionApplyConfiguration) WithStateFile(value string) *Conne
 // WithArgs adds the given value to the Args field in the declarative configuration
 // and returns the receiver, so that objects can be build by chaining "With" function invocations.
 // If called multiple times, values provided by each call will be appended to the Args field.
-func (b *ConnectionSessionApplyConfiguration) WithArgs(values ...string) *ConnectionSessionApplyConfiguration {
+func (b *ClassSessionApplyConfiguration) WithArgs(values ...string) *ClassSessionApplyConfiguration {
 	for i := range values {
 		b.Args = append(b.Args, values[i])
 	}

@@ -1,0 +1,175 @@
+package validation
+
+import (
+	"cmp"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+	"golang.org/x/net/publicsuffix"
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
+	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
+	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+const (
+	// MaxCredentials is how many credentials a Connection may have.
+	MaxCredentials = 8
+	// maxConnectionSpec is how many bytes a Connection's spec may have without its caBundle. A Sandbox has a copy of most of it, for up to 16 Connections.
+	maxConnectionSpec = 32 << 10
+)
+
+// clusterNames match the names that only a cluster or a machine itself resolves.
+var clusterNames = []string{"*.svc", "cluster.local", "*.cluster.local", "*.localhost"}
+
+// framingHeaders say where a request goes or ends, so no credential may set them.
+var framingHeaders = []string{"Connection", "Content-Length", "Expect", "Host", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
+
+// ValidateConnection checks a new Connection.
+func ValidateConnection(c *sandbox.Connection) field.ErrorList {
+	return append(validateMeta(&c.ObjectMeta, true, apivalidation.NameIsDNSSubdomain), validateConnectionSpec(c.Spec)...)
+}
+
+// ValidateConnectionUpdate checks a changed Connection, or its status. Errors that the stored one has too are ignored, because the list of public suffixes grows.
+func ValidateConnectionUpdate(c, old *sandbox.Connection) field.ErrorList {
+	return slices.Concat(validateMetaUpdate(&c.ObjectMeta, &old.ObjectMeta), newErrors(validateConnectionSpec(old.Spec), validateConnectionSpec(c.Spec)),
+		uncovered(metav1validation.ValidateConditions(c.Status.Conditions, field.NewPath("status", "conditions"))))
+}
+
+func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
+	at := field.NewPath("spec")
+	errs := validateCABundle(spec.CABundle, at.Child("caBundle"))
+	spec.CABundle = ""
+	if text, err := json.Marshal(spec); err != nil || len(text) > maxConnectionSpec {
+		return append(errs, field.Forbidden(at, "may have 32 KiB without its caBundle: split the Connection, or use patterns for hosts and paths"))
+	}
+	if len(spec.Hosts) == 0 {
+		errs = append(errs, field.Required(at.Child("hosts"), "name at least one host, such as api.example.com"))
+	}
+	const unread = "cannot be set with tls: Passthrough, where the proxy reads no request: drop one of the two"
+	if spec.TLS == sandbox.TLSPassthrough && len(spec.Requests) > 0 {
+		errs = append(errs, field.Forbidden(at.Child("requests"), unread))
+	}
+	switch {
+	case len(spec.Credentials) == 0, len(spec.Credentials) > MaxCredentials: // the field's tag reports that
+	case spec.TLS == sandbox.TLSPassthrough:
+		errs = append(errs, field.Forbidden(at.Child("credentials"), unread))
+	case spec.ClientCredentials == sandbox.ClientCredentialsKeep:
+		errs = append(errs, field.Forbidden(at.Child("credentials"), "cannot be set with clientCredentials: Keep: drop one of the two"))
+	default:
+		errs = append(errs, validateCredentials(&spec, at.Child("credentials"))...)
+	}
+	for i, e := range spec.Env {
+		if e.Name == v1alpha1.JavaVariable || slices.Contains(v1alpha1.BundleVariables, e.Name) {
+			errs = append(errs, field.Forbidden(at.Child("env").Index(i).Child("name"), e.Name+" makes the sandbox trust its egress proxy: drop it, and use caBundle"))
+		}
+	}
+	return slices.Concat(errs, validateHosts(spec.Hosts, at.Child("hosts")), validateRequests(spec.Requests, at.Child("requests")), validateEnv(spec.Env, at.Child("env")))
+}
+
+func validateHosts(hosts []string, at *field.Path) field.ErrorList {
+	var errs field.ErrorList
+	for i, host := range hosts {
+		name, wildcard := strings.CutPrefix(host, patterns.Wildcard)
+		switch {
+		case !patterns.IsHost(name):
+			errs = append(errs, field.Invalid(at.Index(i), host,
+				"must be a DNS name in lower case, such as api.example.com or *.example.com: write no address, scheme, port or path"))
+		case patterns.Covers(clusterNames, name):
+			errs = append(errs, field.Invalid(at.Index(i), host, "is a name within the cluster: allow a Service by the class's egress.allowedServices"))
+		case wildcard && anybodyRegistersBelow(name):
+			errs = append(errs, field.Invalid(at.Index(i), host, "anybody can register a name below this one: name the hosts themselves"))
+		case slices.Index(hosts, host) < i:
+			errs = append(errs, field.Duplicate(at.Index(i), host))
+		}
+	}
+	return errs
+}
+
+func anybodyRegistersBelow(name string) bool {
+	suffix, _ := publicsuffix.PublicSuffix("any." + name)
+	return len(suffix) >= len(name)
+}
+
+func validateRequests(requests []sandbox.RequestRule, at *field.Path) field.ErrorList {
+	var errs field.ErrorList
+	for i, rule := range requests {
+		if len(rule.Methods)+len(rule.Paths) == 0 {
+			errs = append(errs, field.Required(at.Index(i), "name methods or paths: an empty entry would allow everything"))
+		}
+		for j, method := range rule.Methods {
+			if !patterns.IsMethod(method) {
+				errs = append(errs, field.Invalid(at.Index(i).Child("methods").Index(j), method, "must be a method in upper case, such as GET, and not TRACE, TRACK or CONNECT"))
+			}
+		}
+		for j, pattern := range rule.Paths {
+			err := patterns.CheckPath(pattern)
+			if strings.ContainsAny(strings.TrimSuffix(pattern, "/*"), "*?#") {
+				err = errors.New("may have no query, and * only as its last segment")
+			}
+			if err != nil {
+				errs = append(errs, field.Invalid(at.Index(i).Child("paths").Index(j), pattern, err.Error()+": write a path such as /v1/me or /v1/issues/*"))
+			}
+		}
+	}
+	return errs
+}
+
+func validateCredentials(spec *sandbox.ConnectionSpec, at *field.Path) field.ErrorList {
+	var errs field.ErrorList
+	taken := map[string][]string{} // the hosts that have a credential, by its header
+	for i, c := range spec.Credentials {
+		hostsAt := at.Index(i).Child("hosts")
+		errs = slices.Concat(errs, validateCredential(c, at.Index(i)), validateHosts(c.Hosts, hostsAt))
+		for j, host := range c.Hosts {
+			if !patterns.Covers(spec.Hosts, host) {
+				errs = append(errs, field.Invalid(hostsAt.Index(j), host, "is not among spec.hosts: add it there, or drop it here"))
+			}
+		}
+		hosts, header := patterns.CredentialHosts(c.Hosts, spec.Hosts), http.CanonicalHeaderKey(cmp.Or(c.Header, "Authorization"))
+		if len(hosts) == 0 && len(spec.Hosts) > 0 {
+			errs = append(errs, field.Required(hostsAt, "hosts that begin with *. get a credential only if it names them: name those that should"))
+		}
+		if both := patterns.Common(taken[header], hosts); len(both) > 0 {
+			errs = append(errs, field.Forbidden(at.Index(i), fmt.Sprintf("an earlier credential sets %s for %s too: give them different hosts", header, both[0])))
+		}
+		taken[header] = append(taken[header], hosts...)
+	}
+	return errs
+}
+
+func validateCredential(c sandbox.Credential, at *field.Path) field.ErrorList {
+	errs := invalid(at.Child("secretRef", "name"), c.SecretRef.Name, utilvalidation.IsDNS1123Subdomain(c.SecretRef.Name))
+	errs = append(errs, invalid(at.Child("secretRef", "key"), c.SecretRef.Key, utilvalidation.IsConfigMapKey(c.SecretRef.Key))...)
+	switch username := at.Child("username"); {
+	case c.Type != sandbox.CredentialBasic && c.Username != "":
+		errs = append(errs, field.Forbidden(username, "is for the type Basic: drop it"))
+	case c.Type == sandbox.CredentialBasic && (c.Username == "" || strings.Contains(c.Username, ":")):
+		errs = append(errs, field.Invalid(username, c.Username, "the type Basic needs a user: name one, without a colon"))
+	}
+	switch header := at.Child("header"); {
+	case c.Type != sandbox.CredentialHeader && c.Header != "":
+		errs = append(errs, field.Forbidden(header, "is for the type Header: drop it"))
+	case c.Type == sandbox.CredentialHeader && (!httpguts.ValidHeaderFieldName(c.Header) || slices.Contains(framingHeaders, http.CanonicalHeaderKey(c.Header))):
+		errs = append(errs, field.Invalid(header, c.Header, "the type Header needs a header that HTTP does not use itself: name one such as X-Api-Key"))
+	}
+	return errs
+}
+
+// validateCABundle never quotes the value, in which somebody may have put a private key.
+func validateCABundle(bundle string, at *field.Path) field.ErrorList {
+	if bundle == "" || x509.NewCertPool().AppendCertsFromPEM([]byte(bundle)) && !strings.Contains(bundle, "PRIVATE KEY") {
+		return nil
+	}
+	return field.ErrorList{field.Invalid(at, field.OmitValueType{}, "must be PEM certificates, and no key: paste the text from -----BEGIN CERTIFICATE----- on, not in base64")}
+}

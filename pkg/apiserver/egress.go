@@ -1,0 +1,119 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
+	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/podendpoint"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+)
+
+const (
+	isolationRequire, isolationReport = "Require", "Report"
+	// maxPodConnections is how many connections the pod endpoint holds. Each egress proxy has two.
+	maxPodConnections = 2000
+)
+
+// EgressOptions say how sandboxes are isolated, and how they reach the hosts of their Connections.
+type EgressOptions struct {
+	Image               string
+	Ranges              rules.Ranges
+	TestHosts           []corev1.HostAlias
+	Isolation, Await    string
+	PodPort, CanaryPort int
+}
+
+func defaultEgressOptions() EgressOptions {
+	return EgressOptions{
+		Image: "sandbox.omnia/sandbox-egress:" + version.Version, Isolation: isolationRequire, Await: string(lifecycle.AwaitAuto),
+		PodPort: hostobjects.PodEndpointPort, CanaryPort: hostobjects.ServerCanaryPort,
+	}
+}
+
+func (o *EgressOptions) addFlags(fs *pflag.FlagSet) {
+	fs.StringVar(&o.Image, "egress-image", o.Image, "Image sandbox-egress, the proxy of sandboxes with Connections. Nodes must be able to pull it for pods of every namespace.")
+	fs.Func("egress-allowed-cidr", "Private addresses, as a `CIDR`, at which the hosts of Connections may be. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Allowed))
+	fs.Func("egress-denied-cidr", "Public addresses, as a `CIDR`, that no Connection may reach, such as the cluster's own. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Denied))
+	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What becomes of a sandbox that has waited 30 seconds for its NetworkPolicy to be enforced. Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
+	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: Always, Never, or Auto, with which they wait unless a daily probe finds that the cluster enforces it from a pod's start.")
+	fs.Func("insecure-egress-test-hosts", "For tests only: `NAME=ADDRESS` makes egress proxies find a host at this address, and allows the address. Repeat the flag for each host.", o.addTestHost)
+	fs.IntVar(&o.PodPort, "pod-endpoint-port", o.PodPort, "Port at which egress proxies ask for their rules. The server's Service must lead its port 8083 there.")
+	fs.IntVar(&o.CanaryPort, "canary-port", o.CanaryPort, "Port by which sandboxes find out whether their NetworkPolicy is enforced. The server's Service must lead its port 8084 there.")
+}
+
+func (o *EgressOptions) addTestHost(text string) error {
+	name, ip, _ := strings.Cut(text, "=")
+	address, err := netip.ParseAddr(ip)
+	if err != nil || !patterns.IsHost(name) {
+		return errors.New("write a host and its address, such as api.example.com=203.0.113.10")
+	}
+	if i := slices.IndexFunc(o.TestHosts, func(alias corev1.HostAlias) bool { return alias.IP == ip }); i >= 0 {
+		o.TestHosts[i].Hostnames = append(o.TestHosts[i].Hostnames, name)
+		return nil
+	}
+	o.TestHosts = append(o.TestHosts, corev1.HostAlias{IP: ip, Hostnames: []string{name}})
+	o.Ranges.Allowed = append(o.Ranges.Allowed, netip.PrefixFrom(address, address.BitLen()))
+	return nil
+}
+
+func (o *EgressOptions) validate() []error {
+	var errs []error
+	if _, err := reference.ParseNormalizedNamed(o.Image); err != nil {
+		errs = append(errs, fmt.Errorf("--egress-image is %q: %w: name the image sandbox-egress of this release", o.Image, err))
+	}
+	if err := o.Ranges.Validate(); err != nil {
+		errs = append(errs, fmt.Errorf("--egress-allowed-cidr: %w", err))
+	}
+	if o.Isolation != isolationRequire && o.Isolation != isolationReport {
+		errs = append(errs, fmt.Errorf("--egress-isolation is %q: write Require or Report", o.Isolation))
+	}
+	if !slices.Contains([]lifecycle.AwaitMode{lifecycle.AwaitAuto, lifecycle.AwaitAlways, lifecycle.AwaitNever}, lifecycle.AwaitMode(o.Await)) {
+		errs = append(errs, fmt.Errorf("--await-network-policy is %q: write Auto, Always or Never", o.Await))
+	}
+	if min(o.PodPort, o.CanaryPort) < 1 || max(o.PodPort, o.CanaryPort) > 65535 || o.PodPort == o.CanaryPort {
+		errs = append(errs, fmt.Errorf("--pod-endpoint-port is %d and --canary-port is %d: give two ports from 1 to 65535", o.PodPort, o.CanaryPort))
+	}
+	return errs
+}
+
+func (o *EgressOptions) forControllers(service string, resolver []hostobjects.DNSPeer) setup.Network {
+	return setup.Network{
+		ProxySettings: hostobjects.ProxySettings{Image: o.Image, Ranges: o.Ranges, TestHosts: o.TestHosts, Resolver: resolver},
+		ServiceName:   service, PodPort: int32(o.PodPort), OnlyReport: o.Isolation == isolationReport, Await: lifecycle.AwaitMode(o.Await),
+	}
+}
+
+// podPorts are the ports that pods reach.
+type podPorts struct{ endpoint, canary net.Listener }
+
+func (o *EgressOptions) listen(address net.IP) (ports podPorts, err error) {
+	if ports.endpoint, err = net.ListenTCP("tcp", &net.TCPAddr{IP: address, Port: o.PodPort}); err != nil {
+		return ports, fmt.Errorf("listening at --pod-endpoint-port: %w", err)
+	}
+	if ports.canary, err = net.ListenTCP("tcp", &net.TCPAddr{IP: address, Port: o.CanaryPort}); err != nil {
+		return ports, errors.Join(fmt.Errorf("listening at --canary-port: %w", err), ports.endpoint.Close())
+	}
+	return ports, nil
+}
+
+// serve serves both ports until ctx ends, and closes them.
+func (p podPorts) serve(ctx context.Context, endpoint *podendpoint.Endpoint) error {
+	defer func() { _, _ = p.canary.Close(), p.endpoint.Close() }()
+	go func() { _ = canary.Serve(p.canary) }() // it ends only when it is closed
+	return endpoint.Serve(ctx, limitConnections(p.endpoint, maxPodConnections))
+}

@@ -1,0 +1,129 @@
+// Package connections decides which Connections a sandbox gets (bind.go), and what they allow it now (rules.go). It is pure: it refuses to read the
+// cluster, and never sees a credential.
+package connections
+
+import (
+	"cmp"
+	"encoding/base32"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+)
+
+// ProxyPrefix begins the name of every egress proxy.
+const ProxyPrefix = "egress-"
+
+// Refusal says why a sandbox cannot have its Connections. It refuses an acquire, fails a claim, or keeps a pool empty.
+type Refusal struct {
+	Reason  metav1.StatusReason
+	Message string
+}
+
+func refuse(reason metav1.StatusReason, format string, args ...any) *Refusal {
+	return &Refusal{reason, fmt.Sprintf(format, args...)}
+}
+
+// IsRefusal says whether Bind refuses with this reason.
+func IsRefusal(reason string) bool {
+	return slices.Contains([]metav1.StatusReason{v1alpha1.StatusReasonConnectionNotFound, v1alpha1.StatusReasonConnectionRequired,
+		v1alpha1.StatusReasonConnectionsConflict, v1alpha1.StatusReasonConnectionVariableReserved}, metav1.StatusReason(reason))
+}
+
+// Resolve gives the binding of each role of a class: the AgentRuntime's, else the ToolRegistry sandbox's (spec/sandboxclaim.md, "connections"). Bindings of
+// other roles are ignored, so that one runtime serves several classes. The runtime has sandboxes enabled.
+func Resolve(class *v1alpha1.SandboxClassSpec, runtime *omniav1alpha1.AgentRuntime, declared omniav1alpha1.RegistrySandbox) []v1alpha1.ConnectionBinding {
+	all := slices.Concat(runtime.Spec.Sandbox.Connections, declared.Connections)
+	var out []v1alpha1.ConnectionBinding
+	for _, offered := range class.Connections {
+		if i := slices.IndexFunc(all, func(b omniav1alpha1.ConnectionBinding) bool { return b.Role == offered.Role }); i >= 0 {
+			out = append(out, v1alpha1.ConnectionBinding(all[i]))
+		}
+	}
+	return out
+}
+
+// Finder gives a Connection of a sandbox's namespace; nil if there is none.
+type Finder func(name string) *v1alpha1.Connection
+
+// live gives a Connection unless it is being deleted: a finalizer must not delay a revocation.
+func (find Finder) live(name string) *v1alpha1.Connection {
+	if len(validation.IsDNS1123Subdomain(name)) > 0 {
+		return nil
+	}
+	if c := find(name); c != nil && c.DeletionTimestamp == nil {
+		return c
+	}
+	return nil
+}
+
+// Bind checks bindings against a class, and gives the egress of a new Sandbox; nil if no role is bound.
+func Bind(class *v1alpha1.SandboxClassSpec, bindings []v1alpha1.ConnectionBinding, find Finder, seal keys.Seal) (*v1alpha1.SandboxEgress, *Refusal) {
+	bound, refusal := boundTo(class, bindings, find)
+	if len(bound) == 0 {
+		return nil, refusal
+	}
+	out := &v1alpha1.SandboxEgress{}
+	for i, c := range bound {
+		if refusal := cmp.Or(reserved(class, c), conflict(bound[:i], c)); refusal != nil {
+			return nil, refusal
+		}
+		out.Connections = append(out.Connections, v1alpha1.BoundConnection{Name: c.Name, UID: c.UID, ConnectionAccess: c.Spec.ConnectionAccess})
+		out.Env = append(out.Env, c.Spec.Env...)
+	}
+	out.Proxy = proxyName(out.Connections, seal)
+	out.CAFingerprint = keys.Fingerprint(&seal.ProxyKey(out.Proxy).PublicKey)
+	return out, nil
+}
+
+// boundTo gives the Connections of a class's roles, each once and sorted by name.
+func boundTo(class *v1alpha1.SandboxClassSpec, bindings []v1alpha1.ConnectionBinding, find Finder) ([]*v1alpha1.Connection, *Refusal) {
+	const where = "in the AgentRuntime's spec.sandbox.connections"
+	byName := map[string]*v1alpha1.Connection{}
+	for _, offered := range class.Connections {
+		i := slices.IndexFunc(bindings, func(b v1alpha1.ConnectionBinding) bool { return b.Role == offered.Role })
+		switch {
+		case i < 0 && offered.Required:
+			return nil, refuse(v1alpha1.StatusReasonConnectionRequired, "the class requires a Connection for its role %q: bind one %s", offered.Role, where)
+		case i < 0:
+			continue
+		}
+		name := bindings[i].Connection
+		if byName[name] = find.live(name); byName[name] == nil {
+			return nil, refuse(v1alpha1.StatusReasonConnectionNotFound,
+				"Connection %q, which is bound to the class's role %q, does not exist: create it, or bind another %s", name, offered.Role, where)
+		}
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b *v1alpha1.Connection) int { return cmp.Compare(a.Name, b.Name) }), nil
+}
+
+func conflict(others []*v1alpha1.Connection, c *v1alpha1.Connection) *Refusal {
+	for _, other := range others {
+		if both := patterns.Common(other.Spec.Hosts, c.Spec.Hosts); len(both) > 0 {
+			return refuse(v1alpha1.StatusReasonConnectionsConflict,
+				"Connections %s and %s both name %s, so it is not clear whose rules and credentials apply: drop the host from one of them", other.Name, c.Name, both[0])
+		}
+		for _, e := range c.Spec.Env {
+			if value, set := valueOf(other.Spec.Env, e.Name); set && value != e.Value {
+				return refuse(v1alpha1.StatusReasonConnectionsConflict,
+					"Connections %s and %s give %s different values: drop the variable from one of them", other.Name, c.Name, e.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// proxyName is the same for Sandboxes with the same Connections. It changes with the seal, because the proxy's certificate authority does.
+func proxyName(bound []v1alpha1.BoundConnection, seal keys.Seal) string {
+	text, _ := json.Marshal(bound) // it has only texts and numbers
+	return ProxyPrefix + strings.ToLower(base32.StdEncoding.EncodeToString(seal.Derive("name of " + string(text))))[:13]
+}

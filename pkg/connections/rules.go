@@ -1,0 +1,80 @@
+package connections
+
+import (
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+)
+
+// Rules gives what a proxy allows now: what its Connections allowed when they were bound, and still allow. The credentials are those that they name now.
+func Rules(egress *v1alpha1.SandboxEgress, find Finder) []rules.Connection {
+	var out []rules.Connection
+	for _, bound := range egress.Connections {
+		if c := find.live(bound.Name); c != nil && c.UID == bound.UID {
+			out = append(out, narrowed(&bound.ConnectionAccess, c))
+		}
+	}
+	return out
+}
+
+func narrowed(then *v1alpha1.ConnectionAccess, c *v1alpha1.Connection) rules.Connection {
+	now := &c.Spec
+	out := rules.Connection{
+		Name: c.Name, Generation: c.Generation, Port: int(then.Port), CABundle: now.CABundle,
+		Passthrough:           then.TLS == v1alpha1.TLSPassthrough && now.TLS == v1alpha1.TLSPassthrough,
+		KeepClientCredentials: keepsClientCredentials(then) && keepsClientCredentials(&now.ConnectionAccess),
+		BoundRequests:         requests(then.Requests), Requests: requests(now.Requests),
+	}
+	if then.Port == now.Port {
+		out.Hosts = patterns.Common(then.Hosts, now.Hosts)
+	}
+	for _, credential := range now.Credentials {
+		out.Credentials = append(out.Credentials, rules.Credential{
+			Hosts:     patterns.CredentialHosts(credential.Hosts, now.Hosts),
+			Injection: rules.Injection{Secret: rules.Secret(credential.SecretRef), Header: credential.Header, Username: credential.Username},
+		})
+	}
+	return out
+}
+
+func keepsClientCredentials(access *v1alpha1.ConnectionAccess) bool {
+	return access.TLS == v1alpha1.TLSPassthrough || access.ClientCredentials == v1alpha1.ClientCredentialsKeep
+}
+
+func requests(list []v1alpha1.RequestRule) []rules.Request {
+	var out []rules.Request
+	for _, rule := range list {
+		out = append(out, rules.Request(rule))
+	}
+	return out
+}
+
+// Hosts gives the hosts of all bound Connections.
+func Hosts(egress *v1alpha1.SandboxEgress) []string {
+	var out []string
+	for _, bound := range egress.Connections {
+		out = append(out, bound.Hosts...)
+	}
+	return out
+}
+
+// Ready gives the Ready condition of a Connection whose proxy misses these Secrets.
+func Ready(c *rules.Connection, missing []rules.Secret) metav1.Condition {
+	out := metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, ObservedGeneration: c.Generation,
+		Reason: v1alpha1.ReasonAvailable, Message: "its egress proxy has all that it needs"}
+	var messages []string
+	for _, credential := range c.Credentials {
+		if slices.Contains(missing, credential.Secret) {
+			messages = append(messages, credential.Secret.Missing())
+		}
+	}
+	if len(messages) > 0 {
+		out.Status, out.Reason, out.Message = metav1.ConditionFalse, v1alpha1.ReasonCredentialMissing, strings.Join(slices.Compact(messages), "; ")
+	}
+	return out
+}

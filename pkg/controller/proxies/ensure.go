@@ -1,0 +1,108 @@
+package proxies
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+)
+
+// kinds are those of a proxy's objects, in the order in which they are deleted.
+func kinds() []client.Object {
+	return []client.Object{&appsv1.Deployment{}, &policyv1.PodDisruptionBudget{}, &corev1.Service{}, &networkingv1.NetworkPolicy{}}
+}
+
+// ensure creates or repairs the objects of the proxy that these Sandboxes have, the NetworkPolicy first.
+func (r *Reconciler) ensure(ctx context.Context, users []*v1alpha1.Sandbox) (err error) {
+	s := users[0]
+	p := &hostobjects.Proxy{ProxySettings: r.Network.ProxySettings, Egress: s.Spec.Egress}
+	if p.Namespace, err = r.ReadNamespace(ctx, s.Namespace); err != nil || p.Namespace.GetDeletionTimestamp() != nil {
+		return err
+	}
+	p.Server, err = r.PodEndpoint(ctx)
+	if p.Secrets = rules.Secrets(connections.Rules(p.Egress, r.Connections(ctx, s.Namespace, &err))); err != nil {
+		return err
+	}
+	if err := apply(ctx, r.Host, p.NetworkPolicy(), func(built, live *networkingv1.NetworkPolicy) { live.Spec = built.Spec }); err != nil {
+		return err
+	}
+	if err := r.ensureService(ctx, p, users); err != nil {
+		return err
+	}
+	if err := apply(ctx, r.Host, p.Deployment(), restoreDeployment); err != nil {
+		return err
+	}
+	return apply(ctx, r.Host, p.Budget(), func(built, live *policyv1.PodDisruptionBudget) { live.Spec = built.Spec })
+}
+
+// ensureService gives a Service that was deleted the address that running sandboxes know, unless another has taken that.
+func (r *Reconciler) ensureService(ctx context.Context, p *hostobjects.Proxy, users []*v1alpha1.Sandbox) error {
+	slices.SortFunc(users, func(a, b *v1alpha1.Sandbox) int { return b.CreationTimestamp.Compare(a.CreationTimestamp.Time) })
+	key, known := keyOf(users[0]), ""
+	for _, s := range users {
+		known = cmp.Or(known, s.Status.EgressAddress)
+	}
+	err := apply(ctx, r.Host, p.Service(known), hostobjects.RestoreService)
+	if known == "" || !apierrors.IsInvalid(err) {
+		r.takenSince.Delete(key)
+		return err
+	}
+	// The API server frees an address only a moment after its Service has gone.
+	if since, _ := r.takenSince.LoadOrStore(key, r.Clock.Now()); r.Clock.Since(since.(time.Time)) < setup.Recheck {
+		return err
+	}
+	return apply(ctx, r.Host, p.Service(""), hostobjects.RestoreService)
+}
+
+// restoreDeployment leaves what the API server and webhooks have added, and more replicas.
+func restoreDeployment(built, live *appsv1.Deployment) {
+	live.Spec.Replicas, live.Spec.Paused = ptr.To(max(ptr.Deref(live.Spec.Replicas, 0), *built.Spec.Replicas)), false
+	if !equality.Semantic.DeepDerivative(built.Spec.Template, live.Spec.Template) {
+		live.Spec.Template = built.Spec.Template
+	}
+}
+
+// apply creates an object, or writes what restore changes in the existing one.
+func apply[T any, P interface {
+	*T
+	client.Object
+}](ctx context.Context, host setup.Cluster, built P, restore func(built, live P)) error {
+	key, live := client.ObjectKeyFromObject(built), P(new(T))
+	err := host.Get(ctx, key, live)
+	if apierrors.IsNotFound(err) {
+		if err = host.Create(ctx, built); !apierrors.IsAlreadyExists(err) {
+			return err
+		}
+		err = host.Live.Get(ctx, key, live) // it has lost the label that the cache selects
+	}
+	if err != nil {
+		return err
+	}
+	if hostobjects.ProxyOf(live) != key.Name && live.GetLabels()[v1alpha1.LabelEgressProxy] != key.Name {
+		return fmt.Errorf("%s %s exists and does not belong to the proxy: delete it", reflect.TypeFor[T]().Name(), key)
+	}
+	before := live.DeepCopyObject().(client.Object)
+	live.SetLabels(labels.Merge(live.GetLabels(), built.GetLabels()))
+	if restore(built, live); equality.Semantic.DeepEqual(before, live) {
+		return nil
+	}
+	return host.Patch(ctx, live, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+}

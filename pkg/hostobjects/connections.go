@@ -1,0 +1,93 @@
+package hostobjects
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+)
+
+// Network is what a new pod needs to know of the cluster as it is now.
+type Network struct {
+	// ProxyIP is the address of the Sandbox's egress proxy, and ServiceIPs are those of the Services that its class allows. They are for one with Connections.
+	ProxyIP    string
+	ServiceIPs []string
+	// ServerIP is the address of the server's Service, if a Sandbox without Connections must wait until its NetworkPolicy is enforced.
+	ServerIP string
+	// ToolsImage is for that wait. The Sandbox may name none, or that of an earlier release, which cannot wait.
+	ToolsImage string
+	// OnlyReport lets the sandbox start even if its policy is not enforced.
+	OnlyReport bool
+}
+
+func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+// Connect has a Sandbox's pod wait until its NetworkPolicy is enforced, and leads its programs to its egress proxy.
+func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
+	image := s.Spec.ToolsImage
+	switch egress := s.Spec.Egress; {
+	case egress != nil:
+		alsoPrepare(&pod.Spec, image, &toolsMount, "--canary="+hostPort(network.ProxyIP, rules.CanaryPort),
+			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint, "--bundle="+v1alpha1.ToolsPath)
+		pod.Spec.Containers[0].Env = environment(slices.Concat(s.Spec.Class.Env, egress.Env, proxyVariables(s, network)))
+		if hosts := patterns.Exact(connections.Hosts(egress)); len(hosts) > 0 { // for programs that know no proxy
+			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
+		}
+	case network.ServerIP != "":
+		alsoPrepare(&pod.Spec, image, nil, "--canary="+hostPort(network.ServerIP, ServerCanaryPort))
+		pod.Spec.InitContainers[0].Image = network.ToolsImage
+	default:
+		return
+	}
+	if network.OnlyReport {
+		alsoPrepare(&pod.Spec, image, nil, "--only-report")
+	}
+}
+
+func proxyVariables(s *v1alpha1.Sandbox, network Network) []v1alpha1.EnvVar {
+	var out []v1alpha1.EnvVar
+	set := func(value string, names ...string) {
+		for _, name := range names {
+			out = append(out, v1alpha1.EnvVar{Name: name, Value: value})
+		}
+	}
+	direct := append(directHosts(s), network.ServiceIPs...)
+	set("http://"+hostPort(network.ProxyIP, rules.ProxyPort), "HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy")
+	set(strings.Join(direct, ","), "NO_PROXY", "no_proxy")
+	set("1", "NODE_USE_ENV_PROXY")
+	set(v1alpha1.ToolsPath+"/"+trust.BundleFile, v1alpha1.BundleVariables...)
+	set(fmt.Sprintf("-Djavax.net.ssl.trustStore=%s/%s -Dhttps.proxyHost=%s -Dhttps.proxyPort=%d -Dhttp.nonProxyHosts=%s",
+		v1alpha1.ToolsPath, trust.JavaFile, network.ProxyIP, rules.ProxyPort, strings.Join(direct, "|")), v1alpha1.JavaVariable)
+	return out
+}
+
+// directHosts are loopback, and the names of the Services that the class allows.
+func directHosts(s *v1alpha1.Sandbox) []string {
+	out, proxied := []string{"localhost", "127.0.0.1", "::1"}, connections.Hosts(s.Spec.Egress)
+	for _, key := range AllowedServices(s) {
+		name := key.Name + "." + key.Namespace
+		if key.Namespace == s.Namespace {
+			out = append(out, key.Name)
+		}
+		out = append(out, name, name+".svc", name+".svc.cluster.local")
+	}
+	// An entry of NO_PROXY also matches the names below it, so a Service "app" would keep example.app from the proxy.
+	return slices.DeleteFunc(out, func(name string) bool {
+		return slices.ContainsFunc(proxied, func(host string) bool { return strings.HasSuffix("."+host, "."+name) })
+	})
+}
+
+// toProxy is the rule of a sandbox's NetworkPolicy that lets it reach its egress proxy.
+func toProxy(proxy string) networkingv1.NetworkPolicyEgressRule {
+	return networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{{PodSelector: selectorOf(proxy)}}, Ports: tcpPorts(rules.ProxyPort)}
+}

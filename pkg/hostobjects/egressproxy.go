@@ -1,0 +1,189 @@
+package hostobjects
+
+import (
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+const (
+	proxyAppName = "sandbox-egress"
+	// AnnotationConnections is on a proxy's Deployment: the UIDs of its Connections.
+	AnnotationConnections = "sandbox.omnia/connections"
+	// annotationBuilt is a hash of the pod as it was built. Without it, what is no longer wanted would pass for what others have added.
+	annotationBuilt = "sandbox.omnia/built"
+)
+
+var (
+	credentialsMount = corev1.VolumeMount{Name: "credentials", MountPath: "/var/run/omnia/credentials", ReadOnly: true}
+	proxyResources   = corev1.ResourceRequirements{
+		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("10m"), corev1.ResourceMemory: resource.MustParse("32Mi")},
+		Limits:   corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1"), corev1.ResourceMemory: resource.MustParse("512Mi")},
+	}
+)
+
+// ProxySettings are what the server's flags say about all egress proxies.
+type ProxySettings struct {
+	Image  string
+	Ranges rules.Ranges
+	// TestHosts have these addresses, whatever DNS says.
+	TestHosts []corev1.HostAlias
+	Resolver  []DNSPeer
+}
+
+// Proxy is what the objects of an egress proxy are built from.
+type Proxy struct {
+	ProxySettings
+	Namespace metav1.Object
+	Egress    *v1alpha1.SandboxEgress
+	// Secrets are those that its Connections name now.
+	Secrets []rules.Secret
+	Server  PodEndpoint
+}
+
+// ProxyOf is the name of the egress proxy that an object belongs to; empty if it belongs to none.
+func ProxyOf(object metav1.Object) string {
+	if name := object.GetLabels()[v1alpha1.LabelSandboxUID]; strings.HasPrefix(name, connections.ProxyPrefix) && strings.HasPrefix(object.GetName(), name) {
+		return name
+	}
+	return ""
+}
+
+// labels have LabelSandboxUID too, by which the controllers' cache and the admission policy know the server's objects.
+func (p *Proxy) labels() map[string]string {
+	return map[string]string{labelName: proxyAppName, labelManagedBy: serverName, v1alpha1.LabelSandboxUID: p.Egress.Proxy, v1alpha1.LabelEgressProxy: p.Egress.Proxy}
+}
+
+// meta has no owner of this server's group, because the garbage collector would delete the proxy while the APIService is missing.
+func (p *Proxy) meta() metav1.ObjectMeta {
+	out := metav1.ObjectMeta{Namespace: p.Namespace.GetName(), Name: p.Egress.Proxy, Labels: p.labels()}
+	OwnByNamespace(&out, p.Namespace.GetUID())
+	return out
+}
+
+// Deployment runs two replicas, on different nodes where that is possible.
+func (p *Proxy) Deployment() *appsv1.Deployment {
+	pod := p.podSpec()
+	out := &appsv1.Deployment{ObjectMeta: p.meta(), Spec: appsv1.DeploymentSpec{
+		Replicas: ptr.To[int32](2), RevisionHistoryLimit: ptr.To[int32](0), Selector: selectorOf(p.Egress.Proxy),
+		// With the default of none, a change would never reach the pods of a namespace whose quota is full.
+		Strategy: appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxUnavailable: ptr.To(intstr.FromInt32(1))}},
+		Template: corev1.PodTemplateSpec{Spec: pod, ObjectMeta: metav1.ObjectMeta{Labels: p.labels(), Annotations: map[string]string{
+			annotationServerCA: p.Server.CA, annotationBuilt: lifecycle.NameDigits(nameDigits, asJSON(pod)),
+		}}},
+	}}
+	var uids []string
+	for _, bound := range p.Egress.Connections {
+		uids = append(uids, string(bound.UID))
+	}
+	out.Annotations = map[string]string{AnnotationConnections: strings.Join(uids, " ")}
+	return out
+}
+
+func (p *Proxy) podSpec() corev1.PodSpec {
+	args := []string{"--server=" + hostPort(p.Server.IP, PodEndpointPort), "--identity=" + identityMount.MountPath, "--credentials=" + credentialsMount.MountPath}
+	for _, allowed := range p.Ranges.Allowed {
+		args = append(args, "--allowed-cidr="+allowed.String())
+	}
+	for _, denied := range p.Ranges.Denied {
+		args = append(args, "--denied-cidr="+denied.String())
+	}
+	secrets := []corev1.VolumeProjection{}
+	for _, secret := range p.Secrets { // optional, so that the proxy runs and can say which is missing
+		secrets = append(secrets, corev1.VolumeProjection{Secret: &corev1.SecretProjection{
+			LocalObjectReference: corev1.LocalObjectReference{Name: secret.Name}, Items: []corev1.KeyToPath{{Key: secret.Key, Path: secret.File()}}, Optional: ptr.To(true),
+		}})
+	}
+	pod := corev1.PodSpec{
+		AutomountServiceAccountToken: ptr.To(false), EnableServiceLinks: ptr.To(false), SecurityContext: restricted(), HostAliases: p.TestHosts,
+		Volumes: []corev1.Volume{identityVolume(), projected(credentialsMount.Name, secrets)},
+		TopologySpreadConstraints: []corev1.TopologySpreadConstraint{{
+			MaxSkew: 1, TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.ScheduleAnyway, LabelSelector: selectorOf(p.Egress.Proxy),
+		}},
+		Containers: []corev1.Container{{
+			Name: "proxy", Image: p.Image, ImagePullPolicy: corev1.PullIfNotPresent, Args: args,
+			Env:       []corev1.EnvVar{{Name: "GOMEMLIMIT", Value: "400MiB"}},
+			Resources: proxyResources, SecurityContext: unprivileged(true), VolumeMounts: []corev1.VolumeMount{identityMount, credentialsMount},
+			ReadinessProbe: everySecond(corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(rules.CanaryPort)}}),
+		}},
+	}
+	return *pod.DeepCopy() // a response is decoded into it
+}
+
+// Service has this address, or any if that is empty. Its ports 443 and 80 are for programs that know no proxy.
+func (p *Proxy) Service(clusterIP string) *corev1.Service {
+	port := func(name string, port, target int32) corev1.ServicePort {
+		return corev1.ServicePort{Name: name, Port: port, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(target)}
+	}
+	return &corev1.Service{ObjectMeta: p.meta(), Spec: corev1.ServiceSpec{
+		Type: corev1.ServiceTypeClusterIP, ClusterIP: clusterIP, Selector: selectorOf(p.Egress.Proxy).MatchLabels,
+		Ports: []corev1.ServicePort{
+			port("proxy", rules.ProxyPort, rules.ProxyPort), port("canary", rules.CanaryPort, rules.CanaryPort),
+			port("https", 443, rules.ProxyPort), port("http", 80, rules.ProxyPort),
+		},
+	}}
+}
+
+// NetworkPolicy repeats what the proxy checks itself: who calls it, and which addresses it dials.
+func (p *Proxy) NetworkPolicy() *networkingv1.NetworkPolicy {
+	var ports []int32
+	for _, bound := range p.Egress.Connections {
+		ports = append(ports, bound.Port)
+	}
+	slices.Sort(ports)
+	ports = slices.Compact(ports)
+	out := denyAll(p.meta())
+	sandboxes := &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelEgress: p.Egress.Proxy}}
+	out.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{
+		{From: []networkingv1.NetworkPolicyPeer{{PodSelector: sandboxes}}, Ports: tcpPorts(rules.ProxyPort)},
+		{Ports: tcpPorts(rules.CanaryPort)},
+	}
+	out.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{p.Server.rule()}
+	for _, block := range p.addresses() { // a rule for each, because some plugins apply one block's exceptions to the others of its rule
+		out.Spec.Egress = append(out.Spec.Egress, networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{{IPBlock: block}}, Ports: tcpPorts(ports...)})
+	}
+	for _, peer := range p.Resolver {
+		out.Spec.Egress = append(out.Spec.Egress, peer.rule())
+	}
+	return out
+}
+
+// addresses are those that the proxy may dial.
+func (p *Proxy) addresses() []*networkingv1.IPBlock {
+	var out []*networkingv1.IPBlock
+	for _, public := range rules.Public {
+		block, denied := &networkingv1.IPBlock{CIDR: public.String()}, false
+		for _, closed := range p.Ranges.Closed() {
+			if closed.Overlaps(public) {
+				block.Except, denied = append(block.Except, closed.String()), denied || closed.Bits() <= public.Bits()
+			}
+		}
+		if !denied {
+			out = append(out, block)
+		}
+	}
+	for _, allowed := range p.Ranges.Allowed {
+		out = append(out, &networkingv1.IPBlock{CIDR: allowed.String()})
+	}
+	return out
+}
+
+// Budget lets a drain take one replica at a time, and never waits for one that does not work.
+func (p *Proxy) Budget() *policyv1.PodDisruptionBudget {
+	return &policyv1.PodDisruptionBudget{ObjectMeta: p.meta(), Spec: policyv1.PodDisruptionBudgetSpec{
+		Selector: selectorOf(p.Egress.Proxy), MaxUnavailable: ptr.To(intstr.FromInt32(1)), UnhealthyPodEvictionPolicy: ptr.To(policyv1.AlwaysAllow),
+	}}
+}

@@ -1,0 +1,130 @@
+package podendpoint
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/util/flowcontrol"
+	"k8s.io/klog/v2"
+	"k8s.io/utils/lru"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+)
+
+const (
+	// reviewTTL is for how long a token is not reviewed again.
+	reviewTTL = 10 * time.Second
+	// A pod may send podRate requests a second. An address may have reviewRate tokens reviewed: the pods of a node may share one.
+	podRate, reviewRate = 5, 20
+	// burstSeconds is how many seconds' worth of either may come at once.
+	burstSeconds = 4
+	remembered   = 4096
+)
+
+// caller is a pod that has proved who it is.
+type caller struct {
+	namespace string
+	uid       types.UID
+	// proxy is the egress proxy that it belongs to; empty if it belongs to none. Whoever can forge the label can mount the namespace's Secrets too.
+	proxy string
+}
+
+type callers struct {
+	host     kubernetes.Interface
+	reviewed *expiring.LRUExpireCache // by the token's hash
+	rates    *lru.Cache               // by address, and by a pod's UID
+}
+
+func newCallers(host kubernetes.Interface) *callers {
+	return &callers{host: host, reviewed: expiring.NewLRUExpireCache(remembered), rates: lru.New(remembered)}
+}
+
+var (
+	errNoPod   = errors.New("send a ServiceAccount token that is bound to your pod, and has the audience " + hostobjects.Audience)
+	errTooFast = errors.New("too many requests: send at most five a second")
+)
+
+type callerKey struct{}
+
+func callerOf(r *http.Request) caller { return r.Context().Value(callerKey{}).(caller) }
+
+func (c *callers) authenticate(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch pod, err := c.identify(r); {
+		case errors.Is(err, errNoPod):
+			http.Error(w, err.Error(), http.StatusUnauthorized)
+		case errors.Is(err, errTooFast), err == nil && !c.inTime(pod.uid, podRate):
+			w.Header().Set("Retry-After", "1")
+			http.Error(w, errTooFast.Error(), http.StatusTooManyRequests)
+		case err != nil:
+			klog.FromContext(r.Context()).V(2).Info("A pod's token could not be reviewed", "err", err)
+			http.Error(w, "the token cannot be reviewed now: ask again", http.StatusServiceUnavailable)
+		default:
+			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, pod)))
+		}
+	})
+}
+
+func (c *callers) identify(r *http.Request) (caller, error) {
+	token, found := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if !found || token == "" {
+		return caller{}, errNoPod
+	}
+	hash := sha256.Sum256([]byte(token))
+	if known, ok := c.reviewed.Get(hash); ok {
+		return known.(caller), nil
+	}
+	if address, _, _ := net.SplitHostPort(r.RemoteAddr); !c.inTime(address, reviewRate) {
+		return caller{}, errTooFast
+	}
+	pod, err := c.review(r.Context(), token)
+	if err == nil {
+		c.reviewed.Add(hash, pod, reviewTTL)
+	}
+	return pod, err
+}
+
+func (c *callers) review(ctx context.Context, token string) (caller, error) {
+	review, err := c.host.AuthenticationV1().TokenReviews().Create(ctx, &authenticationv1.TokenReview{
+		Spec: authenticationv1.TokenReviewSpec{Token: token, Audiences: []string{hostobjects.Audience}},
+	}, metav1.CreateOptions{})
+	if err != nil {
+		return caller{}, err
+	}
+	status := &review.Status
+	name, uid := status.User.Extra[serviceaccount.PodNameKey], status.User.Extra[serviceaccount.PodUIDKey]
+	namespace, _, err := serviceaccount.SplitUsername(status.User.Username)
+	if err != nil || !status.Authenticated || !slices.Contains(status.Audiences, hostobjects.Audience) || len(name) != 1 || len(uid) != 1 {
+		return caller{}, errNoPod
+	}
+	pod, err := c.host.CoreV1().Pods(namespace).Get(ctx, name[0], metav1.GetOptions{})
+	switch {
+	case apierrors.IsNotFound(err), err == nil && string(pod.UID) != uid[0]:
+		return caller{}, errNoPod
+	case err != nil:
+		return caller{}, err
+	}
+	return caller{namespace: namespace, uid: pod.UID, proxy: hostobjects.ProxyOf(pod)}, nil
+}
+
+func (c *callers) inTime(who any, perSecond int) bool {
+	limit, known := c.rates.Get(who)
+	if !known {
+		limit = flowcontrol.NewTokenBucketPassiveRateLimiter(float32(perSecond), perSecond*burstSeconds)
+		c.rates.Add(who, limit)
+	}
+	return limit.(flowcontrol.PassiveRateLimiter).TryAccept()
+}

@@ -1,0 +1,92 @@
+// Package connection is the registry of Connections. It refuses to read their Secrets: it only asks whether the writer may.
+package connection
+
+import (
+	"context"
+
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/apiserver/pkg/storage/names"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/status"
+)
+
+type strategy struct {
+	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
+	names.NameGenerator
+	clock clock.PassiveClock
+}
+
+var (
+	_ rest.RESTCreateStrategy            = strategy{}
+	_ rest.RESTUpdateStrategy            = strategy{}
+	_ rest.DeclarativeValidationStrategy = strategy{}
+)
+
+func (strategy) NamespaceScoped() bool { return true }
+
+func (strategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
+	return status.ResetFields("status")
+}
+
+func (s strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
+	s.beginGeneration(obj.(*sandbox.Connection), 1)
+}
+
+// PrepareForUpdate keeps the status, unless the spec changes: what a proxy has reported may then no longer be true.
+func (s strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
+	c, before := obj.(*sandbox.Connection), old.(*sandbox.Connection)
+	c.Status, c.Generation = before.Status, before.Generation
+	if specChanged(obj, old) {
+		s.beginGeneration(c, before.Generation+1)
+	}
+}
+
+func specChanged(obj, old runtime.Object) bool {
+	return !apiequality.Semantic.DeepEqual(obj.(*sandbox.Connection).Spec, old.(*sandbox.Connection).Spec)
+}
+
+func (s strategy) beginGeneration(c *sandbox.Connection, generation int64) {
+	c.Generation = generation
+	c.Status.Conditions = []metav1.Condition{{
+		Type: v1alpha1.ConditionReady, Status: metav1.ConditionUnknown, ObservedGeneration: generation, LastTransitionTime: metav1.Time{Time: s.clock.Now()},
+		Reason: v1alpha1.ReasonNotUsed, Message: "its credentials are checked when a sandbox uses it",
+	}}
+}
+
+func (strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList {
+	return validation.ValidateConnection(obj.(*sandbox.Connection))
+}
+
+func (strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
+	return validation.ValidateConnectionUpdate(obj.(*sandbox.Connection), old.(*sandbox.Connection))
+}
+
+func (strategy) WarningsOnCreate(context.Context, runtime.Object) []string { return nil }
+func (strategy) WarningsOnUpdate(context.Context, runtime.Object, runtime.Object) []string {
+	return nil
+}
+func (strategy) Canonicalize(runtime.Object)                   {}
+func (strategy) AllowCreateOnUpdate(context.Context) bool      { return false }
+func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
+
+// statusStrategy is the strategy of the status subresource, which changes nothing but the status.
+type statusStrategy struct{ strategy }
+
+func (statusStrategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
+	return status.ResetFields("metadata", "spec")
+}
+
+func (statusStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
+	c, before := obj.(*sandbox.Connection), old.(*sandbox.Connection)
+	metav1.ResetObjectMetaForStatus(&c.ObjectMeta, &before.ObjectMeta)
+	c.Spec = before.Spec
+}

@@ -1,0 +1,71 @@
+package sandboxclaim
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+)
+
+// connection is a ConnectionFinder. Every Connection exists but "missing", and all have the same host. The cache still has that one.
+func connection(_ context.Context, name, version string) (*v1alpha1.Connection, []txn.Condition, error) {
+	c := &v1alpha1.Connection{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	c.Spec.Hosts, c.Spec.Env = []string{"a.example.com"}, []v1alpha1.EnvVar{{Name: name}}
+	switch {
+	case name == "missing" && version == fromCache:
+		return c, []txn.Condition{clientv3.Compare(clientv3.ModRevision("a Connection that was deleted"), "=", 1)}, nil
+	case name == "missing":
+		return nil, nil, nil
+	}
+	return c, nil, nil
+}
+
+// binds binds Connections to the roles 0, which is required, and 1, and acquires.
+func (w *world) binds(names ...string) (*sandbox.SandboxAcquireStatus, error) {
+	w.Acquire.connections = connection
+	w.Acquire.classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
+		return &v1alpha1.SandboxClassSpec{Connections: []v1alpha1.ClassConnection{{Role: "0", Required: true}, {Role: "1"}}, Env: []v1alpha1.EnvVar{{Name: "reserved"}}}, nil, nil
+	}
+	spec := w.runtimes["my-agent"].Spec.Sandbox
+	spec.Connections = nil
+	for role, name := range names {
+		spec.Connections = append(spec.Connections, omniav1alpha1.ConnectionBinding{Role: strconv.Itoa(role), Connection: name})
+	}
+	return w.acquire(w.agent(), v1alpha1.AnyClaim, acquireOf("s", "shell/default", 0))
+}
+
+func TestAcquire_ConnectionsThatDoNotCheck_AreRefused(t *testing.T) {
+	w := newWorld(t, 10)
+	for names, want := range map[string]string{
+		"": "422 ConnectionRequired", "missing": "422 ConnectionNotFound", "../a": "422 ConnectionNotFound", "a b": "409 ConnectionsConflict", "reserved": "409 ConnectionVariableReserved",
+	} {
+		_, err := w.binds(strings.Fields(names)...)
+		var refused *apierrors.StatusError
+		require.ErrorAs(t, err, &refused, names)
+		assert.Equal(t, want, fmt.Sprint(refused.Status().Code, " ", refused.Status().Reason))
+	}
+}
+
+func TestAcquire_AClaimKeepsItsBindings_AndItsReplacementTakesTheCurrentOnes(t *testing.T) {
+	w := newWorld(t, 10)
+	for _, name := range []string{"a", "b", "c"} { // also after a second failure
+		_, err := w.binds(name)
+		require.NoError(t, err)
+		got, err := w.binds("missing")
+		require.NoError(t, err)
+		assert.Equal(t, []sandbox.ConnectionBinding{{Role: "0", Connection: name}}, w.get(got.ClaimName).Spec.Connections)
+		w.becomes(got.ClaimName, sandbox.PhaseFailed, string(v1alpha1.StatusReasonConnectionNotFound), "")
+	}
+}
