@@ -15,13 +15,15 @@ type SandboxAcquire struct {
 }
 
 type SandboxAcquireSpec struct {
-	AgentRuntime string
-	SessionID    string
-	Handle       string
-	MustExist    bool
-	Declaration  *Declaration
-	RequestedBy  *RequestedBy
-	WaitSeconds  *int32
+	AgentRuntime  string
+	SessionID     string
+	Handle        string
+	MustExist     bool
+	ResumeSession bool
+
+	Declaration *Declaration
+	RequestedBy *RequestedBy
+	WaitSeconds *int32
 }
 
 type Declaration struct {
@@ -56,13 +58,17 @@ type SandboxTouch struct {
 }
 
 type SandboxTouchSpec struct {
-	UID types.UID
+	UID         types.UID
+	KeepRelease bool
+	FindPod     bool
 }
 
 type SandboxTouchStatus struct {
-	ClaimUID   types.UID
-	Phase      Phase
-	LastUsedAt *metav1.MicroTime
+	ClaimUID          types.UID
+	Phase             Phase
+	LastUsedAt        *metav1.MicroTime
+	RenewAfterSeconds int32
+	PodAddresses      map[string]string
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
@@ -77,6 +83,7 @@ type SandboxRelease struct {
 type SandboxReleaseSpec struct {
 	AgentRuntime string
 	SessionID    string
+	Handle       string
 	UID          types.UID
 	Cancel       bool
 }

@@ -2585,7 +2585,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 					},
 					"handle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "handle is <sandbox>/<instance>; the sandbox is one of the ToolRegistry's spec.sandboxes.",
+							Description: "handle is <sandbox>/<instance>; the sandbox is one of the ToolRegistry's spec.sandboxes, or - if there is only one.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -2594,6 +2594,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 					"mustExist": {
 						SchemaProps: spec.SchemaProps{
 							Description: "mustExist refuses the call with SandboxEnded if there is no claim, instead of creating one.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"resumeSession": {
+						SchemaProps: spec.SchemaProps{
+							Description: "resumeSession cancels the release of all claims of the session, and not only of this one. It does so if this claim is released, or if it is new and all others are.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3882,6 +3889,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseSpec(ref common.
 							Format:      "",
 						},
 					},
+					"handle": {
+						SchemaProps: spec.SchemaProps{
+							Description: "handle, if set, leaves out the session's other claims; only with - in the URL. With - as its sandbox, it is this instance of every sandbox.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
 							Description: "uid, if set, must be the claim's UID; only with a claim's name in the URL.",
@@ -4459,6 +4473,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref common.Re
 							Format:      "",
 						},
 					},
+					"keepRelease": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keepRelease leaves a released claim as it is. Set it for work that began before the release may have been asked for.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"findPod": {
+						SchemaProps: spec.SchemaProps{
+							Description: "findPod asks for status.podAddresses. The touch is refused with NotBound if the claim has no ready pod.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 			},
 		},
@@ -4490,6 +4518,28 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 						SchemaProps: spec.SchemaProps{
 							Description: "lastUsedAt is the claim's lastUsedAt, which is written at most once per half the idle timeout.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"renewAfterSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "renewAfterSeconds is when to touch again while the sandbox stays in use.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"podAddresses": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podAddresses has the pod's own host:port for each port, if findPod is set. Dial at once and do not keep them: another pod may get the IP.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
 						},
 					},
 				},

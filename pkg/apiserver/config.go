@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/clock"
 
 	generatedopenapi "github.com/altairalabs/omnia-sandboxes/generated/openapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -65,5 +66,6 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
+	generic.Authentication.Authenticator = withCallerToken(generic.Authentication.Authenticator, callertoken.NewReviewer(client.AuthenticationV1().TokenReviews()))
 	return &Config{Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, Workspaces: o.Workspaces}, nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"net"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,57 +34,22 @@ const (
 	maxDirectRequests = 400
 )
 
-// fairListener closes a new connection at once if its address has its share of the places, or opens them too fast.
-type fairListener struct {
-	net.Listener
-	open  *fairshare.Limit[string]
-	rates *lru.Cache
-}
-
+// limitConnections closes a new connection at once if its address has its share of the places, or opens them too fast.
 func limitConnections(listener net.Listener, places int) net.Listener {
-	return fairListener{listener, fairshare.New[string](places), lru.New(ratedAddresses)}
+	return fairshare.Listener(listener, places, limitRate())
 }
 
-func (l fairListener) Accept() (net.Conn, error) {
-	for {
-		conn, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
+// limitRate returns a function that says whether an address may open one more connection now.
+func limitRate() func(from string) bool {
+	rates := lru.New(ratedAddresses)
+	return func(from string) bool {
+		rate, known := rates.Get(from)
+		if !known {
+			rate = flowcontrol.NewTokenBucketPassiveRateLimiter(connectionRate, connectionBurst)
+			rates.Add(from, rate)
 		}
-		from := hostOf(conn.RemoteAddr().String())
-		if l.inTime(from) && l.open.Take(from) {
-			return &countedConn{conn, sync.OnceFunc(func() { l.open.Return(from) })}, nil
-		}
-		_ = conn.Close()
+		return rate.(flowcontrol.PassiveRateLimiter).TryAccept()
 	}
-}
-
-// inTime says whether an address may open one more connection now.
-func (l fairListener) inTime(from string) bool {
-	rate, known := l.rates.Get(from)
-	if !known {
-		rate = flowcontrol.NewTokenBucketPassiveRateLimiter(connectionRate, connectionBurst)
-		l.rates.Add(from, rate)
-	}
-	return rate.(flowcontrol.PassiveRateLimiter).TryAccept()
-}
-
-type countedConn struct {
-	net.Conn
-	closed func()
-}
-
-func (c *countedConn) Close() error {
-	c.closed()
-	return c.Conn.Close()
-}
-
-func hostOf(address string) string {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return address
-	}
-	return host
 }
 
 // limitDirect answers 429 to direct requests while their address has its share of the places. It does not limit the front proxy's requests, nor those
@@ -97,7 +61,7 @@ func limitDirect(next http.Handler, places int, proxy *authenticatorfactory.Requ
 			next.ServeHTTP(w, r)
 			return
 		}
-		from := hostOf(r.RemoteAddr)
+		from := fairshare.HostOf(r.RemoteAddr)
 		if !served.Take(from) {
 			refuse(w, r, apierrors.NewTooManyRequests("too many direct requests at once from "+from+": send them through the Kubernetes API server, or fewer at a time", 1))
 			return

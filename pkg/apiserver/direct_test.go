@@ -106,13 +106,13 @@ func TestLimitConnections_MoreOfOneAddress_AreClosed(t *testing.T) {
 }
 
 func TestLimitConnections_OpenedTooFast_AreClosed(t *testing.T) {
-	listener := limitConnections(nil, maxConnections).(fairListener)
+	inTime := limitRate()
 	accepted := 0
 	for range 2 * connectionBurst {
-		if listener.inTime("10.0.0.1") {
+		if inTime("10.0.0.1") {
 			accepted++
 		}
 	}
 	assert.InDelta(t, connectionBurst, accepted, connectionRate)
-	assert.True(t, listener.inTime("10.0.0.2"))
+	assert.True(t, inTime("10.0.0.2"))
 }

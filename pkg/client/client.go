@@ -91,6 +91,7 @@ type AcquireOption func(*acquireOptions)
 type acquireOptions struct {
 	ports    []string
 	progress func(v1alpha1.SandboxAcquireStatus)
+	interval time.Duration
 }
 
 // WithPorts makes Acquire wait until each of these ports accepts a connection. Without it, one port of the sandbox is enough.
@@ -102,6 +103,16 @@ func WithPorts(names ...string) AcquireOption {
 // what it waits for. The server gives such an answer after up to v1alpha1.MaxWaitSeconds.
 func WithProgress(progress func(v1alpha1.SandboxAcquireStatus)) AcquireOption {
 	return func(o *acquireOptions) { o.progress = progress }
+}
+
+// WithProgressInterval makes the server answer after this time, in whole seconds, so that WithProgress hears sooner what the sandbox waits for.
+func WithProgressInterval(interval time.Duration) AcquireOption {
+	return func(o *acquireOptions) { o.interval = interval }
+}
+
+// pause is how long to wait after an answer that is not Bound. After each of many short waits, a full pause would delay the sandbox.
+func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Duration) time.Duration {
+	return time.Duration(s.RetryAfterSeconds)*time.Second - min(took, o.interval)
 }
 
 // Acquire finds or creates the sandbox that spec describes, and returns when it can be used. It sets spec.WaitSeconds itself. It returns
@@ -141,11 +152,12 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 		if err := call.declareIfNeeded(ctx); err != nil {
 			return nil, err
 		}
-		remaining := deadline.Sub(c.Clock.Now())
+		sent := c.Clock.Now()
+		remaining := deadline.Sub(sent)
 		if remaining <= 0 {
 			return nil, c.notReady(ctx, last, began)
 		}
-		answer, err := call.send(ctx, remaining)
+		answer, err := call.send(ctx, remaining, options.interval)
 		var pause time.Duration
 		switch {
 		case ctx.Err() != nil:
@@ -167,7 +179,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 			if options.progress != nil {
 				options.progress(s)
 			}
-			delay, pause, retry = callBackoff, time.Duration(s.RetryAfterSeconds)*time.Second, retryPolicy{}
+			delay, pause, retry = callBackoff, options.pause(s, c.Clock.Since(sent)), retryPolicy{}
 			log.V(2).Info("Sandbox is not Bound yet; calling again", "claim", klog.KRef(c.namespace, s.ClaimName), "phase", s.Phase, "reason", s.Reason)
 		case call.startOver(err):
 			log.V(2).Info("Asking for the sandbox's mount again", "err", err)

@@ -66,10 +66,14 @@ func (a *acquisition) declareIfNeeded(ctx context.Context) error {
 	return nil
 }
 
-// send makes one call.
-func (a *acquisition) send(ctx context.Context, remaining time.Duration) (*v1alpha1.SandboxAcquire, error) {
+// send makes one call, which waits no longer than interval, unless that is 0.
+func (a *acquisition) send(ctx context.Context, remaining, interval time.Duration) (*v1alpha1.SandboxAcquire, error) {
 	c, body := a.handle.client, &v1alpha1.SandboxAcquire{Spec: a.handle.spec}
 	waitSeconds, timeout := c.limitCall(remaining)
+	if interval > 0 {
+		waitSeconds, _ = c.limitCall(min(remaining, interval))
+	}
+
 	body.Spec.WaitSeconds, body.Spec.Declaration, body.Spec.MustExist = waitSeconds, a.declaration, body.Spec.MustExist || a.mustExist
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -29,11 +29,33 @@ type keepAlives struct {
 // Touch says that the sandbox is in use. It also withdraws a release. It returns a GoneError if the sandbox cannot be used any more. To an agent the
 // server answers 403 for a claim that does not exist, so a 403 is a GoneError too, unless the cluster's authorizer refuses all touches.
 func (s *Sandbox) Touch(ctx context.Context) error {
-	_, err := s.client.claims.Touch(ctx, s.Name, &v1alpha1.SandboxTouch{Spec: v1alpha1.SandboxTouchSpec{UID: s.UID}}, metav1.CreateOptions{})
-	if err != nil && !transient(err) && !authorizerRefused(err) && (apierrors.IsForbidden(err) || gone(err)) {
-		return &GoneError{Claim: s.Name, Err: err}
-	}
+	_, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{})
 	return err
+}
+
+// Renew is Touch for work that began earlier: it never withdraws a release, whoever asked for that. It returns when to call it again.
+func (s *Sandbox) Renew(ctx context.Context) (time.Duration, error) {
+	answer, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true})
+	return time.Duration(answer.RenewAfterSeconds) * time.Second, err
+}
+
+// PodAddresses is Renew, and returns where the sandbox's pod listens at this moment. It is for a program that may reach the sandboxes of several
+// tenants, who could point a Service at each other's pods. Ask again for each connection.
+func (s *Sandbox) PodAddresses(ctx context.Context) (map[string]string, error) {
+	answer, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true, FindPod: true})
+	return answer.PodAddresses, err
+}
+
+func (s *Sandbox) touch(ctx context.Context, spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
+	spec.UID = s.UID
+	answer, err := s.client.claims.Touch(ctx, s.Name, &v1alpha1.SandboxTouch{Spec: spec}, metav1.CreateOptions{})
+	if err == nil {
+		return answer.Status, nil
+	}
+	if !transient(err) && !authorizerRefused(err) && (apierrors.IsForbidden(err) || gone(err)) {
+		err = &GoneError{Claim: s.Name, Err: err}
+	}
+	return v1alpha1.SandboxTouchStatus{}, err
 }
 
 // KeepAlive touches the sandbox every interval. It returns nil when ctx ends or Release is called, and waits up to 15 seconds for a touch in flight

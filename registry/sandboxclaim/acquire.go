@@ -3,6 +3,7 @@ package sandboxclaim
 import (
 	"context"
 	"fmt"
+	"path"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -128,7 +129,9 @@ type plan struct {
 	wanted          mounts.Wanted
 	replacesSession string // empty if it names none, or once that session's claim was dealt with
 	mustExist       bool
-	waitSeconds     int32
+	resumeSession   bool
+
+	waitSeconds int32
 }
 
 // plan looks up what the handle names. It refuses all that can be refused without reading claims.
@@ -148,12 +151,14 @@ func (r *AcquireREST) plan(ctx context.Context, owner *omniav1alpha1.AgentRuntim
 	return &plan{
 		wanted:          wanted,
 		replacesSession: ptr.Deref(body.Spec.Declaration, sandbox.Declaration{}).ReplacesSession,
-		key:             key{runtime: owner.Name, session: body.Spec.SessionID, handle: body.Spec.Handle},
+		key:             key{runtime: owner.Name, session: body.Spec.SessionID, handle: declared.Name + "/" + path.Base(body.Spec.Handle)},
 		owner:           owner,
 		sandbox:         *declared,
 		requestedBy:     body.Spec.RequestedBy,
 		mustExist:       body.Spec.MustExist,
-		waitSeconds:     min(ptr.Deref(body.Spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
+		resumeSession:   body.Spec.ResumeSession,
+
+		waitSeconds: min(ptr.Deref(body.Spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
 	}, nil
 }
 
@@ -167,6 +172,11 @@ func (r *AcquireREST) declaredSandbox(ctx context.Context, owner *omniav1alpha1.
 	case err != nil:
 		return nil, fmt.Errorf("reading the ToolRegistry of AgentRuntime %s/%s: %w", owner.Namespace, owner.Name, err)
 	}
+	if name == v1alpha1.OnlySandbox {
+		if name, err = onlySandbox(registry); err != nil {
+			return nil, err
+		}
+	}
 	declared, found := registry.Sandbox(name)
 	if !found {
 		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "",
@@ -176,6 +186,18 @@ func (r *AcquireREST) declaredSandbox(ctx context.Context, owner *omniav1alpha1.
 		return nil, err
 	}
 	return &declared, nil
+}
+
+func onlySandbox(registry *omniav1alpha1.ToolRegistry) (string, error) {
+	var names []string
+	for _, declared := range registry.Spec.Sandboxes {
+		names = append(names, declared.Name)
+	}
+	if len(names) != 1 {
+		return "", refusal.New(v1alpha1.StatusReasonUnknownSandbox, "",
+			"ToolRegistry %s/%s declares the sandboxes %q: name one, or declare exactly one in its spec.sandboxes", registry.Namespace, registry.Name, names)
+	}
+	return names[0], nil
 }
 
 // servable refuses a declared sandbox that has an invalid field.

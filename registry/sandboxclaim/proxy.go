@@ -24,12 +24,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
-const (
-	// maxProxied is how many requests a replica forwards at once. Each WebSocket takes one of the 200 connections that kube-apiserver may have to it.
-	maxProxied = 128
-	// proxyTouchInterval is how often an open request touches its claim, unless the runtime's idle timeout is short.
-	proxyTouchInterval = 30 * time.Second
-)
+// maxProxied is how many requests a replica forwards at once. Each WebSocket takes one of the 200 connections that kube-apiserver may have to it.
+const maxProxied = 128
 
 // ProxyREST serves sandboxclaims/{name}/proxy/{port}/{path}, which leads to a port of the claim's sandbox.
 type ProxyREST struct {
@@ -68,10 +64,11 @@ func (r *ProxyREST) Connect(ctx context.Context, name string, options runtime.Ob
 	if err := checkPort(claim, port); err != nil {
 		return nil, err
 	}
-	if _, err := r.claims.use(ctx, claim, owner.IdleTimeout()); err != nil {
-		return nil, err
-	}
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if _, err := r.claims.touch(ctx, claim, owner.IdleTimeout(), request.Header.Get(v1alpha1.KeepReleaseHeader) == "true"); err != nil {
+			responder.Error(err)
+			return
+		}
 		if !r.open.Take(claim.Namespace) {
 			responder.Error(apierrors.NewTooManyRequests("too many requests to the sandboxes of this namespace are open: end some of them", retryAfterSeconds))
 			return
@@ -89,15 +86,23 @@ func (r *ProxyREST) Connect(ctx context.Context, name string, options runtime.Ob
 	}), nil
 }
 
-// checkPort refuses a claim that is not Bound, and a port that its class does not have.
-func checkPort(claim *sandbox.SandboxClaim, port string) error {
+func checkBound(claim *sandbox.SandboxClaim) error {
 	switch ready := v1alpha1.ReadyCondition(claim.Status.Conditions); {
 	case claim.Status.Phase == "":
 		return refusal.New(v1alpha1.StatusReasonNotBound, claim.Name, "claim %s has no sandbox yet; acquire it and wait", claim.Name)
 	case claim.Status.Phase != sandbox.PhaseBound:
 		return refusal.New(v1alpha1.StatusReasonNotBound, claim.Name, "claim %s is %s (%s): %s; acquire it and wait",
 			claim.Name, claim.Status.Phase, ready.Reason, ready.Message)
-	case claim.Status.Addresses[port] == "":
+	}
+	return nil
+}
+
+// checkPort refuses a claim that is not Bound, and a port that its class does not have.
+func checkPort(claim *sandbox.SandboxClaim, port string) error {
+	if err := checkBound(claim); err != nil {
+		return err
+	}
+	if claim.Status.Addresses[port] == "" {
 		return refusal.New(v1alpha1.StatusReasonUnknownPort, claim.Name, "class %s has the ports %s: put one of these names after proxy/ in the URL",
 			claim.Spec.ClassRef.Name, strings.Join(slices.Sorted(maps.Keys(claim.Status.Addresses)), ", "))
 	}
@@ -108,7 +113,7 @@ func checkPort(claim *sandbox.SandboxClaim, port string) error {
 func (r *ProxyREST) keepInUse(ctx context.Context, claim *sandbox.SandboxClaim, idleTimeout time.Duration) {
 	for {
 		select {
-		case <-r.claims.clock.After(max(min(proxyTouchInterval, idleTimeout/4), time.Second)):
+		case <-r.claims.clock.After(touchInterval(idleTimeout)):
 		case <-r.closing:
 			return
 		case <-ctx.Done():
@@ -118,8 +123,8 @@ func (r *ProxyREST) keepInUse(ctx context.Context, claim *sandbox.SandboxClaim, 
 		if err == nil {
 			err = r.callers.mayProxy(ctx, claim.Name)
 		}
-		if err == nil && current.Status.ReleaseAt == nil { // or a sandbox could outlive its release by an answer that never ends
-			_, err = r.claims.use(ctx, current, owner.IdleTimeout())
+		if err == nil {
+			_, err = r.claims.touch(ctx, current, owner.IdleTimeout(), true) // or a sandbox could outlive its release by an answer that never ends
 		}
 		if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
 			return
@@ -127,17 +132,25 @@ func (r *ProxyREST) keepInUse(ctx context.Context, claim *sandbox.SandboxClaim, 
 	}
 }
 
-// forward sends the request to the pod's own IP, and not to the claim's address. Every sandbox lets this server in, so whoever may write EndpointSlices
-// could otherwise lead it to the sandbox of another namespace.
-func (r *ProxyREST) forward(w http.ResponseWriter, request *http.Request, claim *sandbox.SandboxClaim, port, path string) error {
-	s, pod, err := r.pods(request.Context(), claim.Status.SandboxName)
+// addresses are the pod's own, and not the claim's. Every sandbox lets this server and the gateway in, so whoever may write EndpointSlices could
+// otherwise lead them to the sandbox of another namespace.
+func (find PodFinder) addresses(ctx context.Context, claim *sandbox.SandboxClaim) (*v1alpha1.Sandbox, map[string]string, error) {
+	s, pod, err := find(ctx, claim.Status.SandboxName)
 	if err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("finding the pod of claim %s: %w", claim.Name, err)
+		return nil, nil, fmt.Errorf("finding the pod of claim %s: %w", claim.Name, err)
 	}
 	if err != nil || !s.IsFor(versionedClaim(claim)) || !hostobjects.Serves(s, pod) {
-		return refusal.New(v1alpha1.StatusReasonNotBound, claim.Name, "the pod of claim %s is no longer ready; acquire it and wait", claim.Name)
+		return nil, nil, refusal.New(v1alpha1.StatusReasonNotBound, claim.Name, "the pod of claim %s is no longer ready; acquire it and wait", claim.Name)
 	}
-	err = portproxy.Forward(w, request, hostobjects.Addresses(s, pod.Status.PodIP)[port], path)
+	return s, hostobjects.Addresses(s, pod.Status.PodIP), nil
+}
+
+func (r *ProxyREST) forward(w http.ResponseWriter, request *http.Request, claim *sandbox.SandboxClaim, port, path string) error {
+	s, addresses, err := r.pods.addresses(request.Context(), claim)
+	if err != nil {
+		return err
+	}
+	err = portproxy.Forward(w, request, addresses[port], path)
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
 		err = fmt.Errorf("%w; check that a program listens there on all addresses: the readiness probe only tries %s", err, hostobjects.DescribeProbe(&s.Spec.Class))
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"testing"
 	"time"
 
@@ -81,6 +82,20 @@ func TestProxy_ForwardsAndTouches(t *testing.T) {
 	assert.True(t, p.get(p.name).Status.LastUsedAt.Time.Equal(p.clock.Now()))
 }
 
+func TestProxy_CancelsARelease_UnlessAskedToKeepIt(t *testing.T) {
+	p := newProxied(t)
+	_, err := p.release(p.agent(), anyClaim, ofSession("s"))
+	require.NoError(t, err)
+	for _, keep := range []bool{true, false} {
+		handler, err := p.Proxy.Connect(p.agent(), p.name, &sandbox.SandboxProxyOptions{Path: "/mcp"}, &errorResponder{})
+		require.NoError(t, err)
+		asked := httptest.NewRequest(http.MethodGet, "/", nil)
+		asked.Header.Set(v1alpha1.KeepReleaseHeader, strconv.FormatBool(keep))
+		handler.ServeHTTP(httptest.NewRecorder(), asked)
+		assert.Equal(t, keep, p.get(p.name).Status.ReleaseAt != nil)
+	}
+}
+
 func TestProxyRefusals(t *testing.T) {
 	asIs := func(proxied) {}
 	for name, tt := range map[string]struct {
@@ -129,7 +144,7 @@ func TestProxy_AnOpenRequest_KeepsItsClaim_AndEndsWith(t *testing.T) {
 				ended <- err
 			}()
 			timePassesUntil := func(done func() bool) {
-				require.Eventually(t, func() bool { p.clock.Step(proxyTouchInterval); return done() }, patience, time.Millisecond)
+				require.Eventually(t, func() bool { p.clock.Step(30 * time.Second); return done() }, patience, time.Millisecond)
 			}
 			timePassesUntil(func() bool { return p.get(p.name).Status.LastUsedAt.After(began.Add(time.Hour)) })
 			assert.Empty(t, ended)
@@ -145,7 +160,7 @@ func TestProxy_AnOpenRequest_WithdrawsNoRelease(t *testing.T) {
 	go p.Proxy.keepInUse(p.agent(), claim, time.Hour)
 	for range 3 {
 		require.Eventually(t, p.clock.HasWaiters, patience, time.Millisecond)
-		p.clock.Step(proxyTouchInterval)
+		p.clock.Step(30 * time.Second)
 	}
 	assert.NotNil(t, p.get(p.name).Status.ReleaseAt)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"path"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -66,7 +68,7 @@ func (r *ReleaseREST) Create(ctx context.Context, name string, obj runtime.Objec
 	for i := range claims {
 		var done *sandbox.ReleasedClaim
 		if body.Spec.Cancel {
-			done, err = r.cancel(ctx, &claims[i], dryRun)
+			done, err = r.claims.cancelRelease(ctx, &claims[i], dryRun)
 		} else {
 			done, err = r.release(ctx, &claims[i], owner, dryRun)
 		}
@@ -93,7 +95,7 @@ func (r *ReleaseREST) find(ctx context.Context, name string, body *sandbox.Sandb
 		if err != nil {
 			return nil, nil, err
 		}
-		return claims.Items, owner, nil
+		return slices.DeleteFunc(claims.Items, func(c sandbox.SandboxClaim) bool { return !hasHandle(&c, body.Spec.Handle) }), owner, nil
 	}
 	claim, owner, err := namedClaim(ctx, r.claims, r.callers, name, body.Spec.UID)
 	if apierrors.IsNotFound(err) {
@@ -103,6 +105,11 @@ func (r *ReleaseREST) find(ctx context.Context, name string, body *sandbox.Sandb
 		return nil, nil, err
 	}
 	return []sandbox.SandboxClaim{*claim}, owner, nil
+}
+
+// hasHandle says whether the handle of a release, which may be empty, includes the claim.
+func hasHandle(claim *sandbox.SandboxClaim, handle string) bool {
+	return handle == "" || handle == claim.Spec.Handle || handle == v1alpha1.OnlySandbox+"/"+path.Base(claim.Spec.Handle)
 }
 
 func namesOf(claims []sandbox.SandboxClaim) string {
@@ -166,11 +173,11 @@ func (r *ReleaseREST) carryOut(ctx context.Context, claim *sandbox.SandboxClaim,
 	return nil
 }
 
-// cancel cancels a scheduled release of a claim. It gives nil if the claim has ended.
-func (r *ReleaseREST) cancel(ctx context.Context, claim *sandbox.SandboxClaim, dryRun bool) (*sandbox.ReleasedClaim, error) {
+// cancelRelease cancels a scheduled release of a claim. It gives nil if the claim has ended.
+func (c *claims) cancelRelease(ctx context.Context, claim *sandbox.SandboxClaim, dryRun bool) (*sandbox.ReleasedClaim, error) {
 	err := usable(claim)
 	if err == nil && claim.Status.ReleaseAt != nil && !dryRun {
-		_, err = r.claims.use(ctx, claim, math.MaxInt64) // with this idle timeout, it writes only if there still is a release to cancel
+		_, err = c.use(ctx, claim, math.MaxInt64) // with this idle timeout, it writes only if there still is a release to cancel
 	}
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):

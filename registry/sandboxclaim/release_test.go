@@ -305,13 +305,13 @@ func TestReleaseWithdrawnMeanwhile(t *testing.T) {
 	read := w.set(name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = at(w.clock.Now().Add(time.Minute)) })
 	used := w.set(name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = nil })
 	w.clock.Step(time.Minute)
-	got, err := w.Release.cancel(w.agent(), read, false)
+	got, err := w.writes.cancelRelease(w.agent(), read, false)
 	require.NoError(t, err)
 	assert.Equal(t, &sandbox.ReleasedClaim{Name: name, UID: read.UID}, got)
 	assert.Equal(t, used.ResourceVersion, w.get(name).ResourceVersion)
 
 	require.NoError(t, w.writes.delete(w.agent(), used))
-	got, err = w.Release.cancel(w.agent(), read, false)
+	got, err = w.writes.cancelRelease(w.agent(), read, false)
 	require.NoError(t, err)
 	assert.Nil(t, got)
 }

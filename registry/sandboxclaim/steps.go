@@ -132,6 +132,9 @@ const maxSteps = 20
 func (a *acquisition) step(ctx context.Context) (*sandbox.SandboxClaim, bool, error) {
 	for steps := 1; ctx.Err() == nil; steps++ {
 		claim, err := a.find(ctx)
+		if claim != nil && claim.Status.ReleaseAt != nil && a.seen == "" {
+			err = a.resume(ctx, claim)
+		}
 		if err != nil {
 			return nil, false, err
 		}
@@ -305,7 +308,7 @@ func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) 
 		return nil, err
 	}
 	a.created, a.seen, a.recorded, a.recreated = claim.UID, claim.UID, claim.UID, a.recreated || facts.Vanished
-	return claim, nil
+	return claim, a.resume(ctx, claim)
 }
 
 func (a *acquisition) newClaim(namespace string) *sandbox.SandboxClaim {

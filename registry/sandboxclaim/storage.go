@@ -117,7 +117,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, keys: cfg.Keys,
 		},
 		Sync:    cfg.Workspaces.Versions.Action(syncing{writes, callers, cfg.Workspaces}.source),
-		Touch:   &TouchREST{claims: writes, callers: callers},
+		Touch:   &TouchREST{claims: writes, callers: callers, pods: cfg.Pods, finding: fairshare.New[string](maxFinding)},
 		Release: &ReleaseREST{claims: writes, callers: callers, clock: cfg.Clock},
 		Proxy:   &ProxyREST{claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing},
 		Waiters: waiters,

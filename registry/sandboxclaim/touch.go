@@ -17,14 +17,20 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
+
+// maxFinding is how many touches of a replica may ask the host cluster for a pod at once.
+const maxFinding = 256
 
 // TouchREST serves sandboxclaims/{name}/touch, which says that a sandbox is in use.
 type TouchREST struct {
 	claims  *claims
 	callers *callers
+	pods    PodFinder
+	finding *fairshare.Limit[string] // by namespace
 }
 
 var _ rest.NamedCreater = &TouchREST{}
@@ -54,15 +60,39 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 		return nil, err
 	}
 	if !dryrun.IsDryRun(options.DryRun) {
-		if claim, err = r.claims.use(ctx, claim, owner.IdleTimeout()); err != nil {
+		if claim, err = r.claims.touch(ctx, claim, owner.IdleTimeout(), body.Spec.KeepRelease); err != nil {
 			return nil, err
 		}
 	} else if err := usable(claim); err != nil {
 		return nil, err
 	}
 	body.Status = sandbox.SandboxTouchStatus{ClaimUID: claim.UID, Phase: claim.Status.Phase, LastUsedAt: claim.Status.LastUsedAt}
+	body.Status.RenewAfterSeconds = int32(touchInterval(owner.IdleTimeout()) / time.Second)
+	if body.Spec.FindPod {
+		if body.Status.PodAddresses, err = r.podAddresses(ctx, claim); err != nil {
+			return nil, err
+		}
+	}
+
 	body.ManagedFields = nil
 	return body, nil
+}
+
+func (r *TouchREST) podAddresses(ctx context.Context, claim *sandbox.SandboxClaim) (map[string]string, error) {
+	if err := checkBound(claim); err != nil {
+		return nil, err
+	}
+	if !r.finding.Take(claim.Namespace) {
+		return nil, apierrors.NewTooManyRequests("too many touches of this namespace ask for a pod: try again", retryAfterSeconds)
+	}
+	defer r.finding.Return(claim.Namespace)
+	_, addresses, err := r.pods.addresses(ctx, claim)
+	return addresses, err
+}
+
+// touchInterval is how often long work touches its claim.
+func touchInterval(idleTimeout time.Duration) time.Duration {
+	return max(min(30*time.Second, idleTimeout/4), time.Second)
 }
 
 // claimToUse is namedClaim for a claim whose AgentRuntime must still exist.
@@ -121,11 +151,20 @@ func usable(claim *sandbox.SandboxClaim) error {
 
 // use records that the claim is in use, unless that was recorded a short while ago. It renews lastUsedAt and cancels a scheduled release.
 func (c *claims) use(ctx context.Context, claim *sandbox.SandboxClaim, idleTimeout time.Duration) (*sandbox.SandboxClaim, error) {
+	return c.touch(ctx, claim, idleTimeout, false)
+}
+
+// touch is use, but with keepRelease it leaves a released claim as it is.
+func (c *claims) touch(ctx context.Context, claim *sandbox.SandboxClaim, idleTimeout time.Duration, keepRelease bool) (*sandbox.SandboxClaim, error) {
+
 	if err := usable(claim); err != nil {
 		return nil, err
 	}
 	now := c.clock.Now()
-	if !lifecycle.UseIsWritten(claim.Status.LastUsedAt, claim.Status.ReleaseAt, idleTimeout, now) {
+	due := func(s *sandbox.SandboxClaimStatus) bool {
+		return (s.ReleaseAt == nil || !keepRelease) && lifecycle.UseIsWritten(s.LastUsedAt, s.ReleaseAt, idleTimeout, now)
+	}
+	if !due(&claim.Status) {
 		return claim, nil
 	}
 	cancelled := false
@@ -133,8 +172,8 @@ func (c *claims) use(ctx context.Context, claim *sandbox.SandboxClaim, idleTimeo
 		if err := usable(fresh); err != nil {
 			return false, err
 		}
-		cancelled = fresh.Status.ReleaseAt != nil
-		if !lifecycle.UseIsWritten(fresh.Status.LastUsedAt, fresh.Status.ReleaseAt, idleTimeout, now) {
+		cancelled = fresh.Status.ReleaseAt != nil && !keepRelease
+		if !due(&fresh.Status) {
 			return false, nil
 		}
 		c.markUsed(fresh)

@@ -1,14 +1,16 @@
 package integration
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -102,44 +104,42 @@ func TestRelease_GraceOver_TheClaimGoesWithItsObjects(t *testing.T) {
 }
 
 // A touch that the server carries out after the release would withdraw it.
-func TestRelease_WhileKeepAliveTouches_StaysScheduled(t *testing.T) {
-	const sandboxes = 50
-	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(sandboxes) })
-	var agents sync.WaitGroup
-	for i := range sandboxes {
-		call := s.wait(fmt.Sprintf("s%d", i))
-		agents.Go(func() {
-			<-call.done
-			if !assert.NoError(t, call.err) {
-				return
+// releasesHold plays 1,000 rounds, each of which uses a session's sandbox and releases it meanwhile. Afterwards its claim must be released.
+func (s *small) releasesHold(round func(session string) error) {
+	const sessions, rounds = 10, 100
+	var agents errgroup.Group
+	for i := range sessions {
+		session := fmt.Sprintf("s%d", i)
+		claim := s.Claim(s.t, s.namespace, s.ask(session), framework.Bound)
+		agents.Go(func() error {
+			for range rounds {
+				if err := round(session); err != nil {
+					return err
+				}
+				now, err := s.Sandbox.SandboxV1alpha1().SandboxClaims(s.namespace).Get(s.t.Context(), claim.Name, metav1.GetOptions{})
+				if err != nil || now.Status.ReleaseAt == nil {
+					return cmp.Or(err, fmt.Errorf("the release of claim %s was withdrawn", claim.Name))
+				}
 			}
-			using, cancel := context.WithTimeout(t.Context(), framework.Shortly)
-			defer cancel()
-			kept := make(chan error, 1)
-			go func() { kept <- call.sandbox.KeepAlive(using, time.Millisecond) }()
-			assert.NoError(t, call.sandbox.Touch(t.Context()), "KeepAlive touches meanwhile")
-			assert.NoError(t, call.sandbox.Release(t.Context()))
-			assert.NoError(t, <-kept)
-			assert.NoError(t, using.Err(), "the release ends KeepAlive")
+			return nil
 		})
 	}
-	agents.Wait()
+	require.NoError(s.t, agents.Wait())
+}
 
-	released := func(seen framework.Sighting) bool { return seen.Gone || seen.Claim.Status.ReleaseAt != nil }
-	s.history.Wait(t, framework.Shortly, "every claim is released", func(h *framework.History) bool {
-		count := 0
-		for _, seen := range h.Now() {
-			if released(seen) {
-				count++
-			}
+func TestRelease_WhileKeepAliveTouches_StaysScheduled(t *testing.T) {
+	s := newSmall(t, onFakeNodes, func(r *framework.RuntimeWrapper) { r.MaxConcurrent(10) })
+	s.releasesHold(func(session string) error {
+		using, cancel := context.WithTimeout(t.Context(), framework.Shortly)
+		defer cancel()
+		sandbox, err := s.helper().Acquire(using, framework.MakeAcquire(smallName, session, handle).Spec)
+		if err != nil {
+			return err
 		}
-		return count == sandboxes
+		kept := make(chan error, 1)
+		go func() { kept <- sandbox.KeepAlive(using, time.Millisecond) }()
+		return errors.Join(sandbox.Touch(using), sandbox.Release(using), <-kept, using.Err()) // KeepAlive touches during Touch, and Release ends it.
 	})
-	before := map[string]bool{}
-	for _, seen := range s.history.All() {
-		assert.False(t, before[seen.Claim.Name] && !released(seen), "claim %s: its release was withdrawn", seen.Claim.Name)
-		before[seen.Claim.Name] = released(seen)
-	}
 }
 
 func TestRelease_NeverBound_DeletedAtOnce(t *testing.T) {

@@ -11,6 +11,19 @@ const AnyClaim = "-"
 // DelegationHeader is the header of an acquire with the token that names the user for whom a mount is declared.
 const DelegationHeader = "X-Omnia-Delegation"
 
+// KeepReleaseHeader, if it is true, keeps a request for the subresource proxy from cancelling a release.
+const KeepReleaseHeader = "X-Omnia-Keep-Release"
+
+// OnlySandbox stands in the handle of an acquire for the sandbox of a ToolRegistry that declares no other.
+const OnlySandbox = "-"
+
+const (
+	// CallerTokenHeader is the header of an acquire, a touch or a release with the token of the caller for whom the gateway asks.
+	CallerTokenHeader = "X-Omnia-Caller-Token"
+	// GatewayAudience is the audience that such a token must have.
+	GatewayAudience = "sandbox-gateway"
+)
+
 const (
 	// MaxWaitSeconds is the limit and the default of waitSeconds. Kubernetes ends a create after 34 seconds.
 	MaxWaitSeconds = 25
@@ -42,11 +55,16 @@ type SandboxAcquireSpec struct {
 	AgentRuntime string `json:"agentRuntime"`
 	// sessionID is the session that the sandbox is for: a label value of 1 to 63 characters.
 	SessionID string `json:"sessionID"`
-	// handle is <sandbox>/<instance>; the sandbox is one of the ToolRegistry's spec.sandboxes.
+	// handle is <sandbox>/<instance>; the sandbox is one of the ToolRegistry's spec.sandboxes, or - if there is only one.
 	Handle string `json:"handle"`
 	// mustExist refuses the call with SandboxEnded if there is no claim, instead of creating one.
 	// +optional
 	MustExist bool `json:"mustExist,omitempty"`
+	// resumeSession cancels the release of all claims of the session, and not only of this one. It does so if this claim is released, or if it
+	// is new and all others are.
+	// +optional
+	ResumeSession bool `json:"resumeSession,omitempty"`
+
 	// declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header
 	// X-Omnia-Delegation names.
 	// +optional
@@ -134,6 +152,12 @@ type SandboxTouchSpec struct {
 	// uid, if set, must be the claim's UID, because a later claim of the same handle has the same name.
 	// +optional
 	UID types.UID `json:"uid,omitempty"`
+	// keepRelease leaves a released claim as it is. Set it for work that began before the release may have been asked for.
+	// +optional
+	KeepRelease bool `json:"keepRelease,omitempty"`
+	// findPod asks for status.podAddresses. The touch is refused with NotBound if the claim has no ready pod.
+	// +optional
+	FindPod bool `json:"findPod,omitempty"`
 }
 
 // SandboxTouchStatus is a touch's answer.
@@ -147,6 +171,12 @@ type SandboxTouchStatus struct {
 	// lastUsedAt is the claim's lastUsedAt, which is written at most once per half the idle timeout.
 	// +optional
 	LastUsedAt *metav1.MicroTime `json:"lastUsedAt,omitempty"`
+	// renewAfterSeconds is when to touch again while the sandbox stays in use.
+	// +optional
+	RenewAfterSeconds int32 `json:"renewAfterSeconds,omitempty"`
+	// podAddresses has the pod's own host:port for each port, if findPod is set. Dial at once and do not keep them: another pod may get the IP.
+	// +optional
+	PodAddresses map[string]string `json:"podAddresses,omitempty"`
 }
 
 // +k8s:validation-gen=false
@@ -176,6 +206,10 @@ type SandboxReleaseSpec struct {
 	// sessionID, with agentRuntime, says whose claims are released; only with - in the URL.
 	// +optional
 	SessionID string `json:"sessionID,omitempty"`
+	// handle, if set, leaves out the session's other claims; only with - in the URL. With - as its sandbox, it is this instance of every sandbox.
+	// +optional
+	Handle string `json:"handle,omitempty"`
+
 	// uid, if set, must be the claim's UID; only with a claim's name in the URL.
 	// +optional
 	UID types.UID `json:"uid,omitempty"`

@@ -1783,6 +1783,13 @@ func (in *SandboxTouchStatus) DeepCopyInto(out *SandboxTouchStatus) {
 		in, out := &in.LastUsedAt, &out.LastUsedAt
 		*out = (*in).DeepCopy()
 	}
+	if in.PodAddresses != nil {
+		in, out := &in.PodAddresses, &out.PodAddresses
+		*out = make(map[string]string, len(*in))
+		for key, val := range *in {
+			(*out)[key] = val
+		}
+	}
 	return
 }
 

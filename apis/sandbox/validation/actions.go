@@ -2,11 +2,14 @@ package validation
 
 import (
 	"slices"
+	"strings"
 	"unicode/utf8"
 
+	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
 // The bodies of acquire, touch and release are not stored, so no +k8s tag checks these limits.
@@ -22,7 +25,7 @@ func ValidateSandboxAcquire(acquire *sandbox.SandboxAcquire) field.ErrorList {
 	if spec.Handle == "" {
 		errs = append(errs, field.Required(at.Child("handle"), "name the sandbox and its instance, for example shell/default"))
 	} else {
-		errs = append(errs, validateHandle(spec.Handle, at.Child("handle"))...)
+		errs = append(errs, validateAskedHandle(spec.Handle, at.Child("handle"))...)
 	}
 	if spec.Declaration != nil {
 		errs = append(errs, validateDeclaration(spec, at.Child("declaration"))...)
@@ -31,6 +34,17 @@ func ValidateSandboxAcquire(acquire *sandbox.SandboxAcquire) field.ErrorList {
 		errs = append(errs, validateRequestedBy(by, at.Child("requestedBy"))...)
 	}
 	return append(errs, validateWait(spec.WaitSeconds, at.Child("waitSeconds"))...)
+}
+
+// validateAskedHandle is validateHandle, but that the sandbox may be OnlySandbox.
+func validateAskedHandle(handle string, at *field.Path) field.ErrorList {
+	if instance, ok := strings.CutPrefix(handle, v1alpha1.OnlySandbox+"/"); ok {
+		if msgs := utilvalidation.IsDNS1123Label(instance); len(msgs) > 0 {
+			return field.ErrorList{field.Invalid(at, handle, "the instance must be a DNS label: "+strings.Join(msgs, "; "))}
+		}
+		return nil
+	}
+	return validateHandle(handle, at)
 }
 
 func validateWait(seconds *int32, at *field.Path) field.ErrorList {
@@ -69,6 +83,9 @@ func ValidateSandboxRelease(release *sandbox.SandboxRelease, anyClaim bool) fiel
 	if anyClaim {
 		errs := validateRuntimeName(spec.AgentRuntime, at.Child("agentRuntime"))
 		errs = append(errs, validateSessionID(spec.SessionID, at.Child("sessionID"))...)
+		if spec.Handle != "" {
+			errs = append(errs, validateAskedHandle(spec.Handle, at.Child("handle"))...)
+		}
 		if spec.UID != "" {
 			errs = append(errs, field.Forbidden(at.Child("uid"), "is for the release of one claim: put the claim's name in the URL instead of -"))
 		}
@@ -81,6 +98,9 @@ func ValidateSandboxRelease(release *sandbox.SandboxRelease, anyClaim bool) fiel
 	}
 	if spec.SessionID != "" {
 		errs = append(errs, field.Forbidden(at.Child("sessionID"), session))
+	}
+	if spec.Handle != "" {
+		errs = append(errs, field.Forbidden(at.Child("handle"), session))
 	}
 	return errs
 }

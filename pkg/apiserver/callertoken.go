@@ -1,0 +1,47 @@
+package apiserver
+
+import (
+	"net/http"
+	"slices"
+
+	"k8s.io/apiserver/pkg/audit"
+	"k8s.io/apiserver/pkg/authentication/authenticator"
+	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/endpoints/request"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+const (
+	// auditVia is the audit annotation that names who sent a caller's token.
+	auditVia = "sandbox.omnia/via"
+	// maxCallerToken is far more than a token needs.
+	maxCallerToken = 16 << 10
+)
+
+// withCallerToken makes the user of CallerTokenHeader the caller of an acquire, a touch or a release. So the gateway can act for a caller only while it
+// holds a valid token of that caller. With any other token the request is refused: it never falls back to the sender's own rights.
+func withCallerToken(ordinary authenticator.Request, tokens authenticator.Token) authenticator.Request {
+	return authenticator.RequestFunc(func(r *http.Request) (*authenticator.Response, bool, error) {
+		given := r.Header.Values(v1alpha1.CallerTokenHeader)
+		r.Header.Del(v1alpha1.CallerTokenHeader)
+		sender, ok, err := ordinary.AuthenticateRequest(r)
+		if err != nil || !ok || len(given) == 0 || !takesCallerToken(r) {
+			return sender, ok, err
+		}
+		audit.AddAuditAnnotation(r.Context(), auditVia, sender.User.GetName())
+		if sender.User.GetName() == user.Anonymous || len(given) > 1 || given[0] == "" || len(given[0]) > maxCallerToken {
+			return nil, false, nil
+		}
+		caller, ok, err := tokens.AuthenticateToken(r.Context(), given[0])
+		if err != nil || !ok {
+			return nil, false, err
+		}
+		return &authenticator.Response{User: caller.User, Audiences: sender.Audiences}, true, nil
+	})
+}
+
+func takesCallerToken(r *http.Request) bool {
+	info, ok := request.RequestInfoFrom(r.Context())
+	return ok && isOf(info, "sandboxclaims") && slices.Contains([]string{"acquire", "touch", "release"}, info.Subresource)
+}

@@ -1,0 +1,54 @@
+package sandboxclaim
+
+import (
+	"context"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+)
+
+// resume cancels the release of the session's other claims, if the call asks for that and the conversation's end was reported. own is released, or
+// new: a call that is refused a new claim must not keep those whose places it needs.
+func (a *acquisition) resume(ctx context.Context, own *sandbox.SandboxClaim) error {
+	if !a.resumeSession || a.dryRun || a.recreated { // a call that creates its claim again began before the release
+		return nil
+	}
+	others, err := a.otherClaims(ctx)
+	if err != nil {
+		return err
+	}
+	if inUse(own) && slices.ContainsFunc(others, inUse) {
+		return nil
+	}
+	for _, other := range others {
+		if _, err := a.claims.cancelRelease(ctx, other, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func inUse(claim *sandbox.SandboxClaim) bool {
+	return claim.Status.ReleaseAt == nil && usable(claim) == nil
+}
+
+// otherClaims reads the session's other claims. The cache says which there are, so that a new session costs no read of etcd.
+func (a *acquisition) otherClaims(ctx context.Context) ([]*sandbox.SandboxClaim, error) {
+	cached, err := a.claims.bySession(ctx, a.key.runtime, a.key.session, fromCache)
+	if err != nil {
+		return nil, err
+	}
+	var others []*sandbox.SandboxClaim
+	for i := range cached.Items {
+		switch other, err := a.claims.get(ctx, cached.Items[i].Name); {
+		case apierrors.IsNotFound(err):
+		case err != nil:
+			return nil, err
+		case other.UID == cached.Items[i].UID && other.Name != a.name:
+			others = append(others, other)
+		}
+	}
+	return others, nil
+}
