@@ -15,6 +15,8 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
 )
 
 func TestRunCommand(t *testing.T) {
@@ -116,7 +118,7 @@ func TestRunCommand_CancelledByNotification_KillsOnlyThatClients(t *testing.T) {
 	begin := func(line string) (*http.Response, http.Header) {
 		_, _, answered := s.post(`{"jsonrpc":"2.0","id":0,"method":"initialize","params":{"protocolVersion":"2025-06-18"}}`, nil)
 		body, header := plainCall("2025-06-18", line)
-		header.Set(sessionHeader, answered.Get(sessionHeader))
+		header.Set(stateless.SessionHeader, answered.Get(stateless.SessionHeader))
 		return s.open(body, header), header
 	}
 	ended := s.watchFamily()

@@ -1,11 +1,7 @@
 package toolserver
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/json"
 	"io"
 	"net/http"
 	"sync"
@@ -15,7 +11,6 @@ import (
 )
 
 const (
-	sessionHeader = "Mcp-Session-Id"
 	// largeSize is the size from which a message waits for its turn.
 	largeSize = 64 << 10
 	// maxTurn ends the turn of a slow client or a long command, so that it does not hold up the others.
@@ -30,9 +25,6 @@ type request struct {
 }
 
 type requestContextKey struct{}
-
-// requestKey names a request as notifications/cancelled does.
-type requestKey struct{ session, id string }
 
 // awaitTurn has large messages handled one at a time. The SDK copies each many times, so a few at once would fill a small container.
 func (r *request) awaitTurn(size int) {
@@ -62,41 +54,10 @@ func (s *server) admit(next http.Handler) http.Handler {
 			http.Error(w, err.Error()+": send at most 4 MiB, and write a larger file in pieces with append", http.StatusRequestEntityTooLarge)
 			return
 		}
-		ctx, cancel := context.WithCancel(r.Context())
-		defer cancel()
-		defer s.trackCancellation(w.Header(), r.Header.Get(sessionHeader), body, cancel)()
-		inFlight := &request{ctx: ctx, largeMessage: s.largeMessage}
+		r, done := s.requests.Begin(w, r, body)
+		defer done()
+		inFlight := &request{ctx: r.Context(), largeMessage: s.largeMessage}
 		inFlight.awaitTurn(len(body))
-
-		r = r.Clone(context.WithValue(ctx, requestContextKey{}, inFlight))
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		// A call by curl or wget needs no headers.
-		r.Header.Set("Content-Type", "application/json")
-		r.Header.Set("Accept", cmp.Or(r.Header.Get("Accept"), "*/*"))
-		next.ServeHTTP(w, r)
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestContextKey{}, inFlight)))
 	})
-}
-
-// trackCancellation serves clients of the revisions before 2026-07-28, which may cancel by a second request without hanging up. A stateless
-// SDK server ignores that. The session ID only tells one client's request IDs from another's, so it stays good after a restart.
-func (s *server) trackCancellation(answer http.Header, session string, body []byte, cancel context.CancelFunc) (forget func()) {
-	var message struct {
-		ID     json.RawMessage
-		Method string
-		Params struct{ RequestID json.RawMessage }
-	}
-	_ = json.Unmarshal(body, &message) // The SDK tells the client what is malformed.
-	switch {
-	case message.Method == "initialize":
-		answer.Set(sessionHeader, rand.Text())
-	case message.Method == "notifications/cancelled":
-		if other, ok := s.cancels.Load(requestKey{session, string(message.Params.RequestID)}); ok {
-			other.(context.CancelFunc)()
-		}
-	case message.Method == "tools/call" && session != "":
-		key := requestKey{session, string(message.ID)}
-		s.cancels.Store(key, cancel)
-		return func() { s.cancels.Delete(key) }
-	}
-	return func() {}
 }

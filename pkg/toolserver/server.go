@@ -14,11 +14,11 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"sync"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
@@ -37,8 +37,7 @@ type server struct {
 	env     []string
 	// calls holds a token for each running call, and largeMessage one for the request whose turn it is.
 	calls, largeMessage chan struct{}
-	// cancels has the context.CancelFunc of requests in flight, by requestKey.
-	cancels sync.Map
+	requests            stateless.Requests
 }
 
 // Run serves /mcp and /healthz on addr until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
