@@ -53,12 +53,16 @@ generate: ## Generate all that is made from the types
 
 .PHONY: test
 test: ABUSE_DURATION = 20s
-test: verify unit integration property e2e test-isolation test-abuse test-chaos ## Pass every test
+test: verify unit test-clients integration property e2e test-isolation test-abuse test-chaos ## Pass every test
 
 .PHONY: unit
 unit: ## Test the packages, each for itself
 	go test ./... ./hack/... ./test/bench/... ./test/framework/... ./test/images/... ./test/judge/... ./test/measure/... ./test/meter/... ./test/report/... ./test/soak/...
 	GOWORK=off go -C hack/release test -timeout 20m ./...
+
+.PHONY: test-clients
+test-clients: ## Test the Python and TypeScript packages against the tool server
+	clients/test/run.sh
 
 FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxSync FuzzValidateSandboxClass FuzzValidateSandboxClaim
 .PHONY: fuzz

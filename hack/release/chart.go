@@ -17,7 +17,8 @@ var chartSource embed.FS
 // writeChart packs the chart's source together with the given files.
 func (r *release) writeChart(images map[string]string, files []file) error {
 	version := strings.TrimPrefix(r.version, "v")
-	marks := strings.NewReplacer("@VERSION@", version, "@SERVER_IMAGE@", images[server], "@TOOLS_IMAGE@", images[tools], "@EGRESS_IMAGE@", images[egress])
+	marks := strings.NewReplacer("@VERSION@", version,
+		"@SERVER_IMAGE@", images[server], "@TOOLS_IMAGE@", images[tools], "@EGRESS_IMAGE@", images[egress], "@GATEWAY_IMAGE@", images[gateway])
 	err := fs.WalkDir(chartSource, "chart", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err

@@ -23,6 +23,9 @@ const (
 	embeddedPod      = embedded + "template.spec."
 	ha               = "Deployment/sandbox-system/sandbox-apiserver.spec."
 	haPod            = ha + "template.spec."
+	gatewaySpec      = "Deployment/sandbox-system/sandbox-gateway.spec."
+	gatewayPod       = gatewaySpec + "template.spec."
+	gatewayContainer = gatewayPod + "containers.gateway."
 	toolsAnnotation  = embedded + "template.metadata.annotations.sandbox.omnia/tools-image"
 	egressAnnotation = embedded + "template.metadata.annotations.sandbox.omnia/egress-image"
 	podSecurity      = "Namespace/sandbox-system.metadata.labels.pod-security.kubernetes.io/enforce"
@@ -117,6 +120,17 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 			embedded + "volumeClaimTemplates.0.spec.storageClassName":           "fast",
 			embedded + "volumeClaimTemplates.0.spec.resources.requests.storage": "9Gi",
 		},
+		"images.gateway=d:4,gateway.replicas=3,gateway.extraArgs={--wait=9s}": {
+			gatewayContainer + "image": "d:4", gatewaySpec + "replicas": "3", gatewayContainer + "args.--wait": "9s",
+		},
+		"gateway.tlsSecret=mine": {
+			gatewayContainer + "args.--tls-cert-file":       "/tls/tls.crt",
+			gatewayContainer + "args.--tls-key-file":        "/tls/tls.key",
+			gatewayContainer + "volumeMounts.tls.name":      "tls",
+			gatewayContainer + "volumeMounts.tls.mountPath": "/tls",
+			gatewayPod + "volumes.tls.name":                 "tls",
+			gatewayPod + "volumes.tls.secret.secretName":    "mine",
+		},
 		"securePort=443": {
 			embeddedPod + "containers.server.args.--secure-port":         "443",
 			embeddedPod + "containers.server.ports.https.containerPort":  "443",
@@ -158,7 +172,7 @@ func TestChart_MountRoles_GiveTheFlag_EvenIfThereAreNone(t *testing.T) {
 	}
 }
 
-func TestChart_AcquireForServiceAccountsOff_OnlyThatComponentIsMissing(t *testing.T) {
+func TestChart_ComponentsOff_OnlyTheyAreMissing(t *testing.T) {
 	dist := packed(t, "")
 	for overlay, values := range map[string]string{"embedded": "", "ha": ",etcd.external=true"} {
 		want, err := kustomize("../../manifests/overlays/" + overlay)
@@ -166,7 +180,7 @@ func TestChart_AcquireForServiceAccountsOff_OnlyThatComponentIsMissing(t *testin
 		args := "--set images.server=sandbox-apiserver,images.tools=sandbox-tools,images.egress=sandbox-egress" + values
 		assert.Contains(t, objects(t, render(t, dist, args)), "ClusterRoleBinding/omnia-sandboxes:acquire")
 		assert.NotContains(t, objects(t, render(t, dist, args+",egressInAllNamespaces=false")), "ClusterRoleBinding/omnia-sandboxes:egress")
-		assert.Equal(t, objects(t, string(want)), objects(t, render(t, dist, args+",acquireForServiceAccounts=false")))
+		assert.Equal(t, objects(t, string(want)), objects(t, render(t, dist, args+",acquireForServiceAccounts=false,gateway.enabled=false")))
 	}
 }
 
@@ -212,6 +226,10 @@ func TestChart_SenselessValues_Refused(t *testing.T) {
 		"--set images.tools=":                       "'/images/tools'",
 		"--set hostnetwork=true":                    "'hostnetwork' not allowed",
 		"--set-string crds=false":                   "want boolean",
+
+		"--set gateway.replicas=0":                   "'/gateway/replicas': minimum",
+		"--set gateway.extraArgs={--tls-key-file=x}": "use the value gateway.tlsSecret",
+		"--set gateway.extraArgs={--addr=:1}":        "the gateway's ports are fixed",
 
 		"--set extraArgs={--sandbox-mount-roles=x}":                              "use the value mountRoles",
 		`--set-json mountRoles=[{"name":"a"}]`:                                   "missing property 'path'",

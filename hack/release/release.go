@@ -14,13 +14,14 @@ const (
 	module = "github.com/altairalabs/omnia-sandboxes"
 
 	// The programs, as their folders in cmd are named. The manifests use the same names for the images.
-	server = "sandbox-apiserver"
-	tools  = "sandbox-tools"
-	egress = "sandbox-egress"
-	plugin = "kubectl-sandbox"
+	server  = "sandbox-apiserver"
+	tools   = "sandbox-tools"
+	egress  = "sandbox-egress"
+	gateway = "sandbox-gateway"
+	plugin  = "kubectl-sandbox"
 )
 
-var imagePrograms = []string{server, tools, egress}
+var imagePrograms = []string{server, tools, egress, gateway}
 
 type release struct {
 	root, dist        string
@@ -103,6 +104,9 @@ func (r *release) pack() error {
 	}
 	if err := r.writePlugin(license); err != nil {
 		return fmt.Errorf("writing the plugin: %w", err)
+	}
+	if err := r.writePackages(license); err != nil {
+		return fmt.Errorf("writing the client packages: %w", err)
 	}
 	return writeChecksums(r.output("."))
 }

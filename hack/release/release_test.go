@@ -45,9 +45,10 @@ func tinySource(t *testing.T) options {
 	root := t.TempDir()
 	require.NoError(t, os.CopyFS(root+"/manifests", os.DirFS("../../manifests")))
 	require.NoError(t, os.CopyFS(root+"/pkg/version", os.DirFS("../../pkg/version")))
+	copyClients(t, root)
 	write(t, root+"/LICENSE", "the license\n")
 	write(t, root+"/go.mod", "module "+module+"\ngo 1.26\n")
-	for _, program := range []string{server, tools, egress, plugin} {
+	for _, program := range []string{server, tools, egress, gateway, plugin} {
 		write(t, root+"/cmd/"+program+"/main.go", `package main; import "`+module+`/pkg/version"; func main() { println(version.Version) }`)
 	}
 	return options{root: root, version: "v0.2.0", platforms: "linux/" + runtime.GOARCH}
@@ -60,7 +61,7 @@ func packed(t *testing.T, registry string) string {
 	require.NoError(t, err)
 	r.work = t.TempDir()
 	for _, p := range r.platforms {
-		for _, program := range []string{server, tools, egress, plugin} {
+		for _, program := range []string{server, tools, egress, gateway, plugin} {
 			write(t, r.binary(program, p), program+" "+p.os+" "+p.arch)
 		}
 	}
@@ -94,7 +95,7 @@ func TestRun_EarlierRelease_ReplacedOnlyByACompleteOne(t *testing.T) {
 func TestReplace_NotAnEarlierRelease_RefusedAndKept(t *testing.T) {
 	for situation, tt := range map[string]struct{ script, want string }{
 		"no checksums":              {"rm dist/SHA256SUMS", "neither empty nor an earlier release"},
-		"another project's release": {"cd dist; rm -r images *.krew.yaml SHA256SUMS; sha256sum * >SHA256SUMS", "neither empty nor an earlier release"},
+		"another project's release": {"cd dist; rm -r images npm *.krew.yaml SHA256SUMS; sha256sum * >SHA256SUMS", "neither empty nor an earlier release"},
 		"a file was added":          {"echo >dist/images/mine", "images/mine was added or changed"},
 		"a file was edited":         {"echo >>dist/install.yaml", "install.yaml was added or changed"},
 		"a link":                    {"mv dist other; ln -s other dist", "is a file or a link"},
@@ -169,10 +170,13 @@ func TestPack_Registry_ManifestsNameTheIndexOfBothArchitectures(t *testing.T) {
 			found = append(found, config.Config.Entrypoint[0]+" "+config.Architecture)
 		}
 	}
-	assert.Equal(t, []string{"/sandbox-apiserver amd64", "/sandbox-apiserver arm64", "/sandbox-tools amd64", "/sandbox-tools arm64", "/sandbox-egress amd64", "/sandbox-egress arm64"}, found)
+	assert.Equal(t, []string{
+		"/sandbox-apiserver amd64", "/sandbox-apiserver arm64", "/sandbox-tools amd64", "/sandbox-tools arm64",
+		"/sandbox-egress amd64", "/sandbox-egress arm64", "/sandbox-gateway amd64", "/sandbox-gateway arm64",
+	}, found)
 }
 
-func TestManifests_NoRegistry_NameBothImagesByTag(t *testing.T) {
+func TestManifests_NoRegistry_NameAllImagesByTag(t *testing.T) {
 	local, err := kustomize("../../manifests/overlays/local")
 	require.NoError(t, err)
 	for tag, manifest := range map[string]string{"dev": string(local), "v0.2.0": read(t, packed(t, "")+"/install.yaml")} {
@@ -180,5 +184,6 @@ func TestManifests_NoRegistry_NameBothImagesByTag(t *testing.T) {
 		assert.Equal(t, "sandbox.omnia/sandbox-apiserver:"+tag, got[embeddedPod+"containers.server.image"])
 		assert.Equal(t, "sandbox.omnia/sandbox-tools:"+tag, got[toolsAnnotation])
 		assert.Equal(t, "sandbox.omnia/sandbox-egress:"+tag, got[egressAnnotation])
+		assert.Equal(t, "sandbox.omnia/sandbox-gateway:"+tag, got[gatewayContainer+"image"])
 	}
 }

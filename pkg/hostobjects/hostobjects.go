@@ -19,6 +19,7 @@ const (
 
 	sandboxAppName = "omnia-sandbox"
 	serverName     = "sandbox-apiserver"
+	gatewayName    = "sandbox-gateway"
 )
 
 const (

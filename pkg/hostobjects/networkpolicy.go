@@ -11,15 +11,17 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// NetworkPolicy allows ingress to the class's ports from the pods of the Sandbox's AgentRuntime, and from this server's for its subresource proxy. It
-// allows egress by these rules. Without rules the sandbox can reach nothing, not even DNS.
+// NetworkPolicy allows ingress to the class's ports from the pods of the Sandbox's AgentRuntime, from this server's for its subresource proxy, and
+// from the gateway's. It allows egress by these rules. Without rules the sandbox can reach nothing, not even DNS.
 func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []networkingv1.NetworkPolicyEgressRule) *networkingv1.NetworkPolicy {
 	agents := networkingv1.NetworkPolicyPeer{PodSelector: &metav1.LabelSelector{MatchLabels: v1alpha1.AgentLabels(s.RuntimeName())}}
 	server := networkingv1.NetworkPolicyPeer{
 		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: serverNamespace}},
 		PodSelector:       &metav1.LabelSelector{MatchLabels: map[string]string{labelName: serverName}},
 	}
-	ingress := networkingv1.NetworkPolicyIngressRule{From: []networkingv1.NetworkPolicyPeer{agents, server}}
+	gateway := server
+	gateway.PodSelector = &metav1.LabelSelector{MatchLabels: map[string]string{labelName: gatewayName}}
+	ingress := networkingv1.NetworkPolicyIngressRule{From: []networkingv1.NetworkPolicyPeer{agents, server, gateway}}
 	for _, p := range s.Spec.Class.Ports {
 		ingress.Ports = append(ingress.Ports, tcpPorts(p.Port)...)
 	}

@@ -46,6 +46,8 @@ type plugin struct {
 
 	// connect sets these.
 	namespace string
+	config    *rest.Config
+
 	objects   client.Client
 	actions   sandboxv1alpha1.SandboxV1alpha1Interface
 	discovery discovery.DiscoveryInterface
@@ -72,7 +74,7 @@ func (p *plugin) main(ctx context.Context, args []string) int {
 	p.flags.AddFlags(root.PersistentFlags())
 	root.AddCommand(p.initCommand(), p.runCommand(), p.lsCommand(), p.whyCommand(), p.shellCommand(), p.logsCommand(), p.cpCommand(),
 		p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.syncCommand(), p.undoCommand(), p.retryVersionCommand(),
-		p.versionCommand())
+		p.mcpCommand(), p.versionCommand())
 	shortenHelp(root)
 	root.SetArgs(args)
 	root.SetOut(p.Out)
@@ -131,6 +133,8 @@ func (p *plugin) connect() error {
 		return err
 	}
 	config.QPS, config.WarningHandler = -1, rest.NewWarningWriter(p.ErrOut, rest.WarningWriterOptions{Deduplicate: true})
+	p.config = config
+
 	if p.namespace, _, err = p.flags.ToRawKubeConfigLoader().Namespace(); err != nil {
 		return err
 	}

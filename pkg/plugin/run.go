@@ -63,7 +63,7 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 	if err := p.mayOnPods(ctx, "create", "exec"); err != nil { // before a sandbox is started in vain
 		return err
 	}
-	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: runtime, SessionID: "kubectl-" + rand.String(8), Handle: sandbox + "/default"}
+	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: runtime, SessionID: newSession(), Handle: sandbox + "/default"}
 	if cmd.Flags().Changed("mount") {
 		role, id, _ := strings.Cut(o.mount, "=")
 		if role == "" || v1alpha1.IsConfiguredRole(role) != (id != "") {
@@ -92,6 +92,8 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 	}
 	return err
 }
+
+func newSession() string { return "kubectl-" + rand.String(8) }
 
 func declaration(role, id string) *v1alpha1.Declaration {
 	return &v1alpha1.Declaration{Mounts: []v1alpha1.DeclaredMount{{Role: role, ID: id}}}

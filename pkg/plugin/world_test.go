@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	fakediscovery "k8s.io/client-go/discovery/fake"
+	"k8s.io/client-go/rest"
 	clienttesting "k8s.io/client-go/testing"
 	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -89,6 +90,11 @@ func (w *world) run(line string) (int, string) {
 		}).Build()
 	var out strings.Builder
 	p := &plugin{IOStreams: genericiooptions.IOStreams{Out: &out, ErrOut: &out}, clock: w.clock, namespace: "agents", objects: objects, actions: w, discovery: w.served}
+	p.config = &rest.Config{}
+	if strings.HasPrefix(line, "mcp") {
+		p.In = strings.NewReader("")
+	}
+
 	p.execute = func(cmd *exec.Cmd) error {
 		if cmd.Stdin != nil {
 			_, _ = io.Copy(&out, cmd.Stdin)

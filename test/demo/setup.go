@@ -53,7 +53,7 @@ func installServer(ctx context.Context, s *story, c *framework.Cluster) error {
 	if err != nil {
 		return err
 	}
-	return s.ask("build the server's image, load it on the node, kubectl apply -k "+framework.LocalOverlay, func() (string, error) {
+	return s.ask("build the images of server and gateway, load them on the node, kubectl apply -k "+framework.LocalOverlay, func() (string, error) {
 		installation, err := c.UpdateOverlay(ctx, framework.LocalOverlay)
 		if err != nil {
 			return "", err

@@ -40,6 +40,7 @@ func show(ctx context.Context, out io.Writer) error {
 		{"A sandbox ends, and the next one of its conversation finds its file again", findFileAgain},
 		{"A sandbox calls a service outside, with a key that it never holds", callOutside},
 		{"A person gets a shell in an image that knows nothing of sandboxes", usePlugin},
+		{"Any MCP client gets a sandbox at one URL of the gateway", callGateway},
 		{"What a person sees", look},
 		{"Somebody else's ServiceAccount asks for the same sandbox", refuseStranger},
 		{"What the sandbox can reach, and who can reach it", shutIn},

@@ -33,9 +33,10 @@ func (c *Cluster) AsServiceAccount(ctx context.Context, namespace, name string) 
 }
 
 // token asks for a ServiceAccount's token.
-func (c *Cluster) token(ctx context.Context, namespace, name string, lifetime time.Duration) (string, error) {
+func (c *Cluster) token(ctx context.Context, namespace, name string, lifetime time.Duration, audiences ...string) (string, error) {
 	request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{
 		ExpirationSeconds: ptr.To(int64(lifetime.Seconds())),
+		Audiences:         audiences,
 	}}
 	answer, err := c.Kube.CoreV1().ServiceAccounts(namespace).CreateToken(ctx, name, request, metav1.CreateOptions{})
 	if err != nil {

@@ -17,6 +17,8 @@ const (
 	ToolsImage = "sandbox.omnia/sandbox-tools:dev"
 	// EgressImage is the image of egress proxies, and that server's default too.
 	EgressImage = "sandbox.omnia/sandbox-egress:dev"
+	// GatewayImage is the image of the gateway that the local overlay runs.
+	GatewayImage = "sandbox.omnia/sandbox-gateway:dev"
 	// BusyboxImage stands for any public image: it has a shell and nothing of ours. LoadBusyboxImage builds and loads it.
 	BusyboxImage = "sandbox.omnia/busybox:dev"
 

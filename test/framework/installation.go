@@ -20,6 +20,9 @@ const (
 	ServerImage = "sandbox.omnia/sandbox-apiserver:dev"
 	// LocalOverlay is the installation that the demo makes.
 	LocalOverlay = "manifests/overlays/local"
+
+	// gatewayWorkload runs the gateway, in the overlays that have one.
+	gatewayWorkload = "deployment/sandbox-gateway"
 )
 
 // Installation is the server installed as people do it: by an overlay, as pods of the cluster.
@@ -96,24 +99,26 @@ func (c *Cluster) installation(ctx context.Context, overlay string, before func(
 }
 
 func (c *Cluster) applyOverlay(ctx context.Context, overlay string) error {
-	earlier, err := c.serverWorkload(ctx)
+	earlier, err := c.workloads(ctx)
 	if err != nil {
 		return err
 	}
 	if err := c.Apply(ctx, overlay); err != nil {
 		return fmt.Errorf("installing: %w", err)
 	}
-	if earlier != "" { // The image's tag stays the same when what it names changes.
-		if err := c.rollout(ctx, "restart", earlier); err != nil {
+	for _, workload := range earlier { // The image's tag stays the same when what it names changes.
+		if err := c.rollout(ctx, "restart", workload); err != nil {
 			return err
 		}
 	}
-	workload, err := c.serverWorkload(ctx)
+	workloads, err := c.workloads(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.rollout(ctx, "status", workload, "--timeout=180s"); err != nil {
-		return err
+	for _, workload := range workloads {
+		if err := c.rollout(ctx, "status", workload, "--timeout=180s"); err != nil {
+			return err
+		}
 	}
 	return c.WaitServed(ctx)
 }
@@ -121,6 +126,13 @@ func (c *Cluster) applyOverlay(ctx context.Context, overlay string) error {
 func (c *Cluster) rollout(ctx context.Context, args ...string) error {
 	_, err := c.Kubectl(ctx, append([]string{"--namespace", SystemNamespace, "rollout"}, args...)...)
 	return err
+}
+
+// workloads are the Deployments and StatefulSets of the installation, as kubectl names them.
+func (c *Cluster) workloads(ctx context.Context) ([]string, error) {
+	out, err := c.Kubectl(ctx, "--namespace", SystemNamespace, "get", "statefulsets,deployments",
+		"--selector", "app.kubernetes.io/part-of=omnia-sandboxes", "--output", "name")
+	return strings.Fields(out), err
 }
 
 // serverWorkload is the Deployment or StatefulSet that runs the server, as kubectl names it; empty if there is none.
@@ -171,7 +183,7 @@ func (c *Cluster) StopInstallation(ctx context.Context) error {
 	return errors.Join(c.stopInstallation(ctx), lock.Close())
 }
 
-// stopInstallation ends a server that runs as pods, with its data: APIService first.
+// stopInstallation ends a server that runs as pods, with its data and its gateway: APIService first.
 func (c *Cluster) stopInstallation(ctx context.Context) error {
 	if err := c.unregister(ctx); err != nil {
 		return err
@@ -184,7 +196,7 @@ func (c *Cluster) stopInstallation(ctx context.Context) error {
 		return c.forgetStore(ctx)
 	}
 	for _, args := range [][]string{
-		{"delete", "--cascade=foreground", workload},
+		{"delete", "--cascade=foreground", "--ignore-not-found", workload, gatewayWorkload},
 		{"delete", "persistentvolumeclaims", "--all"},
 	} {
 		if _, err := c.Kubectl(ctx, append([]string{"--namespace", SystemNamespace}, args...)...); err != nil {
@@ -194,7 +206,19 @@ func (c *Cluster) stopInstallation(ctx context.Context) error {
 	return c.forgetStore(ctx)
 }
 
-// LoadServerImage builds the server's image, and ToolsImage for its probe, and loads them on the real node.
+// LoadServerImage builds the server's image, ToolsImage for its probe and GatewayImage, and loads them on the real node.
 func (c *Cluster) LoadServerImage(ctx context.Context) error {
-	return c.LoadImages(ctx, map[string]image.Spec{serverMain: {Reference: ServerImage}, "./cmd/sandbox-tools": {Reference: ToolsImage}})
+	return c.LoadImages(ctx, map[string]image.Spec{
+		serverMain:              {Reference: ServerImage},
+		"./cmd/sandbox-tools":   {Reference: ToolsImage},
+		"./cmd/sandbox-gateway": {Reference: GatewayImage},
+	})
+}
+
+// InstalledGatewayIP waits until the installed gateway is ready, and gives the address of its Service. The local cluster has no DNS.
+func (c *Cluster) InstalledGatewayIP(ctx context.Context) (string, error) {
+	if err := c.rollout(ctx, "status", gatewayWorkload, "--timeout=180s"); err != nil {
+		return "", err
+	}
+	return c.Kubectl(ctx, "--namespace", SystemNamespace, "get", "service", "sandbox-gateway", "--output", "jsonpath={.spec.clusterIP}")
 }

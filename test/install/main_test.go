@@ -113,6 +113,7 @@ func (w *world) showServer() {
 	for _, args := range [][]string{
 		{"get", "pods,events", "--output", "wide"},
 		{"logs", "--selector", "app.kubernetes.io/name=" + framework.ServerName, "--tail", "60"},
+		{"logs", "--selector", ofGateway, "--tail", "20"},
 	} {
 		out, err := w.Kubectl(ctx, append([]string{"--namespace", framework.SystemNamespace}, args...)...)
 		w.t.Log(out, err)

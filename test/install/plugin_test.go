@@ -67,14 +67,25 @@ func (p person) asksWhy() {
 	p.sees("Queued (CeilingReached): ", `kubectl sandbox run -n $NS --timeout=3s 2>&1 | grep -v ^error`) // its progress
 }
 
-// runsExample applies examples/agent as it stands. Nothing can be pulled here, so an image of this machine's curl has the name that it asks for.
 func (p person) runsExample() {
-	file, pod := filepath.Join(p.Root, "examples/agent/pod.yaml"), &corev1.Pod{}
-	text, err := os.ReadFile(file)
+	pod := p.example("pod.yaml")
+	assert.Equal(p.t, framework.AgentLabels("my-agent"), pod.Labels)
+	p.completes(pod)
+}
+
+// example reads a pod of examples/agent. Nothing can be pulled here, so an image of this machine's curl gets the name that it asks for.
+func (p person) example(file string) *corev1.Pod {
+	text, err := os.ReadFile(filepath.Join(p.Root, "examples/agent", file))
 	require.NoError(p.t, err)
+	pod := &corev1.Pod{}
 	require.NoError(p.t, yaml.UnmarshalStrict(text, pod))
 	require.NoError(p.t, p.LoadProgramsImage(p.t.Context(), pod.Spec.Containers[0].Image, framework.Curl))
-	assert.Equal(p.t, framework.AgentLabels("my-agent"), pod.Labels)
-	p.does(`kubectl apply -n $NS -f "$1"`, file)
+	pod.Namespace = p.namespace
+	return pod
+}
+
+// completes runs an example's pod to its end.
+func (p person) completes(pod *corev1.Pod) {
+	p.Create(p.t, pod)
 	assert.Contains(p.t, p.sees("Completed", "kubectl get pod -n $NS $1; kubectl logs -n $NS $1", pod.Name), `"stdout":"Linux\n"`)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// person has a terminal with kubectl, helm and the plugin, in a folder that has the releases v0.0.1 and v0.0.2. Nothing else of the repository is used.
+// person has a terminal with kubectl, helm and the plugin, in a folder that has the releases v0.0.1 and v0.0.2. Of the repository, only examples and clients are used.
 type person struct {
 	*world
 	dir, kubeconfig string
@@ -42,6 +42,7 @@ func TestRelease(t *testing.T) {
 		for name, test := range map[string]func(person){"commands": person.works, "why": person.asksWhy, "the example": person.runsExample} {
 			t.Run(name, func(t *testing.T) { test(p.in(t).inits()) })
 		}
+		t.Run("the gateway", func(t *testing.T) { p.in(t).usesGateway() })
 		streams.Wait()
 		p.upgrades("kubectl apply --server-side -f v0.0.2/install.yaml")
 		p.removes("kubectl delete apiservice v1alpha1.sandbox.omnia; kubectl delete -f v0.0.2/install.yaml --ignore-not-found")
@@ -70,13 +71,18 @@ func (p person) as(name string, roles ...string) person {
 	return p
 }
 
-// tries runs a script, and gives all that it printed.
-func (p person) tries(ctx context.Context, script string, args ...string) (string, error) {
+// command is a script in the person's terminal.
+func (p person) command(ctx context.Context, script string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", append([]string{"-ec", script, "bash"}, args...)...)
 	cmd.Dir, cmd.WaitDelay = p.dir, framework.Shortly
 	cmd.Env = append(os.Environ(), "PATH="+p.dir+":"+p.Info.Bin("")+":"+os.Getenv("PATH"), "KUBECONFIG="+p.kubeconfig,
 		"KUBECACHEDIR="+filepath.Join(p.dir, "cache"), "NS="+p.namespace, "ROOT="+p.Root, "ARCH="+runtime.GOARCH)
-	out, err := cmd.CombinedOutput()
+	return cmd
+}
+
+// tries runs a script, and gives all that it printed.
+func (p person) tries(ctx context.Context, script string, args ...string) (string, error) {
+	out, err := p.command(ctx, script, args...).CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
 
@@ -128,6 +134,7 @@ func (p person) upgrades(command string) {
 	p.does(command + "; kubectl rollout status -n sandbox-system statefulset/sandbox-apiserver --timeout=3m")
 	p.sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
 	p.sees("only some time after a pod has started", "kubectl sandbox version")
+	p.does("kubectl rollout status -n sandbox-system deployment/sandbox-gateway --timeout=3m")
 	p.sees(claim, "kubectl sandbox ls -n $NS")
 	const pod = `kubectl get sbx -n $NS --field-selector spec.claimRef.name=$1 -o 'jsonpath={..status.podName} {..spec.toolsImage}'`
 	assert.Regexp(p.t, `sandbox-tools:v0\.0\.2$`, p.does(pod, p.keeps()), "a new sandbox")

@@ -101,6 +101,20 @@ func TestComponents_BesideEveryOverlay(t *testing.T) {
 	}
 }
 
+func TestServiceMonitor_FindsTheGateway(t *testing.T) {
+	objects := render(t, framework.Get(t), "ha", "gateway", "servicemonitor")
+	require.Contains(t, objects, "ServiceMonitor/sandbox-gateway")
+	var service corev1.Service
+	require.NoError(t, runtime.DefaultUnstructuredConverter.FromUnstructured(objects["Service/sandbox-gateway"].Object, &service))
+	status := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == 8081 })
+	require.GreaterOrEqual(t, status, 0)
+	const name = "app.kubernetes.io/name"
+	assert.Equal(t, map[string]any{
+		"selector":  map[string]any{"matchLabels": map[string]any{name: service.Labels[name]}},
+		"endpoints": []any{map[string]any{"port": service.Spec.Ports[status].Name}},
+	}, objects["ServiceMonitor/sandbox-gateway"].Object["spec"])
+}
+
 // render gives the objects of an overlay with components, by kind and name.
 func render(t *testing.T, c *framework.Cluster, overlay string, components ...string) map[string]*unstructured.Unstructured {
 	t.Helper()

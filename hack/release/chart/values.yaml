@@ -2,6 +2,7 @@
 
 images:
   server: "@SERVER_IMAGE@"
+  gateway: "@GATEWAY_IMAGE@"
   # The pods of sandboxes and of egress proxies pull these images, in their own namespaces.
   tools: "@TOOLS_IMAGE@"
   egress: "@EGRESS_IMAGE@"
@@ -50,3 +51,12 @@ mountRoles: null
 
 # Further flags of the server, such as --max-waiters=300.
 extraArgs: []
+
+# The gateway gives MCP clients and the Python and TypeScript packages a sandbox at one URL. It never runs in the host's network.
+gateway:
+  enabled: true
+  replicas: 2
+  # A Secret in sandbox-system with tls.crt and tls.key. With it, port 8080 serves HTTPS instead of HTTP.
+  tlsSecret: ""
+  # Further flags of the gateway, such as --max-calls=2000.
+  extraArgs: []

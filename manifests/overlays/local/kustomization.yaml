@@ -1,10 +1,11 @@
-# The server on the local cluster: the image is loaded on the node and never pulled, and every ServiceAccount may ask.
+# The server and the gateway on the local cluster: the images are loaded on the node and never pulled, and every ServiceAccount may ask.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../embedded
 components:
   - ../../components/acquire-for-serviceaccounts
+  - ../../components/gateway
 images:
   - name: sandbox-apiserver
     newName: sandbox.omnia/sandbox-apiserver
@@ -14,6 +15,9 @@ images:
     newTag: dev
   - name: sandbox-egress
     newName: sandbox.omnia/sandbox-egress
+    newTag: dev
+  - name: sandbox-gateway
+    newName: sandbox.omnia/sandbox-gateway
     newTag: dev
 patches:
   # The host of the sample Connection, which the demo plays on this machine.

@@ -21,6 +21,12 @@ spec:
       podSelector:
         matchLabels:
           app.kubernetes.io/name: sandbox-apiserver
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: sandbox-system
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: sandbox-gateway
     ports:
     - port: 8080
       protocol: TCP

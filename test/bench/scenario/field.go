@@ -100,7 +100,7 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 	}
 	for name, class := range map[string]*framework.ClassWrapper{
 		onFake: framework.MakeClass(onFake).OnFakeNodes(), onReal: framework.MakeClass(onReal).OnRealNodes(), onNoNode: nowhere,
-		withTools:       framework.MakeClass(withTools).OnRealNodes().With(func(s *v1alpha1.SandboxClassSpec) { s.ToolServer = &v1alpha1.ToolServer{} }),
+		withTools:       framework.MakeClass(withTools).OnRealNodes().With(servesTools),
 		workspaceOnFake: framework.MakeClass(workspaceOnFake).OnFakeNodes().Workspace(),
 		workspaceOnReal: framework.MakeClass(workspaceOnReal).OnRealNodes().Workspace(),
 		connectedOnFake: framework.MakeClass(connectedOnFake).OnFakeNodes().With(framework.Requires("tracker")),

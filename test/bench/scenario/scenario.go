@@ -48,6 +48,8 @@ func All() []Scenario {
 		{ID: "project", About: "time and memory to copy, compare and promote the largest project", own: true, realNode: true, full: true,
 			play: withVolume(onVolume.largeProject)},
 		{ID: "egress", About: "a GET through the egress proxy beside one from its pod, and a warm acquire with Connections", own: true, realNode: true, play: playEgress},
+		{ID: "gateway", About: "a tool call through the gateway beside one dialled directly, the first of a conversation, and 200 at once", own: true, realNode: true, play: playGateway},
+
 		{ID: "queue", About: "a freed slot to the next waiter Bound with a hundred claims Queued", play: playQueue},
 		{ID: "standing", About: "many at once and Poisson loads; the serial ones, memory, idleness, start and failover with many claims standing", own: true, play: playStanding},
 		{ID: "default", About: "new claims in parallel at kube-controller-manager's default rate", own: true, full: true, play: playDefault},

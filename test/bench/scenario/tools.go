@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
 )
@@ -29,4 +33,9 @@ func playTools(ctx context.Context, b *Bench) (out []report.Section, err error) 
 	}
 	section.Rows = beside(with.Name, times[0], without.Name, times[1], targets{})
 	return []report.Section{section}, nil
+}
+
+// servesTools asks for so little that 200 such sandboxes fit on two cores.
+func servesTools(s *v1alpha1.SandboxClassSpec) {
+	s.ToolServer, s.Resources.Requests[corev1.ResourceCPU] = &v1alpha1.ToolServer{}, resource.MustParse("2m")
 }

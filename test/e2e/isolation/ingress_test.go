@@ -23,12 +23,14 @@ func TestIngress_OnlyTheRuntimesOwnPods_AndOnlyTheClassesPorts(t *testing.T) {
 	s := w.bound("listening", "entered")
 	elsewhere := w.Namespace(t)
 	sources := map[string]source{
-		"own runtime":   w.from(w.namespace, "own-runtime", framework.AgentLabels(runtimeName)),
-		"other runtime": w.from(w.namespace, "other-runtime", framework.AgentLabels("other")),
-		"unlabelled":    w.from(w.namespace, "unlabelled", nil),
-		"half labelled": w.from(w.namespace, "half-labelled", map[string]string{"app.kubernetes.io/instance": runtimeName}),
-		"forged server": w.from(w.namespace, "forged-server", map[string]string{"app.kubernetes.io/name": framework.ServerName}),
-		"forged":        w.from(elsewhere, "forged", framework.AgentLabels(runtimeName)),
+		"own runtime":    w.from(w.namespace, "own-runtime", framework.AgentLabels(runtimeName)),
+		"other runtime":  w.from(w.namespace, "other-runtime", framework.AgentLabels("other")),
+		"unlabelled":     w.from(w.namespace, "unlabelled", nil),
+		"half labelled":  w.from(w.namespace, "half-labelled", map[string]string{"app.kubernetes.io/instance": runtimeName}),
+		"forged server":  w.from(w.namespace, "forged-server", map[string]string{"app.kubernetes.io/name": framework.ServerName}),
+		"forged gateway": w.from(w.namespace, "forged-gateway", map[string]string{"app.kubernetes.io/name": framework.GatewayName}),
+
+		"forged": w.from(elsewhere, "forged", framework.AgentLabels(runtimeName)),
 	}
 	declared := []target{tcp("", s.address()), tcp("", s.pod.Status.PodIP+":8080")}
 	hidden := []target{tcp("", s.pod.Status.PodIP+":"+undeclared)}
@@ -42,6 +44,8 @@ func TestIngress_OnlyTheRuntimesOwnPods_AndOnlyTheClassesPorts(t *testing.T) {
 		{promise: "ingress: a pod with some of the runtime's labels is kept out", from: "half labelled", to: declared},
 		{promise: "ingress: forged labels in another namespace are kept out", from: "forged", to: declared},
 		{promise: "ingress: the server's label outside of its namespace is kept out", from: "forged server", to: declared},
+		{promise: "ingress: the gateway's label outside of its namespace is kept out", from: "forged gateway", to: declared},
+
 		{promise: "ingress: the runtime's own pod is kept from a port that the class does not declare", from: "own runtime", to: hidden},
 	}
 	w.until(true, sources["own runtime"], declared) // Now the plugin knows that pod, and what is refused is refused by the policy.

@@ -24,6 +24,14 @@
         {{- fail (printf "the mount role %s is built in: leave it out of mountRoles" .name) }}
       {{- end }}
     {{- end }}
+    {{- range .gateway.extraArgs }}
+      {{- $flag := splitList "=" . | first }}
+      {{- if eq $flag "--tls-cert-file" "--tls-key-file" }}
+        {{- fail (printf "gateway.extraArgs must not have %s: use the value gateway.tlsSecret" $flag) }}
+      {{- else if eq $flag "--addr" "--status-addr" }}
+        {{- fail (printf "gateway.extraArgs must not have %s: the gateway's ports are fixed" $flag) }}
+      {{- end }}
+    {{- end }}
     {{- range .extraArgs }}
       {{- $flag := splitList "=" . | first }}
       {{- with get (dict "--secure-port" "securePort" "--tools-image" "images.tools" "--egress-image" "images.egress" "--etcd-servers" "etcd.external" "--sandbox-mount-roles" "mountRoles") $flag }}

@@ -6,6 +6,8 @@
   {{- $id := printf "%s/%s" $object.kind $object.metadata.name }}
   {{- if eq $id "StatefulSet/sandbox-apiserver" "Deployment/sandbox-apiserver" }}
     {{- include "omnia-sandboxes.workload" (dict "spec" $object.spec "values" $.Values) }}
+  {{- else if eq $id "Deployment/sandbox-gateway" }}
+    {{- include "omnia-sandboxes.gateway" (dict "spec" $object.spec "values" $.Values) }}
   {{- else if eq $id "NetworkPolicy/sandbox-apiserver" }}
     {{- $_ := set (index $object.spec.ingress 0 "ports" 0) "port" $.Values.securePort }}
   {{- else if eq $id "NetworkPolicy/sandbox-apiserver-etcd" }}
@@ -15,7 +17,8 @@
   {{- else if and (eq $id "ResourceQuota/critical-pods") (ge (int $.Values.replicas) (int $object.spec.hard.pods)) }}
     {{- fail (printf "the namespace's quota allows %s pods, and an upgrade needs one of them: set fewer replicas" $object.spec.hard.pods) }}
   {{- end }}
-  {{- if dig $id true $wanted }}
+  {{- $ofGateway := eq (dig "labels" "app.kubernetes.io/name" "" $object.metadata) "sandbox-gateway" }}
+  {{- if and (dig $id true $wanted) (or $.Values.gateway.enabled (not $ofGateway)) }}
 ---
 {{ toYaml $object }}
   {{- end }}

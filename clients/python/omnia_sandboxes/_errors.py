@@ -1,0 +1,55 @@
+"""The errors, and which of the gateway's reasons each stands for."""
+
+from __future__ import annotations
+
+
+class SandboxError(Exception):
+    """The base of all errors. reason names the cause, and retry_after is the delay in seconds that the gateway asked for."""
+
+    def __init__(self, message: str, reason: str = "Unknown", retry_after: float | None = None) -> None:
+        super().__init__(message)
+        self.reason = reason
+        self.retry_after = retry_after
+
+
+class NotReady(SandboxError):
+    """The sandbox or the gateway is not available yet."""
+
+
+class Limit(SandboxError):
+    """There are too many sandboxes or calls."""
+
+
+class Ended(SandboxError):
+    """The sandbox no longer exists, or has failed."""
+
+
+class Forbidden(SandboxError):
+    """The token is not valid, or does not allow this."""
+
+
+class Interrupted(SandboxError):
+    """No result arrived. The call may have run in part or in full."""
+
+
+class ToolError(SandboxError):
+    """The tool itself reported an error, such as a missing file."""
+
+
+_REASONS = {
+    NotReady: ("NotReady", "Unreachable"),
+    Limit: ("TooManyRequests",),
+    Ended: ("SandboxEnded", "SandboxFailed"),
+    Forbidden: ("Forbidden", "Unauthorized", "DelegationRefused", "MountNotGranted", "MountNotPermitted", "SandboxesDisabled"),
+    Interrupted: ("Interrupted",),
+    ToolError: ("ToolError",),
+}
+
+
+def error_for(reason: str, message: str, retry_after: float | None = None) -> SandboxError:
+    default = Limit if reason.startswith("Max") else SandboxError
+    return next((kind for kind, reasons in _REASONS.items() if reason in reasons), default)(message, reason, retry_after)
+
+
+def interrupted(cause: object) -> Interrupted:
+    return Interrupted(f"no result arrived ({cause}): the call may have run in part or in full", "Interrupted")

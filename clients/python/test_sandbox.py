@@ -1,0 +1,160 @@
+"""These tests need the fake gateway: run make test-clients."""
+
+import base64
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from unittest.mock import Mock, patch
+from urllib.request import ProxyHandler, Request, build_opener
+
+from omnia_sandboxes import CommandResult, Ended, Interrupted, Limit, NotReady, Sandbox, SandboxError, ToolError
+
+GATEWAY = os.environ["OMNIA_SANDBOX_GATEWAY"]
+ROOT = Path(__file__).parents[2]
+direct = build_opener(ProxyHandler({}))
+
+
+def script(*steps):
+    direct.open(Request(GATEWAY, json.dumps(steps).encode(), method="PUT")).close()
+
+
+def sent(field):
+    with direct.open(GATEWAY) as response:
+        return [request.get(field) for request in json.load(response)]
+
+
+def settings(**values):
+    return patch.dict(os.environ, {f"OMNIA_SANDBOX_{name}": value for name, value in values.items()})
+
+
+class SandboxTest(unittest.TestCase):
+    def setUp(self):
+        script()
+        self.sandbox = Sandbox.create("agent")
+        self.command, self.files = self.sandbox.commands.run, self.sandbox.files
+        script()
+
+    def test_example(self):
+        output = subprocess.check_output([sys.executable], input=(ROOT / "examples/agent/agent.py").read_bytes())
+        self.assertEqual(output.decode(), f"{os.uname().sysname}\nAda\nGrace\nstarted\ndone\n")
+
+    def test_only_create_may_make_a_sandbox_and_declare_a_mount(self):
+        with Sandbox.create("agent", "s", "py", "ns", instance="a", mount_role="r", mount_id="i", replaces_session="o", delegation="d") as sandbox:
+            self.assertIn("entries", sandbox.call("list_files")["structuredContent"])
+        url = "/mcp/ns/agent/s/py?instance=a"
+        self.assertEqual(sandbox.mcp_url, GATEWAY + url)
+        self.assertEqual(sent("url"), [url, url + "&mustExist=true", url])
+        self.assertEqual(sent("verb"), ["POST", "POST", "DELETE"])
+        for header, value in {"Omnia-Mount-Role": "r", "Omnia-Mount-Id": "i", "Omnia-Replaces-Session": "o", "X-Omnia-Delegation": "d"}.items():
+            self.assertEqual(sent(header), [value, None, None])
+
+    def test_connect_needs_an_existing_sandbox(self):
+        script({"reason": "SandboxEnded"})
+        self.assertRaises(Ended, Sandbox.connect, "agent", "s")
+        self.assertEqual(sent("url"), ["/mcp/team/agent/s?mustExist=true"])
+        self.assertEqual(Sandbox.connect("agent", "s").mcp_url, GATEWAY + sent("url")[0])
+
+    def test_create_waits_but_not_for_a_limit(self):
+        script({"reason": "NotReady"}, {"fault": "close"}, {}, {"reason": "MaxConcurrent"})
+        Sandbox.create("agent")
+        self.assertRaises(Limit, Sandbox.create, "agent")
+
+    def test_create_times_out_and_releases_only_a_random_session(self):
+        for session, verbs in [(None, ["POST", "DELETE"]), ("s", ["POST"])]:
+            script({"fault": "hang"})
+            self.assertRaisesRegex(NotReady, "Pending: pulling", Sandbox.create, "agent", session, timeout=2)
+            self.assertEqual(sent("verb"), verbs)
+
+    def test_failed_release_does_not_hide_an_error(self):
+        script({"status": 403})
+        with self.assertRaises(KeyError), self.sandbox:
+            raise KeyError
+
+    def test_kill_leaves_other_instances_alone(self):
+        self.sandbox.kill()
+        self.assertEqual(sent("url"), [f"/mcp/team/agent/{self.sandbox.session}?instance=default"])
+
+    def test_commands(self):
+        result = self.command("pwd; cat; echo $A >&2; exit 3", cwd="/", envs={"A": "é"}, stdin="in")
+        self.assertEqual(result, CommandResult("/\nin", "é\n", 3, False, False))
+        self.assertEqual(self.command(["echo", "$A"]).stdout, "$A\n")
+        self.assertTrue(self.command("sleep 30", timeout=0.1).timed_out)
+        self.assertTrue(self.command("seq 200000").truncated)
+
+    def test_output_arrives_before_the_command_ends(self):
+        stderr = []
+        command = "echo €; until [ -e seen ]; do sleep 0.05; done; cat seen >&2"
+        self.command(command, on_stdout=lambda text: self.files.write("seen", text), on_stderr=stderr.append)
+        self.assertEqual(stderr, ["€\n"])
+
+    def test_error_of_a_callback_is_raised_unchanged(self):
+        self.assertRaises(BrokenPipeError, self.command, "echo", on_stdout=Mock(side_effect=BrokenPipeError))
+
+    def test_files_keep_their_content(self):
+        for text in ["€" * 800_000, "\ufeff" + "€\u2028😀\r\n" * 20_000, "x" * (1 << 20), ""]:
+            self.files.write("file", text)
+            self.assertTrue(self.files.read("file") == text, repr(text[:5]))
+        data = os.urandom(5_000_000)
+        self.files.write("file", data)
+        self.assertTrue(self.files.read("file", format="bytes") == data)
+        self.assertRaisesRegex(SandboxError, "not UTF-8", self.files.read, "file")
+
+    def test_folders(self):
+        self.files.write("a/b/c", "x")
+        self.assertEqual([(e.path, e.type) for e in self.files.list("a", depth=2)], [("a/b", "directory"), ("a/b/c", "file")])
+        self.assertEqual([self.files.exists(path) for path in ["a", "a/b/c", "a/x", "a/b/c/d"]], [True, True, False, False])
+        self.assertRaises(ToolError, self.files.exists, "x" * 300)
+        self.command("seq 10001 | xargs touch", cwd="a")
+        self.assertRaisesRegex(SandboxError, "too many entries", self.files.list, "a")
+        self.assertRaises(ToolError, self.files.remove, "a")
+        self.files.remove("a", recursive=True)
+        self.assertRaises(ToolError, self.files.read, "a/b/c")
+
+    def test_refusals(self):
+        self.assertRaisesRegex(SandboxError, "unknown tool", self.sandbox.call, "missing")
+        for case in json.loads((ROOT / "clients/test/refusals.json").read_text()):
+            with self.subTest(case):
+                script(case["step"])
+                with self.assertRaisesRegex(SandboxError, "refused") as raised:
+                    self.command("true")
+                error = raised.exception
+                self.assertEqual((type(error).__name__, error.reason, error.retry_after), (case["error"], case["reason"], case.get("retryAfter")))
+                self.assertEqual(sent("verb"), ["POST"])
+
+    def test_only_reads_are_repeated(self):
+        for fault in ["close", "end", "cut"]:
+            script(*[{"fault": fault}] * 5)
+            self.assertRaisesRegex(Interrupted, "may have run", self.command, f"echo once >> {fault}")
+            self.assertRaises(Interrupted, self.files.write, "file", "")
+            self.assertRaises(Interrupted, self.files.remove, "file")
+            self.assertRaises(Interrupted, self.sandbox.call, "list_files")
+            self.assertEqual(self.files.read(fault), "once\n")
+            self.assertEqual(len(sent("verb")), 6)
+
+    def test_token_is_read_for_every_call_and_goes_through_no_proxy(self):
+        with tempfile.NamedTemporaryFile() as file, settings(TOKEN_FILE=file.name), patch.dict(os.environ, http_proxy="http://127.0.0.1:1", no_proxy=""):
+            for token in ["one\n", "two\n"]:
+                Path(file.name).write_text(token)
+                self.command("true")
+            self.assertEqual(self.sandbox.mcp_headers(), {"Authorization": "Bearer two"})
+        self.assertEqual(sent("Authorization"), ["Bearer one", "Bearer two"])
+
+    def test_namespace_is_the_pods_or_else_the_tokens(self):
+        claims = base64.urlsafe_b64encode(b'{"sub": "system:serviceaccount:token:a"}').decode().rstrip("=")
+        with patch("omnia_sandboxes._gateway.NAMESPACE_FILE") as file, settings(NAMESPACE=""):
+            file.read_text.side_effect = [FileNotFoundError, "pod\n", FileNotFoundError]
+            self.assertRaisesRegex(SandboxError, "OMNIA_SANDBOX_NAMESPACE", Sandbox.create, "agent")
+            with settings(TOKEN=f"a.{claims}.b"):
+                self.assertIn("/mcp/pod/", Sandbox.create("agent").mcp_url)
+                self.assertIn("/mcp/token/", Sandbox.create("agent").mcp_url)
+
+    def test_wrong_settings_are_named(self):
+        for name, value in [("TOKEN", ""), ("TOKEN_FILE", "missing"), ("GATEWAY", "host:80"), ("GATEWAY", "http://127.0.0.1:1")]:
+            with settings(**{name: value}):
+                self.assertRaisesRegex(SandboxError, f"OMNIA_SANDBOX_{name}", Sandbox.create, "agent", timeout=1)
+        for session in ["", "..", "-"]:
+            self.assertRaisesRegex(SandboxError, "must begin", Sandbox.create, "agent", session)

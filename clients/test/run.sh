@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Tests both client packages against the real tool server, and installs the Debian packages that are missing for that.
+set -o errexit -o nounset -o pipefail
+
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+export PYTHONDONTWRITEBYTECODE=1
+
+missing=()
+python3 -c 'import http.server' 2>/dev/null || missing+=(python3)
+command -v node >/dev/null || missing+=(nodejs)
+command -v npm >/dev/null || missing+=(npm)
+if ((${#missing[@]})); then
+	export DEBIAN_FRONTEND=noninteractive
+	{ apt-get update && apt-get install -y --no-install-recommends "${missing[@]}"; } || { echo "install ${missing[*]} by hand"; exit 1; }
+fi
+
+go build -o bin/sandbox-tools ./cmd/sandbox-tools
+with_gateway=(python3 "$PWD/clients/test/fake_gateway.py" "$PWD/bin/sandbox-tools")
+
+cd clients/python
+"${with_gateway[@]}" python3 -m unittest
+
+cd ../typescript
+"${with_gateway[@]}" node --test index.test.js
+npm ci --include=dev --ignore-scripts --prefer-offline
+node_modules/.bin/tsc
+for types in *.d.ts; do
+	diff -u "$types" "build/$types" || { echo "$types is not up to date: run npm run types in clients/typescript"; exit 1; }
+done

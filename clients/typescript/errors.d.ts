@@ -1,0 +1,34 @@
+/** The base of all errors. */
+export class SandboxError extends Error {
+    /**
+     * @param {string} message
+     * @param {string} reason
+     * @param {{cause?: unknown, retryAfter?: number}} [options]
+     */
+    constructor(message: string, reason: string, options?: {
+        cause?: unknown;
+        retryAfter?: number;
+    });
+    /** The name of the cause, such as "SandboxEnded". */
+    reason: string;
+    /** The delay in seconds that the gateway asked for. */
+    retryAfter: number | undefined;
+}
+/** The sandbox or the gateway is not available yet. */
+export class NotReady extends SandboxError {
+}
+/** There are too many sandboxes or calls. */
+export class Limit extends SandboxError {
+}
+/** The sandbox no longer exists, or has failed. */
+export class Ended extends SandboxError {
+}
+/** The token is not valid, or does not allow this. */
+export class Forbidden extends SandboxError {
+}
+/** No result arrived. The call may have run in part or in full. */
+export class Interrupted extends SandboxError {
+}
+/** The tool itself reported an error, such as a missing file. */
+export class ToolError extends SandboxError {
+}

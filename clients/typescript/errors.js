@@ -1,0 +1,29 @@
+/** The base of all errors. */
+export class SandboxError extends Error {
+  /**
+   * @param {string} message
+   * @param {string} reason
+   * @param {{cause?: unknown, retryAfter?: number}} [options]
+   */
+  constructor(message, reason, options) {
+    super(message, options);
+    this.name = new.target.name;
+    /** The name of the cause, such as "SandboxEnded". */
+    this.reason = reason;
+    /** The delay in seconds that the gateway asked for. */
+    this.retryAfter = options?.retryAfter;
+  }
+}
+
+/** The sandbox or the gateway is not available yet. */
+export class NotReady extends SandboxError {}
+/** There are too many sandboxes or calls. */
+export class Limit extends SandboxError {}
+/** The sandbox no longer exists, or has failed. */
+export class Ended extends SandboxError {}
+/** The token is not valid, or does not allow this. */
+export class Forbidden extends SandboxError {}
+/** No result arrived. The call may have run in part or in full. */
+export class Interrupted extends SandboxError {}
+/** The tool itself reported an error, such as a missing file. */
+export class ToolError extends SandboxError {}

@@ -1,0 +1,14 @@
+{{/* Sets .values in .spec, which is the spec of the gateway's Deployment. */}}
+{{- define "omnia-sandboxes.gateway" }}
+  {{- $pod := .spec.template.spec }}
+  {{- $gateway := first $pod.containers }}
+  {{- $args := $gateway.args }}
+  {{- $_ := set .spec "replicas" .values.gateway.replicas }}
+  {{- $_ = set $gateway "image" .values.images.gateway }}
+  {{- with .values.gateway.tlsSecret }}
+    {{- $args = concat $args (list "--tls-cert-file=/tls/tls.crt" "--tls-key-file=/tls/tls.key") }}
+    {{- $_ = set $gateway "volumeMounts" (list (dict "name" "tls" "mountPath" "/tls")) }}
+    {{- $_ = set $pod "volumes" (list (dict "name" "tls" "secret" (dict "secretName" .))) }}
+  {{- end }}
+  {{- $_ = set $gateway "args" (concat $args .values.gateway.extraArgs) }}
+{{- end }}

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"archive/zip"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// copyClients copies the packages' sources to a repository, without node_modules.
+func copyClients(t *testing.T, root string) {
+	t.Helper()
+	files, err := readMatching("../../clients", "README.md", "python/omnia_sandboxes/*.*", "typescript/*.*")
+	require.NoError(t, err)
+	for _, f := range files {
+		write(t, root+"/clients/"+f.name, string(f.content))
+	}
+}
+
+func TestPythonVersion(t *testing.T) {
+	for version, want := range map[string]string{
+		"v0.2.0":             "0.2.0",
+		"v0.2.0-rc.1":        "0.2.0rc1",
+		"v0.2.0-alpha":       "0.2.0a0",
+		"v0.2.0-beta10":      "0.2.0b10",
+		"v0.2.0-dev.3":       "0.2.0.dev3",
+		"v0.2.0-1":           "0.2.0.dev0+1",
+		"v0.2.0-rc.1-4-gA1b": "0.2.0.dev0+rc.1.4.ga1b",
+		"v0.2.0--":           "0.2.0.dev0",
+	} {
+		assert.Equal(t, want, pythonVersion(version), version)
+	}
+}
+
+func TestPack_Wheel_RecordsEveryFileAndAgreesWithPyproject(t *testing.T) {
+	const info = "omnia_sandboxes-0.2.0.dist-info/"
+	wheel, err := zip.OpenReader(packed(t, "") + "/omnia_sandboxes-0.2.0-py3-none-any.whl")
+	require.NoError(t, err)
+	defer func() { _ = wheel.Close() }()
+	contents, record := map[string]string{}, []string{info + "RECORD,,"}
+	for _, f := range wheel.File {
+		content, err := fs.ReadFile(wheel, f.Name)
+		require.NoError(t, err)
+		contents[f.Name] = string(content)
+		if sum := sha256.Sum256(content); f.Name != info+"RECORD" {
+			record = append(record, fmt.Sprintf("%s,sha256=%s,%d", f.Name, base64.RawURLEncoding.EncodeToString(sum[:]), len(content)))
+		}
+	}
+	assert.ElementsMatch(t, record, strings.Fields(contents[info+"RECORD"]))
+	assert.Contains(t, contents, "omnia_sandboxes/__init__.py")
+	assert.Contains(t, contents, "omnia_sandboxes/py.typed")
+	assert.Contains(t, contents[info+"METADATA"], "\nVersion: 0.2.0\n")
+	for key, field := range map[string]string{"name": "Name", "description": "Summary", "requires-python": "Requires-Python"} {
+		value := regexp.MustCompile(key + ` = "(.*)"`).FindStringSubmatch(read(t, "../../clients/python/pyproject.toml"))
+		require.NotNil(t, value, key)
+		assert.Contains(t, contents[info+"METADATA"], "\n"+field+": "+value[1]+"\n")
+	}
+}
+
+func TestPack_NPMPackage_HasTheVersionAndNothingForDevelopment(t *testing.T) {
+	dist := packed(t, "")
+	assert.ElementsMatch(t, []string{"LICENSE", "README.md", "errors.d.ts", "errors.js", "gateway.js", "index.d.ts", "index.js", "package.json"},
+		strings.Fields(shell(t, dist, "tar xzf npm/omnia-sandboxes-0.2.0.tgz; ls -A package")))
+	manifest := read(t, dist+"/package/package.json")
+	assert.Contains(t, manifest, `"version": "0.2.0"`)
+	assert.NotRegexp(t, "(?i)dependencies|scripts", manifest)
+}

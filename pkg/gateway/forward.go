@@ -1,0 +1,237 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/klog/v2"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
+)
+
+const (
+	// progressInterval is how often a caller with a progress token hears what its sandbox waits for.
+	progressInterval = 2 * time.Second
+	// firstRenewal is when a running call first touches its claim. The API server says when it does so again.
+	firstRenewal = time.Second
+	renewTimeout = 15 * time.Second
+)
+
+// connectBackoff is the delay between tries to reach a sandbox that is Bound. Step changes it, so each call uses a copy.
+var connectBackoff = wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8, Cap: 2 * time.Second}
+
+// call is one tools/list or tools/call.
+type call struct {
+	*Gateway
+	*request
+	progress *progress
+	notice   string // set once a sandbox was created for it
+}
+
+func (c *call) listTools(ctx context.Context, asked *mcp.ListToolsRequest) (mcp.Result, error) {
+	given, params := cmp.Or(asked.Params, &mcp.ListToolsParams{}), map[string]any{}
+	if given.Cursor != "" {
+		params["cursor"] = given.Cursor
+	}
+	c.progress = progressOf(ctx, asked.Session, given.GetProgressToken())
+	answer, err := c.forward(ctx, upstream.Call{Method: "tools/list", Params: params, Meta: given.Meta})
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		return nil, refused.asError()
+	}
+	if err != nil {
+		return nil, err
+	}
+	result := &toolList{ResultType: resultComplete, Tools: list(answer.Tools), NextCursor: answer.NextCursor}
+	result.Meta, result.CacheScope = mcp.Meta(answer.Meta), "private"
+	return result, nil
+}
+
+func (c *call) callTool(ctx context.Context, asked *mcp.CallToolRequest) (mcp.Result, error) {
+	params := map[string]any{"name": asked.Params.Name}
+	if asked.Params.Arguments != nil {
+		params["arguments"] = asked.Params.Arguments
+	}
+	c.progress = progressOf(ctx, asked.Session, asked.Params.GetProgressToken())
+	answer, err := c.forward(ctx, upstream.Call{Method: "tools/call", Params: params, Meta: asked.Params.Meta})
+	var result *toolResult
+	switch refused, ok := errors.AsType[*refusal](err); {
+	case ok:
+		result = refused.asResult()
+	case err != nil:
+		return nil, err
+	default:
+		result = &toolResult{Content: list(answer.Content), StructuredContent: answer.StructuredContent, IsError: answer.IsError}
+		result.Meta = mcp.Meta(answer.Meta)
+	}
+	if c.notice != "" { // Also after a refusal: the next call finds the sandbox, and cannot know that it is new.
+		result.addText(c.notice)
+	}
+	result.ResultType = resultComplete
+	return result, nil
+}
+
+// forward returns the sandbox's result, its *jsonrpc.Error, or a *refusal.
+func (c *call) forward(ofSDK context.Context, asked upstream.Call) (*sandboxResult, error) {
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	defer context.AfterFunc(ofSDK, cancel)()
+	if asked.Room = c.room; c.progress != nil {
+		asked.Progress = c.progress.passOn
+	}
+	began, reason := c.Clock.Now(), metav1.StatusReason("Answered")
+	result, err := c.sendOnce(ctx, asked)
+	if own, ok := errors.AsType[*jsonrpc.Error](err); ok {
+		err = &jsonrpc.Error{Code: own.Code, Message: strings.TrimSpace(own.Message + " " + c.notice)} // With data it could pass for a refusal.
+	} else if err != nil {
+		refused := refusalOf(err)
+		reason, err = refused.reason, refused
+		if ctx.Err() != nil {
+			reason = reasonCancelled
+		}
+	}
+	calls.WithLabelValues(asked.Method, string(reason)).Inc()
+	callDuration.WithLabelValues(asked.Method).Observe(c.Clock.Since(began).Seconds())
+	klog.FromContext(ctx).V(2).Info("Call has ended", "agentRuntime", klog.KRef(c.route.Namespace, c.route.Runtime), "session", c.route.Session,
+		"handle", c.route.handle(), "method", asked.Method, "tool", asked.Params["name"], "reason", reason, "took", c.Clock.Since(began))
+	return result, err
+}
+
+// sendOnce acquires and connects until the call has been sent, or the wait is over.
+func (c *call) sendOnce(ctx context.Context, asked upstream.Call) (*sandboxResult, error) {
+	deadline, delay := c.Clock.Now().Add(c.Wait), connectBackoff
+	for {
+		sandbox, err := c.acquire(ctx, deadline.Sub(c.Clock.Now()))
+		if err != nil {
+			return nil, err
+		}
+		result, err := c.send(ctx, sandbox, asked)
+		if _, notSent := errors.AsType[upstream.NotSentError](err); !notSent {
+			return result, err
+		}
+		pause := delay.Step()
+		if !c.Clock.Now().Add(2 * pause).Before(deadline) {
+			return nil, refuse(ReasonUnreachable, "sandbox %s accepts no connection (%v); call again, or see kubectl sandbox why %[1]s -n %[3]s", sandbox.Name, err, sandbox.Namespace)
+		}
+		c.progress.waiting("Bound: connecting to the sandbox")
+		select {
+		case <-c.Clock.After(pause):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func (c *call) acquire(ctx context.Context, timeout time.Duration) (*sandboxclient.Sandbox, error) {
+	route, helper := c.route, sandboxclient.New(c.API, c.route.Namespace)
+	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, c.Clock
+	options := []sandboxclient.AcquireOption{sandboxclient.WithProgress(func(s v1alpha1.SandboxAcquireStatus) {
+		c.noteCreated(s.Created, s.Mount)
+		c.progress.waiting(waitsFor(s.Phase, s.Reason, s.Message))
+	})}
+	if c.progress != nil {
+		options = append(options, sandboxclient.WithProgressInterval(progressInterval))
+	}
+	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: route.Runtime, SessionID: route.Session, Handle: route.handle(), MustExist: route.MustExist, ResumeSession: true}
+	sandbox, err := helper.Handle(spec, route.declare()).Acquire(ctx, options...)
+	if apierrors.ReasonForError(err) == v1alpha1.StatusReasonDelegationRefused {
+		// A client with fixed headers still declares when its delegation token has expired. A sandbox that has the mount already needs none.
+		spec.MustExist = true
+		if found, err := helper.Acquire(ctx, spec, options...); err == nil && route.declares(found.Mount) {
+			return found, nil
+		}
+	}
+	if err == nil {
+		c.noteCreated(sandbox.Created, sandbox.Mount)
+	}
+	return sandbox, err
+}
+
+func (c *call) noteCreated(created bool, mount *v1alpha1.SandboxMount) {
+	switch {
+	case created && mount != nil:
+		c.notice = newSandboxWithMount
+	case created:
+		c.notice = NewSandbox
+	}
+}
+
+// send calls a sandbox, and keeps it in use meanwhile.
+func (c *call) send(ctx context.Context, sandbox *sandboxclient.Sandbox, asked upstream.Call) (*sandboxResult, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() { cancel(c.keepInUse(ctx, sandbox)) }()
+	session, done, err := c.connect(ctx, sandbox)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	data, err := session.Call(ctx, asked)
+	var result *sandboxResult
+	if err == nil {
+		result, err = parseResult(data)
+	}
+	_, own := errors.AsType[*jsonrpc.Error](err)
+	if _, notSent := errors.AsType[upstream.NotSentError](err); err == nil || own || notSent {
+		return result, err
+	}
+	return nil, interrupted(cmp.Or(context.Cause(ctx), err))
+}
+
+// connect finds or opens the MCP session with a sandbox.
+func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *upstream.Session, done func(), _ error) {
+	port, err := c.route.port(sandbox.Addresses)
+	if err != nil {
+		return nil, nil, err
+	}
+	key := sessionKey{namespace: sandbox.Namespace, claim: sandbox.UID, port: port, path: c.route.path(), sse: c.route.Transport == transportSSE}
+	ctx, cancel := context.WithTimeout(ctx, c.Wait)
+	defer cancel()
+	session, done, err := c.sessions.use(ctx, key, func() (*upstream.Session, error) {
+		_, number, _ := net.SplitHostPort(sandbox.Addresses[port])
+		// Many servers refuse every other Host, against DNS rebinding.
+		at := &url.URL{Scheme: "http", Host: "localhost:" + number, Path: key.path}
+		return upstream.Open(ctx, upstream.Endpoint{Transport: c.Reach(sandbox, port), URL: at, SSE: key.sse}, c.room)
+	})
+	_, forbidden := errors.AsType[*refusal](err)
+	_, notSent := errors.AsType[upstream.NotSentError](err)
+	switch {
+	case err == nil || forbidden || notSent:
+		return session, done, err
+	case isBroken(err) || ctx.Err() != nil:
+		return nil, nil, upstream.NotSentError{Err: err}
+	}
+	return nil, nil, refuse(ReasonNoMCPServer, "port %s of sandbox %s begins no MCP session at %s (%v): give its server's port, path and transport, or set toolServer in its class",
+		port, sandbox.Name, key.path, err)
+}
+
+// keepInUse touches the claim until ctx ends or the sandbox is gone. A touch that fails otherwise is no reason to end a command.
+func (c *call) keepInUse(ctx context.Context, sandbox *sandboxclient.Sandbox) error {
+	for pause := firstRenewal; ; {
+		timer := c.Clock.NewTimer(pause)
+		select {
+		case <-timer.C():
+		case <-ctx.Done():
+			timer.Stop()
+			return nil
+		}
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewTimeout) // client-go would log a cancellation as an error
+		next, err := sandbox.Renew(limited)
+		cancel()
+		if _, gone := errors.AsType[*sandboxclient.GoneError](err); gone {
+			return errGone
+		}
+		pause = cmp.Or(next, pause)
+	}
+}

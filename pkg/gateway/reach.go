@@ -1,0 +1,94 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
+)
+
+// dialTimeout is short, because a connection that was begun before the network plugin knew the sandbox may never come about. The call tries again.
+const dialTimeout = 1500 * time.Millisecond
+
+// Directly is the Reach of a gateway in the cluster. Every sandbox lets the gateway in, so it asks for the pod's address at each connection: a
+// tenant could point a Service at another tenant's sandbox, and an address that was kept may be that sandbox's by now.
+func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) http.RoundTripper {
+	return func(sandbox *sandboxclient.Sandbox, port string) http.RoundTripper {
+		return &http.Transport{
+			DisableCompression: true, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: sessionIdleTimeout,
+			DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+				ctx, cancel := context.WithTimeout(ctx, renewTimeout)
+				defer cancel()
+				addresses, err := sandbox.PodAddresses(ctx)
+				if err != nil {
+					return nil, err
+				}
+				ctx, cancel = context.WithTimeout(ctx, dialTimeout)
+				defer cancel()
+				return dialer.DialContext(ctx, network, addresses[port])
+			},
+		}
+	}
+}
+
+// ByProxy is the Reach of a gateway outside of the cluster: the subresource proxy, with the rights of this config.
+func ByProxy(config *rest.Config) (func(*sandboxclient.Sandbox, string) http.RoundTripper, error) {
+	server, _, err := rest.DefaultServerUrlFor(config)
+	if err != nil {
+		return nil, err
+	}
+	transport, err := rest.TransportFor(config)
+	if err != nil {
+		return nil, err
+	}
+	return func(sandbox *sandboxclient.Sandbox, port string) http.RoundTripper {
+		proxy := path.Join("/", server.Path, "apis", v1alpha1.SchemeGroupVersion.String(), "namespaces", sandbox.Namespace, "sandboxclaims", sandbox.Name, "proxy", port)
+		return roundTripper(func(r *http.Request) (*http.Response, error) {
+			if strings.Contains(r.URL.Path, "..") { // A server of the SSE transport names a path, and must not lead a person's rights elsewhere.
+				return nil, fmt.Errorf("the path %.100q leads out of the sandbox", r.URL.Path)
+			}
+			r = r.Clone(r.Context())
+			r.Header.Set(v1alpha1.KeepReleaseHeader, "true") // Only the acquire says that the conversation goes on.
+
+			r.Host, r.URL = "", &url.URL{Scheme: server.Scheme, Host: server.Host, Path: proxy + "/" + strings.TrimPrefix(r.URL.Path, "/"), RawQuery: r.URL.RawQuery}
+			answer, err := transport.RoundTrip(r)
+			if err != nil || answer.StatusCode < http.StatusBadRequest || answer.Header.Get("Content-Security-Policy") == "sandbox" {
+				return answer, err
+			}
+			return nil, refusedByProxy(answer)
+		})
+	}, nil
+}
+
+// refusedByProxy reads an answer that is the API server's, and not the sandbox's.
+func refusedByProxy(answer *http.Response) error {
+	defer func() { _ = answer.Body.Close() }()
+	status := metav1.Status{Reason: metav1.StatusReasonForbidden, Message: answer.Status}
+	_ = json.NewDecoder(io.LimitReader(answer.Body, upstream.SmallMessage)).Decode(&status) // The code says enough.
+	switch code := answer.StatusCode; {
+	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+		return refuse(status.Reason, "%s", status.Message)
+	case code < http.StatusInternalServerError:
+		return upstream.NotSentError{Err: errors.New(status.Message)}
+	default:
+		return &net.OpError{Op: "proxy", Err: errors.New(status.Message)}
+	}
+}
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }

@@ -1,0 +1,184 @@
+// Package server runs the gateway in a cluster, where a caller is whom a TokenReview confirms. It refuses to acquire in its own name.
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/errgroup"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apiserver/pkg/authentication/authenticator"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+	authenticationclient "k8s.io/client-go/kubernetes/typed/authentication/v1"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/klog/v2"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/certwatcher"
+	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
+
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+)
+
+const (
+	// drainTimeout is how long running calls may go on when the gateway ends.
+	drainTimeout = 30 * time.Second
+	// probeInterval is how often the Kubernetes API is asked whether it answers.
+	probeInterval = 5 * time.Second
+	// connectionsPerCall is how many connections may be open for each of --max-calls. Most are idle.
+	connectionsPerCall = 8
+)
+
+// Options are the flags of sandbox-gateway.
+type Options struct {
+	Addr, StatusAddr, Kubeconfig, CertFile, KeyFile string
+	Wait                                            time.Duration
+	MaxCalls                                        int
+}
+
+// AddFlags also sets the defaults.
+func (o *Options) AddFlags(flags *flag.FlagSet) {
+	flags.StringVar(&o.Addr, "addr", ":8080", "where /mcp is served")
+	flags.StringVar(&o.StatusAddr, "status-addr", ":8081", "where /healthz, /readyz and /metrics are served")
+	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "of the cluster; by default the pod's own ServiceAccount")
+	flags.StringVar(&o.CertFile, "tls-cert-file", "", "certificate with which /mcp is served; read again when it changes")
+	flags.StringVar(&o.KeyFile, "tls-key-file", "", "its key")
+	flags.DurationVar(&o.Wait, "wait", gateway.DefaultWait, "how long a call waits for its sandbox")
+	flags.IntVar(&o.MaxCalls, "max-calls", gateway.DefaultMaxCalls, "how many requests may be in flight; the callers of one namespace get half at most")
+}
+
+func (o *Options) validate() error {
+	switch {
+	case o.Wait < time.Second:
+		return errors.New("--wait must be at least 1s")
+	case o.MaxCalls < 1:
+		return errors.New("--max-calls must be at least 1")
+	case (o.CertFile == "") != (o.KeyFile == ""):
+		return errors.New("give both --tls-cert-file and --tls-key-file, or neither")
+	}
+	return nil
+}
+
+// Run serves until ctx ends.
+func (o *Options) Run(ctx context.Context) error {
+	if err := o.validate(); err != nil {
+		return err
+	}
+	config, err := clientcmd.BuildConfigFromFlags("", o.Kubeconfig)
+	if err != nil {
+		return fmt.Errorf("finding the cluster: %w: outside of a pod, give --kubeconfig", err)
+	}
+	config.QPS = -1 // One limit for all would let a caller hold up the others.
+	host, err := authenticationclient.NewForConfig(config)
+	if err != nil {
+		return err
+	}
+	config.Wrap(gateway.PassCallerToken)
+	api, err := sandboxv1alpha1.NewForConfig(config)
+	if err != nil {
+		return err
+	}
+	g := gateway.New(gateway.Config{API: api, Reach: gateway.Directly(&net.Dialer{}), Wait: o.Wait, Clock: clock.RealClock{}})
+	defer g.Close()
+
+	running, ctx := errgroup.WithContext(ctx)
+	var secure *tls.Config
+	if o.CertFile != "" {
+		ctrllog.SetLogger(klog.FromContext(ctx))
+		files, err := certwatcher.New(o.CertFile, o.KeyFile)
+		if err != nil {
+			return fmt.Errorf("reading --tls-cert-file and --tls-key-file: %w", err)
+		}
+		secure = &tls.Config{GetCertificate: files.GetCertificate}
+		running.Go(func() error { return files.Start(ctx) })
+	}
+	running.Go(func() error {
+		return o.serve(ctx, o.Addr, secure, g.Handler(reviewed(callertoken.NewReviewer(host.TokenReviews())), o.MaxCalls))
+	})
+	running.Go(func() error { return o.serve(ctx, o.StatusAddr, nil, status(ctx, host.RESTClient())) })
+	return running.Wait()
+}
+
+// reviewed takes the ServiceAccounts of a namespace for one caller, because a tenant can make any number of them.
+func reviewed(tokens authenticator.Token) gateway.Authenticate {
+	invalid := apierrors.NewUnauthorized("the token is missing, has expired, or is not for the audience sandbox-gateway: " +
+		"project one, or run kubectl create token NAME --audience=sandbox-gateway")
+	return func(ctx context.Context, token string) (string, error) {
+		if token == "" {
+			return "", invalid
+		}
+		caller, ok, err := tokens.AuthenticateToken(ctx, token)
+		switch {
+		case err != nil:
+			return "", errors.New(err.Error()) // Its status is about the gateway, and not about the caller.
+		case !ok:
+			return "", invalid
+		}
+		if namespace, _, err := serviceaccount.SplitUsername(caller.User.GetName()); err == nil {
+			return serviceaccount.MakeNamespaceGroupName(namespace), nil
+		}
+		return caller.User.GetName(), nil
+	}
+}
+
+// status is ready while the Kubernetes API answers. Anybody may ask, so it tells what it found last.
+func status(ctx context.Context, host rest.Interface) http.Handler {
+	var ready atomic.Bool
+	go wait.UntilWithContext(ctx, func(ctx context.Context) {
+		err := host.Get().AbsPath("/version").Timeout(probeInterval).Do(ctx).Error()
+		if ready.Store(err == nil); err != nil && ctx.Err() == nil {
+			klog.FromContext(ctx).Error(err, "The Kubernetes API does not answer; check that the NetworkPolicy sandbox-gateway allows its port")
+		}
+	}, probeInterval)
+	metrics := prometheus.NewRegistry()
+	metrics.MustRegister(append(gateway.Metrics(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))...)
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
+	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if !ready.Load() {
+			http.Error(w, "the Kubernetes API does not answer", http.StatusServiceUnavailable)
+		}
+	})
+	return mux
+}
+
+// serve serves until ctx ends, and then lets running requests end. secure may be nil.
+func (o *Options) serve(ctx context.Context, addr string, secure *tls.Config, handler http.Handler) error {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
+	}
+	listener = fairshare.Listener(listener, connectionsPerCall*o.MaxCalls, func(string) bool { return true })
+	if secure != nil {
+		listener = tls.NewListener(listener, secure)
+	}
+	klog.FromContext(ctx).Info("Serving", "address", listener.Addr().String(), "tls", secure != nil, "version", version.Version)
+	web := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 10 * time.Minute, MaxHeaderBytes: 32 << 10}
+	failed := make(chan error, 1)
+	go func() { failed <- web.Serve(listener) }()
+	select {
+	case err := <-failed:
+		return err
+	case <-ctx.Done():
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
+	defer cancel()
+	_ = web.Shutdown(last) // Close ends what is left.
+	return web.Close()
+}

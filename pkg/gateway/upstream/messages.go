@@ -1,0 +1,150 @@
+package upstream
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
+)
+
+const (
+	// MaxMessage is how large one message of a sandbox may be.
+	MaxMessage = 16 << 20
+	// SmallMessage is how large a message may be without asking for Room.
+	SmallMessage = 64 << 10
+)
+
+// ErrTooLarge says that a message is longer than MaxMessage.
+var ErrTooLarge = errors.New("the sandbox sent a message of more than 16 MiB: ask for less at once")
+
+// Room is told the size of a message as it grows, and may refuse it.
+type Room func(size int) error
+
+// message is a JSON-RPC message. What a sandbox may make large stays encoded.
+type message struct {
+	Version string          `json:"jsonrpc"`
+	ID      json.RawMessage `json:"id,omitempty"`
+	Method  string          `json:"method,omitempty"`
+	Params  json.RawMessage `json:"params,omitempty"`
+	Result  json.RawMessage `json:"result,omitempty"`
+	Error   *jsonrpc.Error  `json:"error,omitempty"`
+}
+
+// encode does not escape HTML, which could make a request six times as long as its caller sent it.
+func encode(value any) ([]byte, error) {
+	var data bytes.Buffer
+	encoder := json.NewEncoder(&data)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return data.Bytes(), err
+}
+
+func decode(data []byte) (*message, error) {
+	m := &message{}
+	if err := json.Unmarshal(data, m); err != nil {
+		return nil, fmt.Errorf("the sandbox sent %.100q, which is no MCP message", data)
+	}
+	return m, nil
+}
+
+// metered counts what is read for one message.
+type metered struct {
+	from io.Reader
+	room Room
+	size int
+}
+
+func (m *metered) Read(p []byte) (int, error) {
+	if m.size > MaxMessage {
+		return 0, ErrTooLarge
+	}
+	if m.size > SmallMessage {
+		if err := m.room(m.size); err != nil {
+			return 0, err
+		}
+	}
+	n, err := m.from.Read(p[:min(len(p), SmallMessage)])
+	m.size += n
+	return n, err
+}
+
+// events reads server-sent events.
+type events struct {
+	meter *metered
+	lines *bufio.Reader
+}
+
+func newEvents(from io.Reader, room Room) *events {
+	meter := &metered{from: from, room: room}
+	return &events{meter: meter, lines: bufio.NewReader(meter)}
+}
+
+// next returns the data of the next event of this name.
+func (e *events) next(wanted string) ([]byte, error) {
+	name, data := "message", []byte(nil)
+	for {
+		line, err := e.lines.ReadBytes('\n')
+		if err != nil {
+			return nil, err
+		}
+		line = bytes.TrimRight(line, "\r\n")
+		switch field, value, _ := bytes.Cut(line, []byte(":")); {
+		case string(field) == "event":
+			name = string(bytes.TrimSpace(value))
+		case string(field) == "data" && data == nil:
+			data = value
+		case string(field) == "data":
+			data = append(append(data, '\n'), value...)
+		case len(line) == 0:
+			e.meter.size = 0
+			if data = bytes.TrimSpace(data); name == wanted && len(data) > 0 {
+				return data, nil
+			}
+			name, data = "message", nil
+		}
+	}
+}
+
+func (e *events) message() (*message, error) {
+	data, err := e.next("message")
+	if err != nil {
+		return nil, err
+	}
+	return decode(data)
+}
+
+// messagesOf returns what reads the next message of an answer, which is an event stream or one message.
+func messagesOf(answer *http.Response, room Room) func() (*message, error) {
+	if strings.HasPrefix(answer.Header.Get("Content-Type"), "text/event-stream") {
+		return newEvents(answer.Body, room).message
+	}
+	return func() (*message, error) {
+		data, err := io.ReadAll(&metered{from: answer.Body, room: room})
+		if err != nil {
+			return nil, err
+		}
+		m, err := decode(data)
+		if answer.StatusCode != http.StatusOK && (err != nil || m.Error == nil) {
+			return nil, notMCP(answer, data)
+		}
+		return m, err
+	}
+}
+
+func notMCP(answer *http.Response, body []byte) error {
+	if to := answer.Header.Get("Location"); to != "" {
+		return fmt.Errorf("it redirects to %.200q", to)
+	}
+	return fmt.Errorf("the answer was %d %s: %.500q", answer.StatusCode, http.StatusText(answer.StatusCode), bytes.TrimSpace(body))
+}
+
+func statusOf(answer *http.Response) error {
+	body, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // The code says enough.
+	return notMCP(answer, body)
+}

@@ -1,0 +1,310 @@
+// Package upstream speaks MCP with the server of a sandbox, which it takes to be hostile. Unlike the SDK's client it reads no faster than its caller
+// listens, decodes no result, and hands on all progress before the result. It refuses to follow a redirect, and to send a call twice.
+package upstream
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+)
+
+const (
+	// sessionRevision is the last revision of MCP that has sessions. It is asked for first, because a browser or a shell may live in one.
+	sessionRevision = "2025-11-25"
+	// statelessRevision is spoken with a server that knows no earlier one.
+	statelessRevision = "2026-07-28"
+	// briefTimeout limits a message for which no caller waits, and streamTimeout the wait for a stream's beginning or end.
+	briefTimeout, streamTimeout = 3 * time.Second, time.Second
+	// maxName is how long the name of a session may be.
+	maxName = 1 << 10
+	// maxPause is how long the connection to an unknown server is used again. Node and uvicorn close theirs after five seconds, and a call that meets
+	// that moment could not be told from one that has begun.
+	maxPause = 4 * time.Second
+)
+
+// Endpoint is an MCP server.
+type Endpoint struct {
+	// Transport leads to the server, whatever host a URL names.
+	Transport http.RoundTripper
+	URL       *url.URL
+	// SSE says that it speaks the transport of revision 2024-11-05.
+	SSE bool
+}
+
+// Session is an MCP session. It is safe for concurrent use.
+type Session struct {
+	endpoint         Endpoint
+	id, revision     string
+	stream           *sharedStream // nil unless the endpoint speaks SSE
+	calls            atomic.Int64
+	last             atomic.Pointer[lastCall]
+	keepsConnections bool            // the server is known never to close an idle one
+	ctx              context.Context // ends with the session
+	end              context.CancelCauseFunc
+}
+
+type lastCall struct {
+	ctx   context.Context // says for whom the session pings and closes
+	began time.Time
+}
+
+// Call is one request.
+type Call struct {
+	Method string
+	// Params and Meta are not changed.
+	Params, Meta map[string]any
+	// Progress gets the params of each notifications/progress. It may be nil.
+	Progress func(json.RawMessage)
+	Room     Room
+}
+
+// NotSentError says that the server cannot have begun the call.
+type NotSentError struct{ Err error }
+
+func (e NotSentError) Error() string { return e.Err.Error() }
+
+// Open begins a session, which outlives ctx.
+func Open(ctx context.Context, endpoint Endpoint, room Room) (*Session, error) {
+	s := &Session{endpoint: endpoint}
+	s.ctx, s.end = context.WithCancelCause(context.WithoutCancel(ctx))
+	s.last.Store(&lastCall{ctx, time.Now()})
+
+	var err error
+	if endpoint.SSE {
+		err = s.openStream(ctx)
+	}
+	if err == nil {
+		err = s.initialize(ctx, room)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	if s.id != "" {
+		s.answerPings()
+	}
+	return s, nil
+}
+
+func (s *Session) initialize(ctx context.Context, room Room) error {
+	answer, err := s.Call(ctx, Call{Method: "initialize", Room: room, Params: map[string]any{
+		"protocolVersion": sessionRevision, "capabilities": struct{}{}, "clientInfo": mcp.Implementation{Name: "sandbox-gateway", Version: version.Version},
+	}})
+	var agreed struct {
+		ProtocolVersion string
+		ServerInfo      struct{ Name string }
+	}
+	if err == nil {
+		err = json.Unmarshal(answer, &agreed)
+	}
+	if _, refused := errors.AsType[*jsonrpc.Error](err); s.stream == nil && (refused || agreed.ProtocolVersion >= statelessRevision) {
+		s.id, s.revision = "", statelessRevision
+		_, err := s.Call(ctx, Call{Method: "server/discover", Room: room})
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	if s.stream == nil {
+		s.revision, s.keepsConnections = fmt.Sprintf("%.10s", agreed.ProtocolVersion), agreed.ServerInfo.Name == "sandbox-tools"
+	}
+	return s.send(ctx, &message{Method: "notifications/initialized"})
+}
+
+// Lost says that the server has ended the session.
+func (s *Session) Lost() bool { return s.ctx.Err() != nil }
+
+// Call sends a request and returns its result. The server's own error is a *jsonrpc.Error.
+func (s *Session) Call(ctx context.Context, call Call) (json.RawMessage, error) {
+	if before := s.last.Swap(&lastCall{ctx, time.Now()}); !s.keepsConnections && time.Since(before.began) > maxPause {
+		s.closeIdleConnections()
+	}
+	id := json.RawMessage(strconv.FormatInt(s.calls.Add(1), 10))
+	params, err := encode(s.paramsOf(call, id))
+	if err != nil {
+		return nil, err
+	}
+	exchange := s.exchange
+	if s.stream != nil {
+		exchange = s.exchangeOnStream
+	}
+	result, err := exchange(ctx, &message{ID: id, Method: call.Method, Params: params}, call)
+	if err != nil && ctx.Err() != nil && (s.id != "" || s.stream != nil) { // A server with sessions goes on although its client has hung up.
+		last, cancel := s.briefly()
+		defer cancel()
+		_ = s.send(last, &message{Method: "notifications/cancelled", Params: fmt.Appendf(nil, `{"requestId":%s}`, id)}) // Nobody is left to tell.
+	}
+	return result, err
+}
+
+// paramsOf replaces what the caller's _meta says of its own connection. The progress token is the request's ID, because many callers share a session.
+func (s *Session) paramsOf(call Call, id json.RawMessage) map[string]any {
+	params, meta := map[string]any{}, map[string]any{}
+	maps.Copy(params, call.Params)
+	for key, value := range call.Meta {
+		if key != "progressToken" && !strings.HasPrefix(key, "io.modelcontextprotocol/") {
+			meta[key] = value
+		}
+	}
+	if call.Progress != nil {
+		meta["progressToken"] = id
+	}
+	if s.revision == statelessRevision {
+		meta[mcp.MetaKeyProtocolVersion], meta[mcp.MetaKeyClientCapabilities] = statelessRevision, struct{}{}
+	}
+	if len(meta) > 0 {
+		params["_meta"] = meta
+	}
+	return params
+}
+
+// exchange posts a request, and reads its answer.
+func (s *Session) exchange(ctx context.Context, request *message, call Call) (json.RawMessage, error) {
+	ctx, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	tool, _ := call.Params["name"].(string)
+	answer, err := s.post(ctx, request, tool)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = answer.Body.Close() }()
+	if request.Method == "initialize" {
+		s.id = fmt.Sprintf("%.*s", maxName, answer.Header.Get(stateless.SessionHeader))
+	}
+	result, err := s.await(call, messagesOf(answer, call.Room))
+	if err == nil { // The connection serves again only if its stream is read to the end.
+		defer time.AfterFunc(streamTimeout, hangUp).Stop()
+		_, _ = io.CopyN(io.Discard, answer.Body, SmallMessage)
+	}
+	return result, err
+}
+
+// await reads a call's messages until its result comes.
+func (s *Session) await(call Call, next func() (*message, error)) (json.RawMessage, error) {
+	for {
+		switch m, err := next(); {
+		case err != nil:
+			return nil, err
+		case m.Error != nil:
+			return nil, m.Error
+		case m.Result != nil:
+			return m.Result, nil
+		case m.Method != "" && m.ID != nil:
+			s.reply(m)
+		case m.Method == "notifications/progress" && call.Progress != nil:
+			call.Progress(m.Params)
+		}
+	}
+}
+
+// reply answers a request of the server. A sandbox may ask nothing of an agent's model or user.
+func (s *Session) reply(request *message) {
+	ctx, cancel := s.briefly()
+	defer cancel()
+	answer := &message{ID: request.ID, Result: json.RawMessage("{}")}
+	if request.Method != "ping" {
+		answer.Result, answer.Error = nil, &jsonrpc.Error{Code: jsonrpc.CodeMethodNotFound, Message: "the gateway passes on tools alone"}
+	}
+	_ = s.send(ctx, answer) // If it is lost, the server's own timeout ends its wait.
+}
+
+// send posts a message whose answer is a status alone.
+func (s *Session) send(ctx context.Context, m *message) error {
+	answer, err := s.post(ctx, m, "")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = answer.Body.Close() }()
+	if err := statusOf(answer); answer.StatusCode/100 != 2 {
+		return err
+	}
+	return nil
+}
+
+func (s *Session) post(ctx context.Context, m *message, tool string) (*http.Response, error) {
+	m.Version = "2.0"
+	body, err := encode(m)
+	if err != nil {
+		return nil, err
+	}
+	header := http.Header{"Content-Type": {"application/json"}}
+	if s.revision == statelessRevision {
+		header.Set("Mcp-Method", m.Method)
+		if tool != "" {
+			header.Set("Mcp-Name", tool)
+		}
+	}
+	answer, err := s.roundTrip(ctx, http.MethodPost, header, bytes.NewReader(body))
+	if err == nil && answer.StatusCode == http.StatusNotFound && s.id != "" { // The server was started again, or has let the session expire.
+		s.end(nil)
+		return nil, NotSentError{errors.Join(statusOf(answer), answer.Body.Close())}
+	}
+	if err == nil && answer.StatusCode == http.StatusBadRequest && s.id != "" { // Many servers say it so, but this may mean more.
+		s.end(nil)
+	}
+	return answer, err
+}
+
+func (s *Session) roundTrip(ctx context.Context, method string, header http.Header, body io.Reader) (*http.Response, error) {
+	var connected atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	request, err := http.NewRequestWithContext(ctx, method, s.endpoint.URL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(request.Header, header)
+	request.Header.Set("Accept", "application/json, text/event-stream")
+	if s.id != "" {
+		request.Header.Set(stateless.SessionHeader, s.id)
+	}
+	if s.revision != "" {
+		request.Header.Set("Mcp-Protocol-Version", s.revision)
+	}
+	answer, err := s.endpoint.Transport.RoundTrip(request)
+	if err != nil && !connected.Load() {
+		return nil, NotSentError{err}
+	}
+	return answer, err
+}
+
+// briefly is the context of a message for which no caller waits.
+func (s *Session) briefly() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(s.last.Load().ctx), briefTimeout)
+}
+
+// Close ends the session, and tells the server if that is quick.
+func (s *Session) Close() {
+	ctx, cancel := s.briefly()
+	defer cancel()
+	if s.id != "" && !s.Lost() {
+		if answer, err := s.roundTrip(ctx, http.MethodDelete, nil, nil); err == nil {
+			_ = answer.Body.Close()
+		}
+	}
+	s.end(net.ErrClosed)
+	s.closeIdleConnections()
+}
+
+func (s *Session) closeIdleConnections() {
+	if pool, ok := s.endpoint.Transport.(interface{ CloseIdleConnections() }); ok {
+		pool.CloseIdleConnections()
+	}
+}

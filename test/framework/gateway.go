@@ -1,0 +1,121 @@
+package framework
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
+)
+
+const (
+	// GatewayName is the name of the gateway's program, its ServiceAccount and its other objects.
+	GatewayName = "sandbox-gateway"
+
+	gatewayComponent = "manifests/components/gateway"
+)
+
+// Gateway is the gateway's component, installed beside servers that are processes.
+type Gateway struct {
+	// Address is the host:port of its Service.
+	Address  string
+	Replicas []corev1.Pod
+}
+
+// StartGateway runs the gateway's replicas on the real node, until stop is called.
+func (c *Cluster) StartGateway(ctx context.Context) (_ *Gateway, stop func() error, _ error) {
+	stop = func() error {
+		_, err := c.Kubectl(context.WithoutCancel(ctx), "--namespace", SystemNamespace, "delete", "--ignore-not-found", gatewayWorkload)
+		return err
+	}
+	err := errors.Join(stop(), c.LoadImages(ctx, map[string]image.Spec{"./cmd/sandbox-gateway": {Reference: GatewayImage}}))
+	if err := errors.Join(err, c.applyGateway(ctx, "rbac", "networkpolicy", "service", "deployment")); err != nil {
+		return nil, nil, err
+	}
+	ip, err := c.InstalledGatewayIP(ctx)
+	if err != nil {
+		return nil, nil, errors.Join(err, stop())
+	}
+	g := &Gateway{Address: ip + ":8080"}
+	g.Replicas, err = c.GatewayReplicas(ctx)
+	return g, stop, err
+}
+
+// GatewayReplicas are the gateway's pods that are ready and do not end.
+func (c *Cluster) GatewayReplicas(ctx context.Context) ([]corev1.Pod, error) {
+	pods, err := c.Kube.CoreV1().Pods(SystemNamespace).List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=" + GatewayName})
+	return slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || !PodReady(&pod) }), err
+}
+
+// AsGateway gives a config that has the gateway's own rights.
+func (c *Cluster) AsGateway(ctx context.Context) (*rest.Config, error) {
+	if err := c.applyGateway(ctx, "rbac"); err != nil {
+		return nil, err
+	}
+	return c.AsServiceAccount(ctx, SystemNamespace, GatewayName)
+}
+
+func (c *Cluster) applyGateway(ctx context.Context, files ...string) error {
+	for _, file := range files {
+		text, err := os.ReadFile(filepath.Join(c.Root, gatewayComponent, file+".yaml"))
+		if err != nil {
+			return err
+		}
+		apply := c.KubectlCommand(ctx, "apply", "--server-side", "--force-conflicts", "--filename=-")
+		apply.Stdin = strings.NewReader(strings.Replace(string(text), "image: "+GatewayName, "image: "+GatewayImage, 1))
+		if out, err := apply.CombinedOutput(); err != nil {
+			return fmt.Errorf("applying the gateway's %s: %w: %s", file, err, out)
+		}
+	}
+	return nil
+}
+
+// GatewayToken is a ServiceAccount's token for the gateway.
+func (c *Cluster) GatewayToken(ctx context.Context, namespace, name string) (string, error) {
+	return c.token(ctx, namespace, name, callerTokenLifetime, v1alpha1.GatewayAudience)
+}
+
+// WithToolServer makes a class a stock image with the tool server. LoadToolImages loads both.
+func WithToolServer(s *v1alpha1.SandboxClassSpec) {
+	s.Image, s.Args, s.ToolServer = BusyboxImage, nil, &v1alpha1.ToolServer{}
+}
+
+// ToolCaller calls tools by single requests, which it never repeats.
+type ToolCaller struct {
+	Client *http.Client
+	Token  string
+}
+
+// Send returns an answer as Said does.
+func (c ToolCaller) Send(ctx context.Context, method, url, body string) string {
+	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return err.Error()
+	}
+	request.Header.Set("Authorization", "Bearer "+c.Token)
+	return Said(c.Client.Do(request))
+}
+
+// Call returns the whole answer, and also as an error unless it has the tool's own result.
+func (c ToolCaller) Call(ctx context.Context, url, tool, arguments string) (string, error) {
+	said := c.Send(ctx, http.MethodPost, url, fmt.Sprintf(`{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":%q,"arguments":%s}}`, tool, arguments))
+	if !strings.Contains(said, `"structuredContent"`) {
+		return said, errors.New(said)
+	}
+	return said, nil
+}
+
+// Run calls run_command.
+func (c ToolCaller) Run(ctx context.Context, url, command string) (string, error) {
+	return c.Call(ctx, url, "run_command", fmt.Sprintf(`{"command":%q}`, command))
+}
