@@ -91,7 +91,7 @@ func TestSandboxNotReady_SaysWhatItWaitsFor(t *testing.T) {
 	assert.Contains(t, w.heard(), `"waitSeconds":2}`)
 
 	w.with(func() { w.refusals["acquire"] = apierrors.NewServiceUnavailable("no endpoints") })
-	assert.Regexp(t, "not ready yet .*no endpoints", w.passTime(w.begin("", toolCall("count"))))
+	assert.Regexp(t, "not ready yet .*no endpoints", w.post("", toolCall("count")))
 }
 
 func TestRefusalsOfTheAPIServer_AreToldInMCP(t *testing.T) {
@@ -109,18 +109,18 @@ func TestRefusalsOfTheAPIServer_AreToldInMCP(t *testing.T) {
 func TestCall_IsSentAgainOnlyIfItCannotHaveBegun(t *testing.T) {
 	w := newWorld(t, stateful)
 	w.with(func() { w.pod = "127.0.0.1:1" })
-	assert.Regexp(t, "Unreachable: sandbox claim accepts no connection .*kubectl sandbox why claim -n team", w.passTime(w.begin("", toolCall("count"))))
+	assert.Regexp(t, "Unreachable: sandbox claim accepts no connection .*kubectl sandbox why claim -n team", w.post("", toolCall("count")))
 	assert.Greater(t, strings.Count(w.heard(), "findPod"), 1)
 
 	w.with(func() { w.pod = w.sandbox.Listener.Addr().String() })
 	assert.Contains(t, w.post("", toolCall("count")), `"Calls":1`)
 	w.with(func() { w.serves = stateful(w.tools()) })
-	assert.Contains(t, w.passTime(w.begin("", toolCall("count"))), `"Calls":1`, "a server that was started again")
+	assert.Contains(t, w.post("", toolCall("count")), `"Calls":1`, "a server that was started again")
 
 	hangs := w.begin("", toolCall("hang"))
 	<-w.running
 	w.sandbox.CloseClientConnections()
-	assert.Regexp(t, "Interrupted: the sandbox ended while the tool ran.*it may have run in part", w.passTime(hangs))
+	assert.Regexp(t, "Interrupted: the sandbox ended while the tool ran.*it may have run in part", <-hangs)
 	assert.Empty(t, w.running)
 }
 
@@ -135,7 +135,8 @@ func TestLongCall_KeepsItsClaimAndItsConnection_UntilTheSandboxIsGone(t *testing
 	w.with(func() { w.refusals["touch"] = apierrors.NewUnauthorized("expired") })
 	touches(5)
 	w.with(func() { w.refusals["touch"] = apierrors.NewNotFound(v1alpha1.Resource("sandboxclaims"), "claim") })
-	assert.Regexp(t, "(?s):\n\n.*its claim is gone.*it may have run in part", w.passTime(hangs))
+	require.Eventually(t, func() bool { w.clock.Step(time.Second); return len(hangs) > 0 }, patience, time.Millisecond)
+	assert.Regexp(t, "(?s):\n\n.*its claim is gone.*it may have run in part", <-hangs)
 }
 
 func TestHostileSandbox(t *testing.T) {
@@ -237,7 +238,7 @@ func TestByProxy_TellsTheAPIServersAnswersFromTheSandboxs(t *testing.T) {
 		w.with(func() {
 			w.serves = http.HandlerFunc(func(out http.ResponseWriter, _ *http.Request) { http.Error(out, `{"message":"why"}`, code) })
 		})
-		assert.Contains(t, w.passTime(w.begin("?transport=sse", toolCall("count"))), want)
+		assert.Contains(t, w.post("?transport=sse", toolCall("count")), want)
 	}
-	assert.Contains(t, w.passTime(w.begin("?path=/../../release", toolCall("count"))), "leads out of the sandbox")
+	assert.Contains(t, w.post("?path=/../../release", toolCall("count")), "leads out of the sandbox")
 }

@@ -19,7 +19,6 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -72,7 +71,7 @@ func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler) *world {
 	w.pod = w.sandbox.Listener.Addr().String()
 	api := httptest.NewServer(w)
 	w.api = &rest.Config{Host: api.URL, QPS: -1, WrapTransport: PassCallerToken}
-	w.Gateway = New(Config{API: sandboxv1alpha1.NewForConfigOrDie(w.api), Reach: Directly(&net.Dialer{}), Wait: DefaultWait, Clock: w.clock})
+	w.Gateway = New(Config{API: sandboxv1alpha1.NewForConfigOrDie(w.api), Reach: Directly(&net.Dialer{}), Wait: DefaultWait, Clock: skipsPauses{w.clock}})
 	front := httptest.NewServer(w.Handler(func(_ context.Context, token string) (string, error) {
 		switch {
 		case strings.HasPrefix(token, goodToken):
@@ -216,8 +215,10 @@ func (w *world) begin(query, body string, headers ...string) <-chan string {
 	return said
 }
 
-// passTime lets the clock run, a hundred times as fast, until there is an answer.
-func (w *world) passTime(said <-chan string) string {
-	require.Eventually(w.t, func() bool { w.clock.Step(100 * time.Millisecond); return len(said) > 0 }, patience, time.Millisecond)
-	return <-said
+// skipsPauses ends each pause between two tries at once. Timers wait until the test moves the clock.
+type skipsPauses struct{ *clocktesting.FakeClock }
+
+func (c skipsPauses) After(pause time.Duration) <-chan time.Time {
+	defer c.Step(pause)
+	return c.FakeClock.After(pause)
 }
