@@ -42,11 +42,14 @@ func (a *acquisition) otherClaims(ctx context.Context) ([]*sandbox.SandboxClaim,
 	}
 	var others []*sandbox.SandboxClaim
 	for i := range cached.Items {
+		if cached.Items[i].Name == a.name {
+			continue
+		}
 		switch other, err := a.claims.get(ctx, cached.Items[i].Name); {
 		case apierrors.IsNotFound(err):
 		case err != nil:
 			return nil, err
-		case other.UID == cached.Items[i].UID && other.Name != a.name:
+		case other.UID == cached.Items[i].UID:
 			others = append(others, other)
 		}
 	}
