@@ -11,8 +11,6 @@ import (
 	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/authentication/request/x509"
-	"k8s.io/client-go/util/flowcontrol"
-	"k8s.io/utils/lru"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
@@ -41,15 +39,8 @@ func limitConnections(listener net.Listener, places int) net.Listener {
 
 // limitRate returns a function that says whether an address may open one more connection now.
 func limitRate() func(from string) bool {
-	rates := lru.New(ratedAddresses)
-	return func(from string) bool {
-		rate, known := rates.Get(from)
-		if !known {
-			rate = flowcontrol.NewTokenBucketPassiveRateLimiter(connectionRate, connectionBurst)
-			rates.Add(from, rate)
-		}
-		return rate.(flowcontrol.PassiveRateLimiter).TryAccept()
-	}
+	rates := fairshare.NewRates(ratedAddresses)
+	return func(from string) bool { return rates.Allow(from, connectionRate, connectionBurst) }
 }
 
 // limitDirect answers 429 to direct requests while their address has its share of the places. It does not limit the front proxy's requests, nor those

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,10 +16,9 @@ import (
 	expiring "k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/util/flowcontrol"
 	"k8s.io/klog/v2"
-	"k8s.io/utils/lru"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
 
@@ -45,11 +43,11 @@ type caller struct {
 type callers struct {
 	host     kubernetes.Interface
 	reviewed *expiring.LRUExpireCache // by the token's hash
-	rates    *lru.Cache               // by address, and by a pod's UID
+	rates    fairshare.Rates          // by address, and by a pod's UID
 }
 
 func newCallers(host kubernetes.Interface) *callers {
-	return &callers{host: host, reviewed: expiring.NewLRUExpireCache(remembered), rates: lru.New(remembered)}
+	return &callers{host: host, reviewed: expiring.NewLRUExpireCache(remembered), rates: fairshare.NewRates(remembered)}
 }
 
 var (
@@ -87,7 +85,7 @@ func (c *callers) identify(r *http.Request) (caller, error) {
 	if known, ok := c.reviewed.Get(hash); ok {
 		return known.(caller), nil
 	}
-	if address, _, _ := net.SplitHostPort(r.RemoteAddr); !c.inTime(address, reviewRate) {
+	if !c.inTime(fairshare.HostOf(r.RemoteAddr), reviewRate) {
 		return caller{}, errTooFast
 	}
 	pod, err := c.review(r.Context(), token)
@@ -121,10 +119,5 @@ func (c *callers) review(ctx context.Context, token string) (caller, error) {
 }
 
 func (c *callers) inTime(who any, perSecond int) bool {
-	limit, known := c.rates.Get(who)
-	if !known {
-		limit = flowcontrol.NewTokenBucketPassiveRateLimiter(float32(perSecond), perSecond*burstSeconds)
-		c.rates.Add(who, limit)
-	}
-	return limit.(flowcontrol.PassiveRateLimiter).TryAccept()
+	return c.rates.Allow(who, perSecond, perSecond*burstSeconds)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
@@ -57,17 +58,7 @@ func Run(ctx context.Context, addr, workdir string) error {
 	}
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.workdir)
 	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}
-	failed := make(chan error, 1)
-	go func() { failed <- web.Serve(listener) }()
-	select {
-	case err := <-failed:
-		return err
-	case <-ctx.Done():
-	}
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
-	defer cancel()
-	_ = web.Shutdown(last) // Close ends what is left.
-	return web.Close()
+	return graceful.Serve(ctx, web, listener, shutdownTimeout)
 }
 
 func newServer(workdir string) (*server, error) {

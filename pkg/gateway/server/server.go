@@ -32,6 +32,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
@@ -170,15 +171,5 @@ func (o *Options) serve(ctx context.Context, addr string, secure *tls.Config, ha
 	}
 	klog.FromContext(ctx).Info("Serving", "address", listener.Addr().String(), "tls", secure != nil, "version", version.Version)
 	web := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 10 * time.Minute, MaxHeaderBytes: 32 << 10}
-	failed := make(chan error, 1)
-	go func() { failed <- web.Serve(listener) }()
-	select {
-	case err := <-failed:
-		return err
-	case <-ctx.Done():
-	}
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
-	defer cancel()
-	_ = web.Shutdown(last) // Close ends what is left.
-	return web.Close()
+	return graceful.Serve(ctx, web, listener, drainTimeout)
 }
