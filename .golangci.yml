@@ -34,6 +34,7 @@ linters:
             - "**/pkg/explain/**"
             - "**/pkg/mounts/**"
             - "**/pkg/connections/**"
+            - "**/pkg/agentsession/**"
           deny:
             - pkg: k8s.io/client-go
               desc: lifecycle, mounts, hostobjects and explain are pure; whoever calls them reads and writes
@@ -118,7 +119,7 @@ linters:
       - zz_generated
     rules:
       # The clock is forbidden where decisions are pure, and nowhere else.
-      - path-except: ^pkg/(lifecycle|hostobjects|explain|mounts|connections)/
+      - path-except: ^pkg/(lifecycle|hostobjects|explain|mounts|connections|agentsession)/
         linters: [forbidigo]
 formatters:
   enable:

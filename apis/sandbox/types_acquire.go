@@ -43,6 +43,7 @@ type SandboxAcquireStatus struct {
 	Addresses         map[string]string
 	Mount             *SandboxMount
 	Created           bool
+	WokenAt           *metav1.MicroTime
 	Reason            string
 	Message           string
 	RetryAfterSeconds int32

@@ -98,6 +98,7 @@ type SandboxClaimStatus struct {
 	SandboxName        string
 	QueuedAt           *metav1.MicroTime
 	BoundAt            *metav1.MicroTime
+	WokenAt            *metav1.MicroTime
 	LastUsedAt         *metav1.MicroTime
 	ReleaseAt          *metav1.MicroTime
 	Wait               *WaitLease

@@ -52,6 +52,7 @@ type SandboxClassSpec struct {
 	ToolServer       *ToolServer
 	Readiness        *Readiness
 	Filesystem       *Filesystem
+	SuspendIdle      bool
 	Resources        corev1.ResourceRequirements
 	Trusted          bool
 	RuntimeClassName *string

@@ -22,6 +22,7 @@ type SandboxPoolList struct {
 type SandboxPoolSpec struct {
 	AgentRuntimeRef AgentRuntimeReference
 	Sandbox         string
+	AgentRef        *AgentReference
 	Replicas        *int32
 	MaxReplicas     *int32
 }

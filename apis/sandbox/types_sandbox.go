@@ -23,15 +23,20 @@ type SandboxList struct {
 }
 
 type SandboxSpec struct {
-	AgentRuntimeRef *AgentRuntimeReference
-	Sandbox         string
-	PoolName        string
-	ClassRef        ClassReference
-	Class           SandboxClassSpec
-	ToolsImage      string
-	Workspace       *SandboxWorkspace
-	Egress          *SandboxEgress
-	ClaimRef        *ClaimReference
+	AgentRuntimeRef               *AgentRuntimeReference
+	Sandbox                       string
+	PoolName                      string
+	ClassRef                      ClassReference
+	Class                         SandboxClassSpec
+	ToolsImage                    string
+	Workspace                     *SandboxWorkspace
+	Egress                        *SandboxEgress
+	ClaimRef                      *ClaimReference
+	AgentRef                      *AgentReference
+	Agent                         *SandboxAgent
+	OperatingMode                 OperatingMode
+	ShutdownTime                  *metav1.Time
+	TerminationGracePeriodSeconds *int64
 }
 
 type ClaimReference struct {
@@ -52,9 +57,32 @@ type SandboxStatus struct {
 	Phase         SandboxPhase
 	Addresses     map[string]string
 	PodName       string
+	PodUID        types.UID
+	Exit          *SandboxExit
 	NodeName      string
 	PodIPs        []string
 	EgressAddress string
 	ReadyAt       *metav1.MicroTime
 	Conditions    []metav1.Condition
+}
+
+type OperatingMode string
+
+type SandboxAgent struct {
+	Command      []string
+	Delivery     Delivery
+	Wrapped      bool
+	Attested     bool
+	Env          []string
+	ServiceNames []string
+}
+
+type Delivery string
+
+type SandboxExit struct {
+	Code      *int32
+	Reason    string
+	Message   string
+	StartedAt *metav1.Time
+	At        metav1.Time
 }

@@ -1,6 +1,7 @@
 // Command sandbox-tools gives any image commands and files over MCP: `prepare` copies it into a pod, and `serve` runs there.
 // It also does all work on a workspace volume, with `prepare`, `check`, `remove` and `promote`.
 // `prepare` also holds a sandbox back until its NetworkPolicy is enforced, and `probe` finds out whether that is needed.
+// In an agent's pod, `run` fetches the session and is the agent's parent, and `attest` only fetches it.
 // It refuses to need anything of the image, or to know Kubernetes.
 package main
 
@@ -16,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/pkg/wrapper"
 )
 
 const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR]
@@ -23,6 +25,8 @@ const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR]
                              [--canary=ADDRESS [--only-report] [--proxy=ADDRESS --ca-fingerprint=BASE64 --bundle=DIR]]
        sandbox-tools probe --canary=ADDRESS --control=ADDRESS
        sandbox-tools check|remove|promote --volume=DIR --task=JSON
+       sandbox-tools run -- COMMAND [ARG...]
+       sandbox-tools attest
        sandbox-tools --version`
 
 func main() {
@@ -40,6 +44,12 @@ func main() {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 		defer stop()
 		run = func() error { return toolserver.Run(ctx, *addr, *workdir) }
+	case "run":
+		if flags.Parse(os.Args[2:]) == nil && flags.NArg() > 0 {
+			os.Exit(wrapper.New().Run(flags.Args()))
+		}
+	case "attest":
+		run = func() error { return wrapper.New().Attest(context.Background()) }
 	case "--version":
 		fmt.Println(version.Version)
 		return

@@ -19,8 +19,30 @@ import (
 func ForKind(kind schema.GroupVersionKind) interface{} {
 	switch kind {
 	// Group=sandbox.omnia, Version=v1alpha1
+	case v1alpha1.SchemeGroupVersion.WithKind("Agent"):
+		return &sandboxv1alpha1.AgentApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentModel"):
+		return &sandboxv1alpha1.AgentModelApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentReference"):
+		return &sandboxv1alpha1.AgentReferenceApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentRevocation"):
+		return &sandboxv1alpha1.AgentRevocationApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentRevocationSpec"):
+		return &sandboxv1alpha1.AgentRevocationSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AgentRuntimeReference"):
 		return &sandboxv1alpha1.AgentRuntimeReferenceApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentSession"):
+		return &sandboxv1alpha1.AgentSessionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentSessionResultSpec"):
+		return &sandboxv1alpha1.AgentSessionResultSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentSessionSpec"):
+		return &sandboxv1alpha1.AgentSessionSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentSessionStatus"):
+		return &sandboxv1alpha1.AgentSessionStatusApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentSpec"):
+		return &sandboxv1alpha1.AgentSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AgentTool"):
+		return &sandboxv1alpha1.AgentToolApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AllowedService"):
 		return &sandboxv1alpha1.AllowedServiceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("BoundConnection"):
@@ -65,8 +87,12 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.FilesystemApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("HTTPGet"):
 		return &sandboxv1alpha1.HTTPGetApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("KeyReference"):
+		return &sandboxv1alpha1.KeyReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("PreviousMount"):
 		return &sandboxv1alpha1.PreviousMountApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("Principal"):
+		return &sandboxv1alpha1.PrincipalApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ProjectChange"):
 		return &sandboxv1alpha1.ProjectChangeApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ProjectVersion"):
@@ -79,12 +105,18 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.PromotionOptionsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Readiness"):
 		return &sandboxv1alpha1.ReadinessApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ReportedResult"):
+		return &sandboxv1alpha1.ReportedResultApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("RequestedBy"):
 		return &sandboxv1alpha1.RequestedByApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("RequestRule"):
 		return &sandboxv1alpha1.RequestRuleApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("RevocationMatch"):
+		return &sandboxv1alpha1.RevocationMatchApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Sandbox"):
 		return &sandboxv1alpha1.SandboxApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxAgent"):
+		return &sandboxv1alpha1.SandboxAgentApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxClaim"):
 		return &sandboxv1alpha1.SandboxClaimApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxClaimSpec"):
@@ -97,6 +129,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxClassSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxEgress"):
 		return &sandboxv1alpha1.SandboxEgressApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxExit"):
+		return &sandboxv1alpha1.SandboxExitApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxMount"):
 		return &sandboxv1alpha1.SandboxMountApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxPool"):
@@ -115,10 +149,34 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ScratchVolumeApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SecretKeyReference"):
 		return &sandboxv1alpha1.SecretKeyReferenceApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SessionBootstrap"):
+		return &sandboxv1alpha1.SessionBootstrapApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SessionFork"):
+		return &sandboxv1alpha1.SessionForkApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SessionInput"):
+		return &sandboxv1alpha1.SessionInputApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SessionMissing"):
 		return &sandboxv1alpha1.SessionMissingApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SessionOutcome"):
+		return &sandboxv1alpha1.SessionOutcomeApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SessionRelease"):
+		return &sandboxv1alpha1.SessionReleaseApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SessionRun"):
+		return &sandboxv1alpha1.SessionRunApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SessionToken"):
+		return &sandboxv1alpha1.SessionTokenApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SovereigntyPolicy"):
+		return &sandboxv1alpha1.SovereigntyPolicyApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SovereigntyPolicySpec"):
+		return &sandboxv1alpha1.SovereigntyPolicySpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ToolServer"):
 		return &sandboxv1alpha1.ToolServerApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("TrustTier"):
+		return &sandboxv1alpha1.TrustTierApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("TrustTierReference"):
+		return &sandboxv1alpha1.TrustTierReferenceApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("TrustTierSpec"):
+		return &sandboxv1alpha1.TrustTierSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("VersionReference"):
 		return &sandboxv1alpha1.VersionReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("View"):

@@ -22,7 +22,23 @@ import (
 
 func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenAPIDefinition {
 	return map[string]common.OpenAPIDefinition{
+		v1alpha1.Agent{}.OpenAPIModelName():                            schema_omnia_sandboxes_apis_sandbox_v1alpha1_Agent(ref),
+		v1alpha1.AgentList{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentList(ref),
+		v1alpha1.AgentModel{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentModel(ref),
+		v1alpha1.AgentReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentReference(ref),
+		v1alpha1.AgentRevocation{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocation(ref),
+		v1alpha1.AgentRevocationList{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocationList(ref),
+		v1alpha1.AgentRevocationSpec{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocationSpec(ref),
 		v1alpha1.AgentRuntimeReference{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRuntimeReference(ref),
+		v1alpha1.AgentSession{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSession(ref),
+		v1alpha1.AgentSessionActivity{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionActivity(ref),
+		v1alpha1.AgentSessionList{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionList(ref),
+		v1alpha1.AgentSessionResult{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionResult(ref),
+		v1alpha1.AgentSessionResultSpec{}.OpenAPIModelName():           schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionResultSpec(ref),
+		v1alpha1.AgentSessionSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionSpec(ref),
+		v1alpha1.AgentSessionStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref),
+		v1alpha1.AgentSpec{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref),
+		v1alpha1.AgentTool{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref),
 		v1alpha1.AllowedService{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref),
 		v1alpha1.BoundConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref),
 		v1alpha1.ClaimReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref),
@@ -49,7 +65,9 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.EnvVar{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_EnvVar(ref),
 		v1alpha1.Filesystem{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Filesystem(ref),
 		v1alpha1.HTTPGet{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref),
+		v1alpha1.KeyReference{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref),
 		v1alpha1.PreviousMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviousMount(ref),
+		v1alpha1.Principal{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Principal(ref),
 		v1alpha1.ProjectChange{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectChange(ref),
 		v1alpha1.ProjectVersion{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersion(ref),
 		v1alpha1.ProjectVersionList{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionList(ref),
@@ -58,12 +76,15 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.PromotionOptions{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref),
 		v1alpha1.Readiness{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Readiness(ref),
 		v1alpha1.ReleasedClaim{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReleasedClaim(ref),
+		v1alpha1.ReportedResult{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReportedResult(ref),
 		v1alpha1.RequestRule{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestRule(ref),
 		v1alpha1.RequestedBy{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestedBy(ref),
+		v1alpha1.RevocationMatch{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_RevocationMatch(ref),
 		v1alpha1.Sandbox{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref),
 		v1alpha1.SandboxAcquire{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquire(ref),
 		v1alpha1.SandboxAcquireSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref),
 		v1alpha1.SandboxAcquireStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref),
+		v1alpha1.SandboxAgent{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAgent(ref),
 		v1alpha1.SandboxClaim{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaim(ref),
 		v1alpha1.SandboxClaimList{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimList(ref),
 		v1alpha1.SandboxClaimSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref),
@@ -72,6 +93,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxClassList{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassList(ref),
 		v1alpha1.SandboxClassSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref),
 		v1alpha1.SandboxEgress{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref),
+		v1alpha1.SandboxExit{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref),
 		v1alpha1.SandboxList{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxList(ref),
 		v1alpha1.SandboxMount{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxMount(ref),
 		v1alpha1.SandboxPool{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPool(ref),
@@ -93,8 +115,22 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxWorkspace{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref),
 		v1alpha1.ScratchVolume{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref),
 		v1alpha1.SecretKeyReference{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SecretKeyReference(ref),
+		v1alpha1.SessionBootstrap{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionBootstrap(ref),
+		v1alpha1.SessionFork{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionFork(ref),
+		v1alpha1.SessionInput{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionInput(ref),
 		v1alpha1.SessionMissing{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionMissing(ref),
+		v1alpha1.SessionOutcome{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionOutcome(ref),
+		v1alpha1.SessionRelease{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRelease(ref),
+		v1alpha1.SessionRun{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref),
+		v1alpha1.SessionToken{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionToken(ref),
+		v1alpha1.SovereigntyPolicy{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicy(ref),
+		v1alpha1.SovereigntyPolicyList{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicyList(ref),
+		v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref),
 		v1alpha1.ToolServer{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref),
+		v1alpha1.TrustTier{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTier(ref),
+		v1alpha1.TrustTierList{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierList(ref),
+		v1alpha1.TrustTierReference{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierReference(ref),
+		v1alpha1.TrustTierSpec{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierSpec(ref),
 		v1alpha1.VersionReference{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_VersionReference(ref),
 		v1alpha1.View{}.OpenAPIModelName():                             schema_omnia_sandboxes_apis_sandbox_v1alpha1_View(ref),
 		v1alpha1.WaitLease{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_WaitLease(ref),
@@ -429,6 +465,284 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Agent(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Agent says which image an AgentSession runs, with which model, tools and scopes. Whoever writes its spec needs use on its TrustTier.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. The name is a DNS-1123 label, because it is part of SPIFFE IDs.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the agent. It may have 32 KiB.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentSpec{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentList is a list of Agents.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the Agents.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Agent{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Agent{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentModel(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentModel is the model that an agent talks to.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"route": {
+						SchemaProps: spec.SchemaProps{
+							Description: "route is its name at the endpoint.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"endpoint": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endpoint is its URL. If that names a Service, the agent may reach it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"route", "endpoint"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentReference names an Agent in the same namespace.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the Agent's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocation(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentRevocation ends, suspends or blocks the AgentSessions that it matches, also later ones, until it is deleted.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is immutable.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentRevocationSpec{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentRevocationSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocationList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentRevocationList is a list of AgentRevocations.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the AgentRevocations.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.AgentRevocation{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentRevocation{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocationSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentRevocationSpec says what happens to which sessions.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"action": {
+						SchemaProps: spec.SchemaProps{
+							Description: "action is Terminate, Suspend or Block. Of several that match, the first in this order counts.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is shown on each session (at most 1024 characters).",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"match": {
+						SchemaProps: spec.SchemaProps{
+							Description: "match selects the sessions. At least one of its fields is set, and all that are set must fit.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RevocationMatch{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"action", "match"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.RevocationMatch{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRuntimeReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -446,6 +760,660 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRuntimeReference(ref comm
 					},
 				},
 				Required: []string{"name"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSession(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentSession is one run of an Agent. The server judges it when it is created, gives it a pod and an identity of its own, and records how it ended. It never starts a run a second time by itself.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. The name is a DNS-1123 label, because it is part of the session's SPIFFE ID.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec says what runs, and for whom. It is immutable, except for suspend.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentSessionSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written by the server alone.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentSessionStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentSessionSpec{}.OpenAPIModelName(), v1alpha1.AgentSessionStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionActivity(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentSessionActivity is the body of agentsessions/activity, which says that a session is in use. It wakes one that is idle.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be left out.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentSessionList is a list of AgentSessions.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the AgentSessions.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.AgentSession{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentSession{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionResult(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentSessionResult is the body of agentsessions/result. It ends nothing: an agent reports, and then exits.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be left out.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the verdict. The last one before the end counts.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentSessionResultSpec{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentSessionResultSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionResultSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentSessionResultSpec is an agent's own verdict.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"result": {
+						SchemaProps: spec.SchemaProps{
+							Description: "result is Succeeded or Failed.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message is for people (at most 1 KiB).",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"result"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentSessionSpec says what runs, and for whom.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRef names an Agent of the session's namespace.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentReference{}.OpenAPIModelName()),
+						},
+					},
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is for whom it runs (at most 253 characters): by default the caller, or the user of userAssertionRef. To name somebody else without an assertion, the caller needs impersonate on users.sandbox.omnia.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"userAssertionRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "userAssertionRef names a Secret with the user's ID token, by default under the key token. The cluster's API server must accept the token, and the caller needs get on the Secret.",
+							Ref:         ref(v1alpha1.KeyReference{}.OpenAPIModelName()),
+						},
+					},
+					"scopes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "scopes are those of the Agent's that the session's token gets (at most 64). Unset means all of them, and an empty list none.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"ttl": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ttl is how long the session may live once it is admitted: 1m to 720h, by default the server's --default-session-ttl. It is cut to the maxSessionTTL of the Agent and of its tier.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"input": {
+						SchemaProps: spec.SchemaProps{
+							Description: "input is what the agent is to do.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SessionInput{}.OpenAPIModelName()),
+						},
+					},
+					"fork": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fork makes the session begin with a copy of another's workspace.",
+							Ref:         ref(v1alpha1.SessionFork{}.OpenAPIModelName()),
+						},
+					},
+					"suspend": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspend stops the pod and keeps the workspace. When it is false again, the agent starts anew in its files. The ttl runs on.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"agentRef"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentReference{}.OpenAPIModelName(), v1alpha1.KeyReference{}.OpenAPIModelName(), v1alpha1.SessionFork{}.OpenAPIModelName(), v1alpha1.SessionInput{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentSessionStatus is what the server reports of a session.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that the controller last acted on.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is Pending, Provisioning, Running, Suspended, Completed or Failed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"principal": {
+						SchemaProps: spec.SchemaProps{
+							Description: "principal is for whom the session runs. It is written once.",
+							Ref:         ref(v1alpha1.Principal{}.OpenAPIModelName()),
+						},
+					},
+					"run": {
+						SchemaProps: spec.SchemaProps{
+							Description: "run is the Agent and its tier as they were judged. A later change of either reaches only later sessions.",
+							Ref:         ref(v1alpha1.SessionRun{}.OpenAPIModelName()),
+						},
+					},
+					"sandboxName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sandboxName is the name of its Sandbox.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"queuedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "queuedAt is when it was created. An Agent's sessions are admitted in this order.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"startedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "startedAt is when it was admitted.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is startedAt plus the ttl. It never moves.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"readyAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "readyAt is when its agent first ran: in claim mode, when the pod fetched the session. Usage is counted from it.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"readyIn": {
+						SchemaProps: spec.SchemaProps{
+							Description: "readyIn is readyAt minus startedAt.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"lastActivityAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastActivityAt is when it was last reported to be in use. While it is unset, the session is never idle.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"suspendedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspendedAt is since when it is Suspended.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"suspendedSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspendedSeconds is how long its earlier suspensions took.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"token": {
+						SchemaProps: spec.SchemaProps{
+							Description: "token describes its latest token, and never holds it.",
+							Ref:         ref(v1alpha1.SessionToken{}.OpenAPIModelName()),
+						},
+					},
+					"release": {
+						SchemaProps: spec.SchemaProps{
+							Description: "release is where an attested pod gets its token.",
+							Ref:         ref(v1alpha1.SessionRelease{}.OpenAPIModelName()),
+						},
+					},
+					"bootstrap": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bootstrap names the pod that has fetched the session, in claim mode.",
+							Ref:         ref(v1alpha1.SessionBootstrap{}.OpenAPIModelName()),
+						},
+					},
+					"reported": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reported is the agent's own last verdict.",
+							Ref:         ref(v1alpha1.ReportedResult{}.OpenAPIModelName()),
+						},
+					},
+					"outcome": {
+						SchemaProps: spec.SchemaProps{
+							Description: "outcome says how it ended. Its result is set once.",
+							Ref:         ref(v1alpha1.SessionOutcome{}.OpenAPIModelName()),
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type":       "map",
+								"x-kubernetes-patch-merge-key": "type",
+								"x-kubernetes-patch-strategy":  "merge",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions are Ready, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and IsolationWeakened.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Principal{}.OpenAPIModelName(), v1alpha1.ReportedResult{}.OpenAPIModelName(), v1alpha1.SessionBootstrap{}.OpenAPIModelName(), v1alpha1.SessionOutcome{}.OpenAPIModelName(), v1alpha1.SessionRelease{}.OpenAPIModelName(), v1alpha1.SessionRun{}.OpenAPIModelName(), v1alpha1.SessionToken{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentSpec is an agent.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image is the container image (at most 1024 characters).",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"imagePullPolicy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "imagePullPolicy is Always, IfNotPresent (the default) or Never.\n\nPossible enum values:\n - `\"Always\"` means that kubelet always attempts to pull the latest image. Container will fail If the pull fails.\n - `\"IfNotPresent\"` means that kubelet pulls if the image isn't present on disk. Container will fail if the image isn't present and the pull fails.\n - `\"Never\"` means that kubelet never pulls an image, but only uses a local image. Container will fail if the image isn't present",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Always", "IfNotPresent", "Never"},
+						},
+					},
+					"command": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "command replaces the image's entrypoint (at most 64 words).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"args": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "args are its arguments (at most 64).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"env": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "env are literal variables (at most 64). None may begin with OMNIA_.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.EnvVar{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"filesystem": {
+						SchemaProps: spec.SchemaProps{
+							Description: "filesystem says what the agent may write to. Only a workspace outlives a suspension, and can be forked.",
+							Ref:         ref(v1alpha1.Filesystem{}.OpenAPIModelName()),
+						},
+					},
+					"resources": {
+						SchemaProps: spec.SchemaProps{
+							Description: "resources are the container's. limits must set cpu and memory.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(corev1.ResourceRequirements{}.OpenAPIModelName()),
+						},
+					},
+					"egress": {
+						SchemaProps: spec.SchemaProps{
+							Description: "egress is what the agent may reach besides its model and its tools.",
+							Ref:         ref(v1alpha1.Egress{}.OpenAPIModelName()),
+						},
+					},
+					"trustTierRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "trustTierRef names the tier that says how it is isolated.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.TrustTierReference{}.OpenAPIModelName()),
+						},
+					},
+					"model": {
+						SchemaProps: spec.SchemaProps{
+							Description: "model is the model that it talks to. It adds the scope models:<route>.",
+							Ref:         ref(v1alpha1.AgentModel{}.OpenAPIModelName()),
+						},
+					},
+					"tools": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "tools are the tools that it calls (at most 64).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.AgentTool{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"scopes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "scopes are what its sessions may ask for (at most 64), as far as the tier allows them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"maxSessionTTL": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxSessionTTL cuts the ttl of its sessions: 1m to 720h.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"idleTimeout": {
+						SchemaProps: spec.SchemaProps{
+							Description: "idleTimeout is after how long without activity a session is suspended: at least 10s, or 0s for never. Unset means 15m with a workspace, else never.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"maxConcurrentSessions": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxConcurrentSessions is how many of its sessions may be admitted and not ended, suspended ones too. Others wait, oldest first. Unset means no limit. A change also applies to those that wait.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"bootstrap": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bootstrap says who fetches the session in claim mode: None (the default), Wrapper or Image.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"image", "resources", "trustTierRef"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentModel{}.OpenAPIModelName(), v1alpha1.AgentTool{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.TrustTierReference{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AgentTool is a tool that an agent calls.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is a DNS-1123 label.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"url": {
+						SchemaProps: spec.SchemaProps{
+							Description: "url is where it is. The agent may reach it if the host is a Service: <name> in the same namespace, or <name>.<namespace>.svc.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name", "url"},
 			},
 		},
 	}
@@ -598,7 +1566,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref common.Refe
 				Properties: map[string]spec.Schema{
 					"kind": {
 						SchemaProps: spec.SchemaProps{
-							Description: "kind is SandboxClaim.",
+							Description: "kind is SandboxClaim or AgentSession.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -1018,6 +1986,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 						SchemaProps: spec.SchemaProps{
 							Description: "filesystem says what the sandbox may write to.",
 							Ref:         ref(v1alpha1.Filesystem{}.OpenAPIModelName()),
+						},
+					},
+					"suspendIdle": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim: the pod goes, and the next acquire wakes it at the same address with its files. It needs filesystem.workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 					"resources": {
@@ -1822,6 +2797,35 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref common.ReferenceCa
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "KeyReference names a key of a Secret or a ConfigMap in the same namespace.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the object's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"key": {
+						SchemaProps: spec.SchemaProps{
+							Description: "key is one of its keys.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name"},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviousMount(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -1849,6 +2853,55 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviousMount(ref common.Refer
 		},
 		Dependencies: []string{
 			v1alpha1.SandboxMount{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Principal(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Principal is for whom a session runs.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is the user's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"groups": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "groups are the user's groups. They are not known of a user whom somebody else has named.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"verifiedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "verifiedBy is requester (the user created the session), trustedCreators (RBAC lets the creator name the user) or idToken.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"user", "verifiedBy"},
+			},
+		},
 	}
 }
 
@@ -2380,6 +3433,43 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReleasedClaim(ref common.Refer
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReportedResult(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ReportedResult is an agent's own verdict, as it is recorded.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"result": {
+						SchemaProps: spec.SchemaProps{
+							Description: "result is Succeeded or Failed.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message is for people (at most 1 KiB).",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"at": {
+						SchemaProps: spec.SchemaProps{
+							Description: "at is when it was reported.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"result", "at"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestRule(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -2458,6 +3548,54 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestedBy(ref common.Referen
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RevocationMatch(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RevocationMatch selects sessions. It knows no patterns.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"namespace": {
+						SchemaProps: spec.SchemaProps{
+							Description: "namespace is the session's namespace.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"agent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agent is the name of its Agent.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is for whom it runs.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"trustTier": {
+						SchemaProps: spec.SchemaProps{
+							Description: "trustTier is the name of its tier.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"session": {
+						SchemaProps: spec.SchemaProps{
+							Description: "session is its own name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -2488,7 +3626,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref common.ReferenceCa
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec says what is built, and for whom. It is immutable, except that claimRef is set once.",
+							Description: "spec says what is built, and for whom. It is immutable, except that claimRef is set once, and for the fields that say when its pod ends.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSpec{}.OpenAPIModelName()),
 						},
@@ -2690,6 +3828,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							Format:      "",
 						},
 					},
+					"wokenAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "wokenAt is the claim's. If it differs from that of an earlier answer, the sandbox was suspended meanwhile, and its processes are new.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
 					"reason": {
 						SchemaProps: spec.SchemaProps{
 							Description: "reason is the reason of the claim's Ready condition.",
@@ -2716,7 +3860,100 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.SandboxMount{}.OpenAPIModelName()},
+			v1alpha1.SandboxMount{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAgent(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxAgent says what the container of an agent starts, and how the session gets there.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"command": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "command is the Agent's.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"delivery": {
+						SchemaProps: spec.SchemaProps{
+							Description: "delivery is Secrets or Bootstrap.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"wrapped": {
+						SchemaProps: spec.SchemaProps{
+							Description: "wrapped says that sandbox-tools run starts the command.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"attested": {
+						SchemaProps: spec.SchemaProps{
+							Description: "attested says that the pod gets its token from an attestation service.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"env": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "env are the names of the variables in the session's input Secret.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"serviceNames": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "serviceNames are the hosts in the pod's hosts file. Each names a Service.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"delivery"},
+			},
+		},
 	}
 }
 
@@ -2995,6 +4232,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					"boundAt": {
 						SchemaProps: spec.SchemaProps{
 							Description: "boundAt is when the claim first became Bound; unset if it never was.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"wokenAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "wokenAt is when the claim was last acquired while it was suspended. It waits for a place by this time, and not by queuedAt.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -3290,6 +4533,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							Ref:         ref(v1alpha1.Filesystem{}.OpenAPIModelName()),
 						},
 					},
+					"suspendIdle": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim: the pod goes, and the next acquire wakes it at the same address with its files. It needs filesystem.workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"resources": {
 						SchemaProps: spec.SchemaProps{
 							Description: "resources are the container's. limits must set cpu and memory unless the class is trusted.",
@@ -3478,6 +4728,57 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref common.Refer
 		},
 		Dependencies: []string{
 			v1alpha1.BoundConnection{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxExit says how the pod of an agent ended.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"code": {
+						SchemaProps: spec.SchemaProps{
+							Description: "code is the agent's exit code; unset if the pod was lost.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is Exited or Disrupted.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message is for people.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"startedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "startedAt is when the agent's container began, if that is known.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"at": {
+						SchemaProps: spec.SchemaProps{
+							Description: "at is when it ended, or was found to be lost.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"reason", "message", "at"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -3690,9 +4991,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolSpec(ref common.Ref
 					"sandbox": {
 						SchemaProps: spec.SchemaProps{
 							Description: "sandbox is a name in spec.sandboxes of the runtime's ToolRegistry: the first part of the handles of the claims that the pool serves. It is immutable. Each sandbox of a runtime can have one pool.",
-							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+					"agentRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRef names an Agent whose sessions get the pool's Sandboxes, in place of agentRuntimeRef and sandbox. Its tier must have the mode Claim. It is immutable.",
+							Ref:         ref(v1alpha1.AgentReference{}.OpenAPIModelName()),
 						},
 					},
 					"replicas": {
@@ -3710,11 +5016,10 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolSpec(ref common.Ref
 						},
 					},
 				},
-				Required: []string{"agentRuntimeRef", "sandbox"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName()},
+			v1alpha1.AgentReference{}.OpenAPIModelName(), v1alpha1.AgentRuntimeReference{}.OpenAPIModelName()},
 	}
 }
 
@@ -4018,12 +5323,44 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 							Ref:         ref(v1alpha1.ClaimReference{}.OpenAPIModelName()),
 						},
 					},
+					"agentRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRef names the Agent whose session it runs, in place of agentRuntimeRef, sandbox and classRef. Such a Sandbox has no Service, nobody may connect to it, and its pod runs once.",
+							Ref:         ref(v1alpha1.AgentReference{}.OpenAPIModelName()),
+						},
+					},
+					"agent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agent is what its container starts; set with agentRef.",
+							Ref:         ref(v1alpha1.SandboxAgent{}.OpenAPIModelName()),
+						},
+					},
+					"operatingMode": {
+						SchemaProps: spec.SchemaProps{
+							Description: "operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"shutdownTime": {
+						SchemaProps: spec.SchemaProps{
+							Description: "shutdownTime is when its session expires. If no server runs then, the kubelet ends the pod a minute later.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"terminationGracePeriodSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "terminationGracePeriodSeconds is how long its pod gets to end when it is suspended; unset means 10.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
 				},
-				Required: []string{"classRef", "class"},
+				Required: []string{"class"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxEgress{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName()},
+			v1alpha1.AgentReference{}.OpenAPIModelName(), v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxAgent{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxEgress{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -4036,7 +5373,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 				Properties: map[string]spec.Schema{
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is Pending, Ready or Failed.",
+							Description: "phase is Pending, Ready, Suspended, Finished or Failed.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4061,6 +5398,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							Description: "podName is the name of its pod. A pod that replaces another has another name.",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+					"podUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podUID is set before the pod of an agent may be scheduled. From then on, the agent may have run.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"exit": {
+						SchemaProps: spec.SchemaProps{
+							Description: "exit says how the pod of an agent ended.",
+							Ref:         ref(v1alpha1.SandboxExit{}.OpenAPIModelName()),
 						},
 					},
 					"nodeName": {
@@ -4129,7 +5479,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.SandboxExit{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -4711,6 +6061,112 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SecretKeyReference(ref common.
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionBootstrap(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SessionBootstrap names the pod that has fetched a session.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"pod": {
+						SchemaProps: spec.SchemaProps{
+							Description: "pod is its name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"podUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podUID distinguishes it from another pod of that name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"bootstrappedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bootstrappedAt is when it first did.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"pod", "podUID", "bootstrappedAt"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionFork(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SessionFork names the session whose files are copied.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"sessionName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sessionName is a session of the same Agent, user and scopes. The fork waits until it is suspended or has ended.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"sessionName"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionInput(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SessionInput is what an agent is to do. Whoever may view the session can read it.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"task": {
+						SchemaProps: spec.SchemaProps{
+							Description: "task is what the agent finds in /var/run/omnia/session/task: at most 64 KiB, and 4 KiB in claim mode.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"configMapRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "configMapRef names a ConfigMap that has the task, by default under the key task. The caller needs get on it.",
+							Ref:         ref(v1alpha1.KeyReference{}.OpenAPIModelName()),
+						},
+					},
+					"env": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "env are variables for the agent (at most 64, and 64 KiB in all). None may begin with OMNIA_. One that the Agent sets keeps the Agent's value.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.EnvVar{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.KeyReference{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionMissing(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4741,6 +6197,443 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionMissing(ref common.Refe
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionOutcome(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SessionOutcome says how a session ended.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"result": {
+						SchemaProps: spec.SchemaProps{
+							Description: "result is Succeeded, Failed, Expired, Revoked or Cancelled.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is AgentReported, Exited, Disrupted, TTLReached, Deleted, the name of a revocation, or why the session could not start.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message is for people.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"exitCode": {
+						SchemaProps: spec.SchemaProps{
+							Description: "exitCode is that of the agent, if it ended by itself.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"finishedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "finishedAt is when it ended.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"usageReport": {
+						SchemaProps: spec.SchemaProps{
+							Description: "usageReport is Pending, Recorded or Lost; unset if the agent never ran, or the server has no --usage-report-url.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"result", "reason", "finishedAt"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRelease(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SessionRelease is an attestation service's promise of a token to the pod that proves what it is.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"id": {
+						SchemaProps: spec.SchemaProps{
+							Description: "id is the service's name for it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"nonce": {
+						SchemaProps: spec.SchemaProps{
+							Description: "nonce is what the pod's evidence must contain: 32 bytes in base64.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"released": {
+						SchemaProps: spec.SchemaProps{
+							Description: "released says that the service has accepted the evidence.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"id", "nonce"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SessionRun is an Agent and its tier as they were judged.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"class": {
+						SchemaProps: spec.SchemaProps{
+							Description: "class is the pod that the two make.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxClassSpec{}.OpenAPIModelName()),
+						},
+					},
+					"agent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agent is what its container starts.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxAgent{}.OpenAPIModelName()),
+						},
+					},
+					"trustTier": {
+						SchemaProps: spec.SchemaProps{
+							Description: "trustTier is the tier's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"mode": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mode is the tier's.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"bootstrap": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bootstrap is the Agent's.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"scopes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "scopes are those of the session's token.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"model": {
+						SchemaProps: spec.SchemaProps{
+							Description: "model is the Agent's.",
+							Ref:         ref(v1alpha1.AgentModel{}.OpenAPIModelName()),
+						},
+					},
+					"tools": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "tools are the Agent's.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.AgentTool{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"idleTimeout": {
+						SchemaProps: spec.SchemaProps{
+							Description: "idleTimeout is after how long without activity the session is suspended; unset if it never is.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"ttl": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ttl is the session's, after it was cut.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"class", "agent", "trustTier", "mode", "bootstrap", "ttl"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentModel{}.OpenAPIModelName(), v1alpha1.AgentTool{}.OpenAPIModelName(), v1alpha1.SandboxAgent{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionToken(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SessionToken describes a token.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"issuedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "issuedAt is when it was minted.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is when it expires. Another is minted after 80% of its life.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"spiffeID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spiffeID is its subject.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"keyID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keyID names the server's key that has signed it; empty if it is from an outside broker.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"issuedAt", "expiresAt", "spiffeID"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicy(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SovereigntyPolicy says where the images, models, tools and nodes of all new AgentSessions may be.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. The name must be default.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the policy. A list that is unset allows all, and an empty one nothing.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicyList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SovereigntyPolicyList is a list of SovereigntyPolicies.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the SovereigntyPolicies.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.SovereigntyPolicy{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SovereigntyPolicy{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SovereigntyPolicySpec is a policy.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"mode": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mode is Enforce (the default) or Audit.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"images": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "images are registries or repositories, with all that is below them, such as registry.example.com/agents (at most 256).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"modelHosts": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "modelHosts are the hosts of models, such as llm.example.com or *.example.com (at most 256).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"toolHosts": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "toolHosts are the hosts of tools (at most 256). A Service is compared as <name>.<namespace>.svc, here and in modelHosts.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"jurisdictions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "jurisdictions are those that a tier may have (at most 256).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4758,6 +6651,222 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 				},
 			},
 		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTier(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TrustTier says how strongly agents are isolated, which scopes they may have, and how they get their session.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the tier.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.TrustTierSpec{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.TrustTierSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TrustTierList is a list of TrustTiers.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the TrustTiers.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.TrustTier{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.TrustTier{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TrustTierReference names a TrustTier.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the tier's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TrustTierSpec is a tier.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"runtimeClassName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "runtimeClassName names a RuntimeClass; unset means the cluster's default.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"nodeSelector": {
+						SchemaProps: spec.SchemaProps{
+							Description: "nodeSelector restricts the nodes that an agent may run on (at most 64 labels).",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"tolerations": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "tolerations let an agent run on tainted nodes (at most 64).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(corev1.Toleration{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"maxSessionTTL": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxSessionTTL cuts the ttl of sessions: 1m to 720h.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"jurisdiction": {
+						SchemaProps: spec.SchemaProps{
+							Description: "jurisdiction says where its nodes are, such as EU, for the SovereigntyPolicy (at most 63 characters).",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"scopes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "scopes are those that an Agent may hand out (at most 64). A * at the end stands for any text, as in tools:*. Unset allows all, and an empty list none.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"mode": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mode is Direct (the default) or Claim.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"attestation": {
+						SchemaProps: spec.SchemaProps{
+							Description: "attestation gives a pod its token only after an attestation service has accepted its evidence. The server never sees that token.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			corev1.Toleration{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName()},
 	}
 }
 

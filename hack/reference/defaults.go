@@ -28,6 +28,7 @@ func findDefaults() ([]fieldDefault, error) {
 	for _, object := range []runtime.Object{
 		&v1alpha1.SandboxClaim{}, &v1alpha1.SandboxClass{}, &v1alpha1.ClusterSandboxClass{},
 		&v1alpha1.SandboxAcquire{}, &v1alpha1.SandboxTouch{}, &v1alpha1.SandboxRelease{},
+		&v1alpha1.Agent{}, &v1alpha1.TrustTier{}, &v1alpha1.SovereigntyPolicy{},
 	} {
 		value := reflect.ValueOf(object).Elem()
 		fill(value)

@@ -4,6 +4,7 @@ import (
 	"embed"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 )
 
@@ -19,7 +20,12 @@ func (r *release) writeChart(images map[string]string, files []file) error {
 	version := strings.TrimPrefix(r.version, "v")
 	marks := strings.NewReplacer("@VERSION@", version,
 		"@SERVER_IMAGE@", images[server], "@TOOLS_IMAGE@", images[tools], "@EGRESS_IMAGE@", images[egress], "@GATEWAY_IMAGE@", images[gateway])
-	err := fs.WalkDir(chartSource, "chart", func(name string, entry fs.DirEntry, err error) error {
+	sessions, err := kustomize(filepath.Join(r.root, "manifests/components/agent-sessions")) // no manifest of the release has it
+	if err != nil {
+		return err
+	}
+	files = append(files, file{"agent-sessions.yaml", 0o644, sessions})
+	err = fs.WalkDir(chartSource, "chart", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}

@@ -114,6 +114,7 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 	for values, changed := range map[string]map[string]string{
 		"replicas=1":                         {},
 		"images.server=a:1,images.tools=b:2": {embeddedPod + "containers.server.image": "a:1", toolsAnnotation: "b:2"},
+		"podEndpointCIDRs={10.0.0.0/24}":     {embeddedPod + "containers.server.args.--pod-endpoint-cidr": "10.0.0.0/24"},
 		"images.egress=c:3":                  {egressAnnotation: "c:3"},
 		"extraArgs={--max-waiters=3}":        {embeddedPod + "containers.server.args.--max-waiters": "3"},
 		"storage.className=fast,storage.size=9Gi": {
@@ -184,6 +185,12 @@ func TestChart_ComponentsOff_OnlyTheyAreMissing(t *testing.T) {
 	}
 }
 
+func TestChart_AgentSessions_AddsOnlyTheComponent(t *testing.T) {
+	dist := packed(t, "")
+	want := read(t, dist+"/install.yaml") + "---\n" + read(t, "../../manifests/components/agent-sessions/rbac.yaml")
+	assert.Equal(t, objects(t, want), objects(t, render(t, dist, "--set agentSessions=true")))
+}
+
 func TestChart_CRDs_OnlyWithoutOmniaAndNeverPartOfTheRelease(t *testing.T) {
 	dist := packed(t, "")
 	install := read(t, dist+"/install.yaml")
@@ -220,6 +227,8 @@ func TestChart_SenselessValues_Refused(t *testing.T) {
 		"--set etcd.clientSecret=mine":              "are for an external etcd",
 		"--set hostNetwork=true,securePort=443":     "choose a higher securePort",
 		"--set hostNetwork=true,securePort=10250":   "belongs to the kubelet",
+		"--set hostNetwork=true,agentSessions=true": "set podEndpointCIDRs",
+		"--set podEndpointCIDRs={10.0.0.1}":         "'/podEndpointCIDRs/0'",
 		"--set securePort=70000":                    "'/securePort': maximum",
 		"--set extraArgs={--secure-port=1}":         "use the value securePort",
 		"--set storage.size=5GB":                    "'/storage/size'",

@@ -17,7 +17,7 @@ spec:
     # limits what one address may send.
     - ports:
         - {port: 8443}
-    # Egress proxies ask for their rules at the first port. The second must stay open to every pod: a sandbox starts once its own NetworkPolicy keeps it
+    # Egress proxies, agents and their tools call the first port. The second must stay open to every pod: a sandbox starts once its own NetworkPolicy keeps it
     # from that port.
     - ports:
         - {port: 8083}

@@ -24,6 +24,8 @@ const (
 	maxPath, maxQuery = 1 << 10, 4 << 10
 	// maxTenantBody is far more than a claim, its actions or a pool need. Decoding a body can take a hundred times as much memory as well.
 	maxTenantBody = 64 << 10
+	// maxSessionBody has room for a task and variables, and for the copy of them that kubectl apply sends.
+	maxSessionBody = 512 << 10
 	// maxWatches is how many watches may be open.
 	maxWatches = 2000
 )
@@ -60,7 +62,7 @@ func isOf(info *request.RequestInfo, resources ...string) bool {
 	return info.IsResourceRequest && info.APIGroup == sandbox.GroupName && slices.Contains(resources, info.Resource)
 }
 
-// limitCallers refuses larger bodies of requests for claims, pools and versions before they are decoded, and a user's watches beyond the user's share of maxWatches. It does
+// limitCallers refuses larger bodies of requests for what tenants write before they are decoded, and a user's watches beyond the user's share of maxWatches. It does
 // not limit the server itself.
 func limitCallers(next http.Handler) http.Handler {
 	open := fairshare.New[string](maxWatches)
@@ -75,8 +77,8 @@ func limitCallers(next http.Handler) http.Handler {
 				return
 			}
 			defer open.Return(user.GetName())
-		case isOf(info, "sandboxclaims", "sandboxpools", "projectversions") && !isProxied(info) && r.Body != nil:
-			if err := limitBody(r); err != nil {
+		case isOf(info, "sandboxclaims", "sandboxpools", "projectversions", "agentsessions", "agents") && !isProxied(info) && r.Body != nil:
+			if err := limitBody(r, info); err != nil {
 				refuse(w, r, err)
 				return
 			}
@@ -86,13 +88,19 @@ func limitCallers(next http.Handler) http.Handler {
 }
 
 // limitBody reads the body of a request, and gives it to whoever reads it next.
-func limitBody(r *http.Request) error {
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxTenantBody+1))
+func limitBody(r *http.Request, info *request.RequestInfo) error {
+	limit := maxTenantBody
+	if isOf(info, "agentsessions", "agents") && info.Subresource == "" {
+		limit = maxSessionBody
+	}
+	body, err := io.ReadAll(io.LimitReader(r.Body, int64(limit)+1))
 	switch {
 	case err != nil:
 		return apierrors.NewBadRequest(fmt.Sprintf("reading the body: %v", err))
-	case len(body) > maxTenantBody:
-		return apierrors.NewRequestEntityTooLargeError("the body may have 64 KiB: drop metadata that nobody needs")
+	case len(body) > limit:
+		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the body may have %d KiB: drop metadata that nobody needs", limit>>10))
+	case len(body) == 0 && info.Subresource == "activity":
+		body = []byte("{}")
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	generatedopenapi "github.com/altairalabs/omnia-sandboxes/generated/openapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -27,6 +28,9 @@ type Config struct {
 	Etcd       *txn.Client
 	Host       kubernetes.Interface // for the subresource proxy and the pod endpoint
 	Keys       *keystore.Store
+	Sessions   setup.Sessions
+	// IssuerHost is the name at which tools find the keys of session tokens.
+	IssuerHost string
 	// StoreSince is when the store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
 }

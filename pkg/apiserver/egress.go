@@ -25,7 +25,7 @@ import (
 
 const (
 	isolationRequire, isolationReport = "Require", "Report"
-	// maxPodConnections is how many connections the pod endpoint holds. Each egress proxy has two.
+	// maxPodConnections is how many connections the pod endpoint holds. Each egress proxy has two, and each free pod of an Agent one.
 	maxPodConnections = 2000
 )
 
@@ -36,6 +36,7 @@ type EgressOptions struct {
 	TestHosts           []corev1.HostAlias
 	Isolation, Await    string
 	PodPort, CanaryPort int
+	PodEndpointCIDRs    []netip.Prefix
 }
 
 func defaultEgressOptions() EgressOptions {
@@ -52,7 +53,8 @@ func (o *EgressOptions) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What becomes of a sandbox that has waited 30 seconds for its NetworkPolicy to be enforced. Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
 	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: Always, Never, or Auto, with which they wait unless a daily probe finds that the cluster enforces it from a pod's start.")
 	fs.Func("insecure-egress-test-hosts", "For tests only: `NAME=ADDRESS` makes egress proxies find a host at this address, and allows the address. Repeat the flag for each host.", o.addTestHost)
-	fs.IntVar(&o.PodPort, "pod-endpoint-port", o.PodPort, "Port at which egress proxies ask for their rules. The server's Service must lead its port 8083 there.")
+	fs.IntVar(&o.PodPort, "pod-endpoint-port", o.PodPort, "Port at which egress proxies ask for their rules, and agents for their sessions. The server's Service must lead its port 8083 there.")
+	fs.Func("pod-endpoint-cidr", "Addresses, as a `CIDR`, at which agents may reach that port besides the server's pods. A server with hostNetwork needs those of its nodes. Repeat the flag for each range.", rules.AppendRange(&o.PodEndpointCIDRs))
 	fs.IntVar(&o.CanaryPort, "canary-port", o.CanaryPort, "Port by which sandboxes find out whether their NetworkPolicy is enforced. The server's Service must lead its port 8084 there.")
 }
 
@@ -95,6 +97,7 @@ func (o *EgressOptions) forControllers(service string, resolver []hostobjects.DN
 	return setup.Network{
 		ProxySettings: hostobjects.ProxySettings{Image: o.Image, Ranges: o.Ranges, TestHosts: o.TestHosts, Resolver: resolver},
 		ServiceName:   service, PodPort: int32(o.PodPort), OnlyReport: o.Isolation == isolationReport, Await: lifecycle.AwaitMode(o.Await),
+		PodEndpointCIDRs: o.PodEndpointCIDRs,
 	}
 }
 

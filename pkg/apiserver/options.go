@@ -50,6 +50,7 @@ type Options struct {
 	Store                  StoreOptions
 	Workspaces             WorkspaceOptions
 	Egress                 EgressOptions
+	Sessions               SessionOptions
 	MaxWaiters             int
 	Namespace              string
 	ServiceName            string
@@ -82,6 +83,7 @@ func NewOptions() *Options {
 		MaxWaiters:             170, // the seats that manifests/base/prerequisites/flowcontrol.yaml gives acquires in the Kubernetes API server
 		Workspaces:             defaultWorkspaceOptions(),
 		Egress:                 defaultEgressOptions(),
+		Sessions:               defaultSessionOptions(),
 		Namespace:              ownNamespace(),
 		ServiceName:            "sandbox-apiserver",
 		DNSPeers:               []string{"kube-system/k8s-app=kube-dns"}, // right for most clusters
@@ -124,6 +126,7 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	o.Election.AddFlags(own)
 	o.Workspaces.addFlags(sets.FlagSet("workspaces"))
 	o.Egress.addFlags(sets.FlagSet("egress"))
+	o.Sessions.addFlags(sets.FlagSet("agent sessions"))
 
 	o.Generic.Etcd.AddFlags(sets.FlagSet("etcd"))
 	o.etcdServers = sets.FlagSet("etcd").Lookup("etcd-servers")
@@ -237,5 +240,5 @@ func (o *Options) Validate() error {
 	}
 	return utilerrors.NewAggregate(slices.Concat(errs, o.Election.Validate(), o.validateServingCert(), o.Generic.SecureServing.Validate(),
 		o.Generic.Authentication.Validate(), o.Generic.Authorization.Validate(), o.Generic.Audit.Validate(), o.Generic.Features.Validate(),
-		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate(), o.Egress.validate()))
+		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate(), o.Egress.validate(), o.Sessions.validate()))
 }

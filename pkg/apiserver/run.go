@@ -102,7 +102,7 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	if config.Etcd, err = txn.Connect(ctx, o.Generic.Etcd.StorageConfig); err != nil {
 		return err
 	}
-	config.StoreSince = guard.AcceptedAt()
+	config.StoreSince, config.Sessions, config.IssuerHost = guard.AcceptedAt(), o.sessions(config.Keys), o.issuerHost()
 	server, err := config.New()
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	controllers := controller.Config{
 		Host: host, Loopback: config.Generic.LoopbackClientConfig, Namespace: o.Namespace, Election: o.Election,
 		Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
-		Workspaces: o.Workspaces.forControllers(), Network: o.Egress.forControllers(o.ServiceName, resolver), Keys: config.Keys.Ring,
+		Workspaces: o.Workspaces.forControllers(), Network: o.Egress.forControllers(o.ServiceName, resolver), Keys: config.Keys.Ring, Sessions: config.Sessions,
 	}
 	traces.applyToControllers(&controllers)
 	ports, err := o.Egress.listen(o.Generic.SecureServing.BindAddress)

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -20,6 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
 	"github.com/altairalabs/omnia-sandboxes/pkg/podendpoint"
 	"github.com/altairalabs/omnia-sandboxes/registry/connection"
+	"github.com/altairalabs/omnia-sandboxes/registry/governance"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclass"
@@ -37,6 +39,7 @@ type Server struct {
 	waiters    *sandboxclaim.Waiters
 	free       *sandboxes.Free
 	versions   *records.Versions
+	governance *governance.Storage
 	etcd       *txn.Client
 	keys       *keystore.Store
 	pods       *podendpoint.Endpoint
@@ -56,7 +59,11 @@ func (c *Config) New() (*Server, error) {
 	// The controllers' metrics cannot be part of /metrics: both registries have metrics of the same names (workqueue_*) with different labels.
 	generic.Handler.NonGoRestfulMux.Handle("/metrics/controllers", promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}))
 	s := &Server{Generic: generic, neighbours: reader, etcd: c.Etcd, keys: c.Keys}
-	claims, err := s.addResources(c, completed)
+	resources, err := s.sessionResources(c, completed)
+	if err != nil {
+		return nil, err
+	}
+	claims, err := s.addResources(c, completed, resources)
 	if err != nil {
 		return nil, err
 	}
@@ -66,12 +73,15 @@ func (c *Config) New() (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a client of our own group: %w", err)
 	}
-	s.pods = podendpoint.New(podendpoint.Config{Host: c.Host, Own: own, Keys: c.Keys.Ring, SessionOf: claims.SessionOf})
+	s.pods = podendpoint.New(podendpoint.Config{
+		Host: c.Host, Own: own, Keys: c.Keys.Ring, SessionOf: claims.SessionOf,
+		Sessions: c.Sessions, IssuerHost: c.IssuerHost, Revocations: s.governance.KnownRevocations, Clock: c.Clock,
+	})
 	return s, nil
 }
 
-// addResources builds the registries, and installs them.
-func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig) (*sandboxclaim.Storage, error) {
+// addResources builds the registries of sandboxes, and installs them beside these resources.
+func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig, resources map[string]rest.Storage) (*sandboxclaim.Storage, error) {
 	classes, err := sandboxclass.NewNamespacedREST(Scheme, completed.RESTOptionsGetter)
 	if err != nil {
 		return nil, err
@@ -107,7 +117,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		return nil, err
 	}
 	s.waiters, s.free, s.versions = claims.Waiters, boxes.Free, workspaces.Versions
-	return claims, s.install(claims, map[string]rest.Storage{
+	maps.Copy(resources, map[string]rest.Storage{
 		"sandboxclaims":         claims.Claims,
 		"sandboxclaims/status":  claims.Status,
 		"sandboxclaims/acquire": claims.Acquire,
@@ -130,6 +140,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"projectversions/undo":  workspaces.Versions.Undo(),
 		"projectversions/retry": workspaces.Versions.Retry(),
 	})
+	return claims, s.install(claims, resources)
 }
 
 func (s *Server) install(claims *sandboxclaim.Storage, resources map[string]rest.Storage) error {

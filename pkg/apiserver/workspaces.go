@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"time"
 
@@ -49,7 +48,7 @@ func (o *WorkspaceOptions) addFlags(fs *pflag.FlagSet) {
 	fs.DurationVar(&o.CheckInterval, "mount-check-interval", o.CheckInterval, "How often the directories of declared mounts are checked for links.")
 	fs.StringVar(&o.Issuer, "delegation-issuer", o.Issuer, "Issuer of the delegation tokens that name the user of a declared mount. If unset, the user is the person who calls.")
 	fs.StringVar(&o.JWKS, "delegation-jwks", o.JWKS, "URL of that issuer's keys.")
-	fs.DurationVar(&o.SessionRetention, "session-retention", o.SessionRetention, "How long the record and the files of a session stay after its last claim, where no session-api tells whether it still exists.")
+	fs.DurationVar(&o.SessionRetention, "session-retention", o.SessionRetention, "How long the record and the files of a session stay after its last claim, where no session-api tells whether it still exists. A suspended claim and an ended AgentSession stay as long.")
 	fs.IntVar(&o.MaxDirectories, "max-workspace-directories", o.MaxDirectories, "How many WorkspaceDirectories a namespace may have.")
 	fs.IntVar(&o.VersionsKept, "project-versions-kept", o.VersionsKept, "How many promotions of a project can be undone.")
 	fs.Int64Var(&o.Limits.Files, "project-max-files", o.Limits.Files, "How many files a project may have that is copied or compared.")
@@ -74,7 +73,7 @@ func (o *WorkspaceOptions) validate() []error {
 	if (o.Issuer == "") != (o.JWKS == "") {
 		errs = append(errs, errors.New("only one of --delegation-issuer and --delegation-jwks is set: give both or neither"))
 	}
-	if keys, err := url.Parse(o.JWKS); o.JWKS != "" && (err != nil || keys.Host == "" || keys.Scheme != "https" && keys.Scheme != "http") {
+	if o.JWKS != "" && !isURL(o.JWKS) {
 		errs = append(errs, fmt.Errorf("--delegation-jwks is %q: give a URL that begins with https:// or http://", o.JWKS))
 	}
 	positive := map[string]bool{

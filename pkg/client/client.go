@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
@@ -77,6 +78,8 @@ type Sandbox struct {
 	Addresses map[string]string `json:"addresses"`
 	// Created is true if Acquire created the claim. It is false if the claim existed, or if the answer of the call that created it was lost.
 	Created bool `json:"created"`
+	// WokenAt is when the sandbox was last woken from a suspension, which ended its processes; zero if it never was.
+	WokenAt time.Time
 	// Mount is what the sandbox mounts. It is nil for scratch.
 	Mount *v1alpha1.SandboxMount `json:"mount,omitempty"`
 
@@ -167,7 +170,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 		case err == nil && answer.Status.Phase == v1alpha1.PhaseBound:
 			h.mount.Store(answer.Status.Mount.DeepCopy())
 			sandbox := c.sandbox(h.spec, answer.Status)
-			sandbox.Created = created || sandbox.Created
+			sandbox.Created, sandbox.WokenAt = created || sandbox.Created, ptr.Deref(answer.Status.WokenAt, metav1.MicroTime{}).Time
 			if err := c.waitReachable(ctx, sandbox, options.ports); err != nil {
 				return nil, err
 			}

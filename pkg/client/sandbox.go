@@ -26,8 +26,8 @@ type keepAlives struct {
 	touching chan struct{}
 }
 
-// Touch says that the sandbox is in use. It also withdraws a release. It returns a GoneError if the sandbox cannot be used any more. To an agent the
-// server answers 403 for a claim that does not exist, so a 403 is a GoneError too, unless the cluster's authorizer refuses all touches.
+// Touch says that the sandbox is in use. It also withdraws a release. It returns a GoneError if the sandbox cannot be used any more, or is suspended.
+// To an agent the server answers 403 for a claim that does not exist, so a 403 is a GoneError too, unless the cluster's authorizer refuses all touches.
 func (s *Sandbox) Touch(ctx context.Context) error {
 	_, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{})
 	return err

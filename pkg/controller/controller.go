@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
@@ -34,9 +35,11 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/agentsessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/cachetrim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/enforcement"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/issuer"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/places"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes"
@@ -70,6 +73,7 @@ type Config struct {
 	Namespace string
 	Election  leadership.Election
 	Network   setup.Network
+	Sessions  setup.Sessions
 	// Keys gives the server's own keys.
 	Keys func() keys.Ring
 	// Confirm returns an error if the store of claims and Sandboxes may have been lost or replaced.
@@ -142,7 +146,10 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 		Own:     setup.Cluster{Client: own.GetClient(), Live: own.GetAPIReader(), Cache: own.GetCache()},
 		Events:  setup.Events{Recorder: manager.GetEventRecorder("sandbox-apiserver")},
 		Clock:   cfg.Clock, NewQueue: queueOn(cfg.Clock), Confirm: cfg.Confirm, StoreSince: cfg.StoreSince, Spans: spans.By(cfg.Traces),
-		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage, Workspaces: cfg.Workspaces, Network: cfg.Network, Keys: cfg.Keys,
+		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage, Workspaces: cfg.Workspaces, Network: cfg.Network, Keys: cfg.Keys, Sessions: cfg.Sessions,
+	}
+	if to.Uncached, err = kubernetes.NewForConfigAndClient(manager.GetConfig(), manager.GetHTTPClient()); err != nil {
+		return fmt.Errorf("making a client of the host cluster: %w", err)
 	}
 	if err := addControllers(t.Context(), to); err != nil {
 		return err
@@ -162,7 +169,7 @@ func uncompressed(config *rest.Config) *rest.Config {
 
 // addControllers adds all controllers to the manager. Their caches are filled before this replica holds the Lease, so that it can take over quickly.
 func addControllers(ctx context.Context, to setup.Clusters) error {
-	if err := setup.IndexByRuntime(ctx, to.Own.Cache); err != nil {
+	if err := errors.Join(setup.IndexByRuntime(ctx, to.Own.Cache), setup.IndexByAgent(ctx, to.Own.Cache)); err != nil {
 		return err
 	}
 	if err := setup.Fill(ctx, to.Own.Cache, &v1alpha1.SandboxClass{}, &v1alpha1.ClusterSandboxClass{}); err != nil {
@@ -188,7 +195,13 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 	if err := claim.Add(to); err != nil {
 		return err
 	}
+	if err := agentsessions.Add(ctx, to); err != nil {
+		return err
+	}
 	if err := workspace.Add(ctx, to); err != nil {
+		return err
+	}
+	if err := issuer.Add(to); err != nil {
 		return err
 	}
 	if err := sweeper.Add(to); err != nil {

@@ -18,6 +18,8 @@ var remedies = map[string]string{
 
 	v1alpha1.ReasonCreating:         "Wait: its pod is starting.",
 	v1alpha1.ReasonClearingPrevious: "Wait until its earlier pod has ended. If that lasts, check that the pod's node still answers.",
+	v1alpha1.ReasonSuspended:        "To wake it, acquire it or call one of its tools through the gateway. To end it: kubectl sandbox release {claim}",
+	v1alpha1.ReasonResuming:         "Wait until its earlier pod has ended. If that lasts, check that the pod's node still answers.",
 	v1alpha1.ReasonNameTaken:        "Delete the object that is named above.",
 	v1alpha1.ReasonPodRefused:       "Change the quota or the policy that is named above: the pod is tried again by itself. Or correct {class}. {replace}",
 	v1alpha1.ReasonUnschedulable:    "Add a node that fits, or change the resources, nodeSelector or tolerations of {class}. {replace}",

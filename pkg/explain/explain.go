@@ -1,4 +1,4 @@
-// Package explain says in plain words what a claim waits for, and what a person can do about it. It is pure: it refuses to read the cluster or the
+// Package explain says in plain words what a claim or a session waits for, and what a person can do about it. It is pure: it refuses to read the cluster or the
 // clock, and to decide how the words are laid out. They may quote a sandbox, so whoever shows them must escape them.
 package explain
 
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
@@ -31,7 +32,7 @@ type Facts struct {
 	Now      time.Time
 }
 
-// Explanation is what a person is told about a claim.
+// Explanation is what a person is told about a claim or a session.
 type Explanation struct {
 	Summary string   `json:"summary"`
 	Details []Detail `json:"details"`
@@ -64,7 +65,7 @@ func (f Facts) reason() string { return v1alpha1.ReadyCondition(f.Claim.Status.C
 func (f Facts) summary() string {
 	switch status := &f.Claim.Status; {
 	case f.Claim.DeletionTimestamp != nil:
-		return "Terminating: it waits for the finalizers " + strings.Join(f.Claim.Finalizers, ", ")
+		return terminating(f.Claim)
 	case status.Phase == "":
 		return "New: the server has not decided about it yet"
 	case lifecycle.WaitsForPlace(f.Claim) && f.Runtime != nil:
@@ -101,7 +102,9 @@ func (f Facts) details() (out []Detail) {
 		add("Image", "%s", f.Class.Image)
 		add("May reach", "%s", f.egress())
 	}
-	if s := f.Sandbox; s != nil && s.Status.NodeName != "" {
+	if s := f.Sandbox; s != nil && s.AtRest() {
+		add("Pod", "none, while it is suspended")
+	} else if s != nil && s.Status.NodeName != "" {
 		add("Pod", "%s, on node %s", s.Status.PodName, s.Status.NodeName)
 	} else if s != nil {
 		add("Pod", "%s", s.Status.PodName)
@@ -119,15 +122,27 @@ func (f Facts) details() (out []Detail) {
 		add("Warning", "the last promotion failed: %s", status.SyncError)
 	}
 	if _, left := lifecycle.Expire(f.Claim, f.Runtime, f.Now); left > 0 && f.Runtime != nil {
-		add("Expires", "in %s", duration.HumanDuration(left))
+		topic := "Expires"
+		if f.Class != nil && f.Class.SuspendIdle && status.BoundAt != nil && status.ReleaseAt == nil && !lifecycle.Terminal(status.Phase) {
+			topic = "Suspends"
+		}
+		add(topic, "in %s", duration.HumanDuration(left))
 	}
-	for _, warning := range v1alpha1.Warnings(f.Claim.Status.Conditions) {
-		add("Warning", "%s: %s", warning.Type, warning.Message)
+	return append(out, warnings(status.Conditions, f.Events, f.Now)...)
+}
+
+func terminating(object metav1.Object) string {
+	return "Terminating: it waits for the finalizers " + strings.Join(object.GetFinalizers(), ", ")
+}
+
+func warnings(conditions []metav1.Condition, events []corev1.Event, now time.Time) (out []Detail) {
+	for _, warning := range v1alpha1.Warnings(conditions) {
+		out = append(out, Detail{"Warning", warning.Type + ": " + warning.Message})
 	}
 	told := 0
-	for _, event := range lifecycle.UsefulEvents(f.Events) {
+	for _, event := range lifecycle.UsefulEvents(events) {
 		if event.Type == corev1.EventTypeWarning && told < maxWarnings {
-			add("Warning", "%s ago, %s: %s", duration.HumanDuration(f.Now.Sub(lifecycle.LastSeen(&event))), event.Reason, event.Message)
+			out = append(out, Detail{"Warning", fmt.Sprintf("%s ago, %s: %s", duration.HumanDuration(now.Sub(lifecycle.LastSeen(&event))), event.Reason, event.Message)})
 			told++
 		}
 	}

@@ -131,3 +131,15 @@ func TestClaim_PromotionFailed_ShowsWhy(t *testing.T) {
 		{"Project", "projects/shop, last promoted as shop-1"}, {"Warning", "the last promotion failed: no space left"}})
 	assert.Contains(t, Claim(f).Advice, "kubectl sandbox sync --preview a -n agents")
 }
+
+func TestClaim_WithSuspendIdle_SaysWhenItSleeps_AndHowToWakeIt(t *testing.T) {
+	f := facts(v1alpha1.PhaseBound, v1alpha1.ReasonSandboxReady)
+	f.Class, f.Claim.Status.BoundAt = &v1alpha1.SandboxClassSpec{SuspendIdle: true}, f.Claim.Status.QueuedAt
+	assert.Contains(t, Claim(f).Details, Detail{"Suspends", "in 28m"})
+
+	f.Claim, f.Sandbox = claim(v1alpha1.PhasePending, v1alpha1.ReasonSuspended, 2), &v1alpha1.Sandbox{}
+	f.Sandbox.Spec.OperatingMode, f.Sandbox.Status.Phase = v1alpha1.OperatingSuspended, v1alpha1.SandboxSuspended
+	got := Claim(f)
+	assert.Equal(t, Detail{"Pod", "none, while it is suspended"}, got.Details[len(got.Details)-1])
+	assert.Contains(t, got.Advice, "To wake it, acquire it")
+}

@@ -195,7 +195,8 @@ func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *
 	if err != nil {
 		return nil, nil, err
 	}
-	key := sessionKey{namespace: sandbox.Namespace, claim: sandbox.UID, port: port, path: c.route.path(), sse: c.route.Transport == transportSSE}
+	key := sessionKey{namespace: sandbox.Namespace, claim: sandbox.UID, wokenAt: sandbox.WokenAt.UnixMicro(),
+		port: port, path: c.route.path(), sse: c.route.Transport == transportSSE}
 	ctx, cancel := context.WithTimeout(ctx, c.Wait)
 	defer cancel()
 	session, done, err := c.sessions.use(ctx, key, func() (*upstream.Session, error) {

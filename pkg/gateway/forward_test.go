@@ -242,3 +242,14 @@ func TestByProxy_TellsTheAPIServersAnswersFromTheSandboxs(t *testing.T) {
 	}
 	assert.Contains(t, w.post("?path=/../../release", toolCall("count")), "leads out of the sandbox")
 }
+
+func TestWokenSandbox_GetsANewSession_AndIsNotCalledNew(t *testing.T) {
+	w := newWorld(t, stateful)
+	w.post("", toolCall("count"))
+	w.with(func() { w.wokenAt = &metav1.MicroTime{Time: w.clock.Now()} })
+	for calls := 1; calls <= 2; calls++ {
+		said := w.post("", toolCall("count"))
+		assert.Contains(t, said, fmt.Sprint(`"Calls":`, calls))
+		assert.NotContains(t, said, NewSandbox)
+	}
+}

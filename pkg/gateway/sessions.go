@@ -23,6 +23,7 @@ const (
 type sessionKey struct {
 	namespace  string
 	claim      types.UID
+	wokenAt    int64 // a session ends with a suspension, and not every server says so in a way that allows sending the call again
 	port, path string
 	sse        bool
 }

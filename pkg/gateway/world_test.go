@@ -49,6 +49,7 @@ type world struct {
 	claims   int // how many were created
 	exists   bool
 	pending  bool
+	wokenAt  *metav1.MicroTime
 	pod      string
 	refusals map[string]*apierrors.StatusError // by subresource
 	asked    []string                          // each a subresource, its delegation token and its body
@@ -114,7 +115,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 
 func (w *world) acquired() v1alpha1.SandboxAcquireStatus {
 	s := v1alpha1.SandboxAcquireStatus{ClaimName: "claim", Created: !w.exists, Phase: v1alpha1.PhaseBound, Addresses: map[string]string{"mcp": "192.0.2.1:1", "web": "192.0.2.1:2"}}
-	if !w.exists {
+	if s.WokenAt = w.wokenAt; !w.exists {
 		w.exists, w.claims = true, w.claims+1
 	}
 	if s.ClaimUID = types.UID(strconv.Itoa(w.claims)); w.pending {

@@ -4,6 +4,8 @@
 package hostobjects
 
 import (
+	"cmp"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -33,6 +35,23 @@ func Name(runtime string, uid types.UID) string {
 	return lifecycle.NamePart(runtime, maxNameLength-nameDigits-1) + "-" + lifecycle.NameDigits(nameDigits, string(uid))
 }
 
+// NewSandbox builds a Sandbox, whose name is derived from a UID.
+func NewSandbox(namespace string, uid types.UID, spec *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
+	s := &v1alpha1.Sandbox{Spec: *spec.DeepCopy()} // the response is decoded into it, and other goroutines use the same class
+	s.Namespace, s.Name, s.Labels = namespace, Name(cmp.Or(s.RuntimeName(), s.AgentName()), uid), ownerLabel(s)
+	if lifecycle.HasOwnDirectory(spec) {
+		s.Finalizers = []string{v1alpha1.FinalizerFiles}
+	}
+	return s
+}
+
+func ownerLabel(s *v1alpha1.Sandbox) map[string]string {
+	if s.Spec.AgentRef != nil {
+		return map[string]string{v1alpha1.LabelAgent: s.AgentName()}
+	}
+	return map[string]string{v1alpha1.LabelAgentRuntime: s.RuntimeName()}
+}
+
 // selectorOf selects the pod of the Sandbox with this UID and no other, or the server's other pods that have a name in its place.
 func selectorOf(uid string) *metav1.LabelSelector {
 	return &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSandboxUID: uid}}
@@ -40,12 +59,8 @@ func selectorOf(uid string) *metav1.LabelSelector {
 
 // labels are on each object. They never change, because some network plugins treat a pod whose labels change as another pod.
 func labels(s *v1alpha1.Sandbox) map[string]string {
-	out := map[string]string{
-		labelName:                  sandboxAppName,
-		labelManagedBy:             serverName,
-		v1alpha1.LabelSandboxUID:   string(s.UID),
-		v1alpha1.LabelAgentRuntime: s.RuntimeName(),
-	}
+	out := ownerLabel(s)
+	out[labelName], out[labelManagedBy], out[v1alpha1.LabelSandboxUID] = sandboxAppName, serverName, string(s.UID)
 	if s.Spec.Egress != nil {
 		out[v1alpha1.LabelEgress] = s.ProxyName()
 	}

@@ -5,6 +5,8 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 )
 
@@ -17,7 +19,7 @@ const (
 	annotationServerCA = "sandbox.omnia/server-ca"
 )
 
-var identityMount = corev1.VolumeMount{Name: "identity", MountPath: "/var/run/omnia/identity", ReadOnly: true}
+var identityMount = corev1.VolumeMount{Name: v1alpha1.IdentityVolume, MountPath: agentapi.IdentityDir, ReadOnly: true}
 
 // PodEndpoint says how pods reach the server.
 type PodEndpoint struct {

@@ -14,20 +14,23 @@ import (
 // NetworkPolicy allows ingress to the class's ports from the pods of the Sandbox's AgentRuntime, from this server's for its subresource proxy, and
 // from the gateway's. It allows egress by these rules. Without rules the sandbox can reach nothing, not even DNS.
 func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []networkingv1.NetworkPolicyEgressRule) *networkingv1.NetworkPolicy {
-	agents := networkingv1.NetworkPolicyPeer{PodSelector: &metav1.LabelSelector{MatchLabels: v1alpha1.AgentLabels(s.RuntimeName())}}
-	server := networkingv1.NetworkPolicyPeer{
-		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: serverNamespace}},
-		PodSelector:       &metav1.LabelSelector{MatchLabels: map[string]string{labelName: serverName}},
+	out := denyAll(meta(s, s.Name))
+	if out.Spec.Egress = egress; len(s.Spec.Class.Ports) == 0 { // a rule without ports would allow all
+		return out
 	}
-	gateway := server
-	gateway.PodSelector = &metav1.LabelSelector{MatchLabels: map[string]string{labelName: gatewayName}}
-	ingress := networkingv1.NetworkPolicyIngressRule{From: []networkingv1.NetworkPolicyPeer{agents, server, gateway}}
+	agents := networkingv1.NetworkPolicyPeer{PodSelector: &metav1.LabelSelector{MatchLabels: v1alpha1.AgentLabels(s.RuntimeName())}}
+	ingress := networkingv1.NetworkPolicyIngressRule{
+		From: []networkingv1.NetworkPolicyPeer{agents, podsNamed(serverName, serverNamespace), podsNamed(gatewayName, serverNamespace)},
+	}
 	for _, p := range s.Spec.Class.Ports {
 		ingress.Ports = append(ingress.Ports, tcpPorts(p.Port)...)
 	}
-	out := denyAll(meta(s, s.Name))
-	out.Spec.Ingress, out.Spec.Egress = []networkingv1.NetworkPolicyIngressRule{ingress}, egress
+	out.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{ingress}
 	return out
+}
+
+func podsNamed(app, namespace string) networkingv1.NetworkPolicyPeer {
+	return networkingv1.NetworkPolicyPeer{NamespaceSelector: inNamespace(namespace), PodSelector: &metav1.LabelSelector{MatchLabels: map[string]string{labelName: app}}}
 }
 
 // denyAll allows nothing to the pods that have the same LabelSandboxUID as the policy itself.

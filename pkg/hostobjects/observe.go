@@ -28,7 +28,7 @@ var normalWaits = sets.New("ContainerCreating", "PodInitializing")
 func ObservePod(pod *corev1.Pod) lifecycle.PodObserved {
 	out := lifecycle.PodObserved{Name: pod.Name, Unisolated: slices.ContainsFunc(pod.Status.InitContainerStatuses, LetStartUnisolated)}
 	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && (c.Reason != corev1.PodReasonSchedulingGated || pod.Labels[v1alpha1.LabelAgent] == "") {
 			out.Unschedulable = c.Message
 		}
 	}

@@ -32,6 +32,8 @@ const (
 func OwnerOf(s *v1alpha1.Sandbox, object metav1.Object) Owner {
 	name, uid := sandboxOf(object)
 	switch {
+	case s.Status.PodUID != "" && s.Status.PodUID == object.GetUID(): // whatever was done to its labels and owners
+		return Own
 	case name != s.Name:
 		return Foreign
 	case uid == s.UID, uid == "": // it has lost its label, which is restored

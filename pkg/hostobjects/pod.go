@@ -55,6 +55,9 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Class.ToolServer != nil {
 		runToolServer(&pod.Spec, &s.Spec)
 	}
+	if s.Spec.Agent != nil {
+		runAgent(&pod.Spec, s)
+	}
 	if s.Spec.Workspace != nil {
 		mountWorkspace(pod, s)
 	}
@@ -171,6 +174,9 @@ func DescribeProbe(class *v1alpha1.SandboxClassSpec) string {
 }
 
 func readiness(class *v1alpha1.SandboxClassSpec) *corev1.Probe {
+	if len(class.Ports) == 0 { // an agent is ready once it runs
+		return nil
+	}
 	r := probed(class)
 	port := intstr.FromString(r.Port)
 	handler := corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}
@@ -191,8 +197,7 @@ func volumes(class *v1alpha1.SandboxClassSpec) ([]corev1.Volume, []corev1.Volume
 	var volumes []corev1.Volume
 	var mounts []corev1.VolumeMount
 	add := func(name, at string, limit resource.Quantity, medium corev1.StorageMedium) {
-		volumes = append(volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{
-			EmptyDir: &corev1.EmptyDirVolumeSource{Medium: medium, SizeLimit: &limit}}})
+		volumes = append(volumes, emptyDir(name, limit, medium))
 		mounts = append(mounts, corev1.VolumeMount{Name: name, MountPath: at})
 	}
 	hasTmp := false
@@ -202,18 +207,22 @@ func volumes(class *v1alpha1.SandboxClassSpec) ([]corev1.Volume, []corev1.Volume
 			if v.Medium == v1alpha1.ScratchMediumMemory {
 				medium = corev1.StorageMediumMemory
 			}
-			add(v.Name, v.MountPath, v.SizeLimit.DeepCopy(), medium)
+			add(v.Name, v.MountPath, v.SizeLimit, medium)
 			hasTmp = hasTmp || path.Clean(v.MountPath) == tmpPath
 		}
 	}
 	if !hasTmp {
-		add(v1alpha1.ReservedScratchName, tmpPath, tmpLimit.DeepCopy(), corev1.StorageMediumDefault)
+		add(v1alpha1.ReservedScratchName, tmpPath, tmpLimit, corev1.StorageMediumDefault)
 	}
 	if class.ToolServer != nil || len(class.Connections) > 0 {
-		add(v1alpha1.ToolsVolume, v1alpha1.ToolsPath, toolsLimit.DeepCopy(), corev1.StorageMediumDefault)
+		add(v1alpha1.ToolsVolume, v1alpha1.ToolsPath, toolsLimit, corev1.StorageMediumDefault)
 		mounts[len(mounts)-1].ReadOnly = true
 	}
 	return volumes, mounts
+}
+
+func emptyDir(name string, limit resource.Quantity, medium corev1.StorageMedium) corev1.Volume {
+	return corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{Medium: medium, SizeLimit: ptr.To(limit.DeepCopy())}}}
 }
 
 // resources are the class's, with a limit of what the pod writes to the disk. The kubelet compares it with the volumes on disk, the container's own

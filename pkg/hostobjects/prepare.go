@@ -14,6 +14,8 @@ import (
 // toolsLimit is the size limit of the volume that holds the program sandbox-tools and the trusted certificates.
 var toolsLimit = resource.MustParse("64Mi")
 
+const toolsProgram = v1alpha1.ToolsPath + "/sandbox-tools"
+
 var toolsMount = corev1.VolumeMount{Name: v1alpha1.ToolsVolume, MountPath: v1alpha1.ToolsPath}
 
 // alsoPrepare gives the init container prepare one more step, which may need a mount. A pod has one for all steps, because each container costs about a second.
@@ -43,7 +45,7 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	class, main := &spec.Class, &pod.Containers[0]
 	alsoPrepare(pod, spec.ToolsImage, &toolsMount, "--install="+v1alpha1.ToolsPath)
 	main.WorkingDir = workdir(class)
-	main.Command = []string{v1alpha1.ToolsPath + "/sandbox-tools", "serve", fmt.Sprintf("--addr=:%d", toolPort(class).Port), "--workdir=" + literal(main.WorkingDir)}
+	main.Command = []string{toolsProgram, "serve", fmt.Sprintf("--addr=:%d", toolPort(class).Port), "--workdir=" + literal(main.WorkingDir)}
 }
 
 // toolPort is the port of a class's tool server.

@@ -1,5 +1,5 @@
 // Package keys derives the server's certificate authorities from its own keys, so that every replica has the same, and none is stored in a tenant's
-// namespace. It reads nothing: keystore has the Secret.
+// namespace. It also says which key signs session tokens when. It reads nothing: keystore has the Secret.
 package keys
 
 import (
@@ -34,6 +34,12 @@ func (s Seal) ProxyKey(proxy string) *ecdsa.PrivateKey { return s.key("egress pr
 // PodEndpointAuthority issues the certificates of the pod endpoint.
 func (s Seal) PodEndpointAuthority() *Authority {
 	return must(NewAuthority(s.key("pod endpoint"), "pod endpoint", []string{PodEndpointHost}))
+}
+
+// IssuerAuthority issues the pod endpoint's certificates for the name of its Service, which is the issuer of session tokens. PodEndpointAuthority cannot:
+// running pods trust a certificate of it that permits no other name.
+func (s Seal) IssuerAuthority(host string) *Authority {
+	return must(NewAuthority(s.key("token issuer"), "token issuer", []string{host}))
 }
 
 // PodEndpointHost is the name in the pod endpoint's certificate. Pods dial its address, so the name need not resolve.

@@ -33,7 +33,7 @@ const (
 	StepCreate        AcquireStep = iota // create the claim, if its session has room for it
 	StepUse                              // record that the claim is in use, and answer with it
 	StepAnswer                           // answer with the claim
-	StepWait                             // record that somebody waits for the claim, and wait until it changes
+	StepWait                             // record that somebody waits for the claim, which wakes it, and wait until it changes
 	StepWaitUntilGone                    // wait until the claim, which is being deleted, is gone
 	StepReplace                          // delete the claim, which failed, and look again
 	StepWithdrawMount                    // delete the claim, whose declared mount was refused, and refuse whoever wants that mount
@@ -76,6 +76,8 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return StepAnswer // a release that was scheduled after this call began is not cancelled
 	case claim.Status.Phase == v1alpha1.PhaseBound:
 		return StepUse
+	case Asleep(claim) && in.Recorded:
+		return StepAnswer // it was suspended while this call waited, and its message says why
 	case in.Full != "":
 		return RefuseFull
 	case NeedsFixing(v1alpha1.ReadyCondition(claim.Status.Conditions).Reason):

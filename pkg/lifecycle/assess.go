@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
@@ -36,6 +38,11 @@ func Refused(message string) Obstacle { return Obstacle{v1alpha1.ReasonPodRefuse
 // Rejected means that the API server will never accept an object. The message is the API server's.
 func Rejected(message string) Obstacle { return Obstacle{v1alpha1.ReasonSandboxRejected, message} }
 
+// ServiceMissing means that the Service of an agent's model or tool does not exist.
+func ServiceMissing(service string) Obstacle {
+	return Obstacle{v1alpha1.ReasonServiceNotFound, fmt.Sprintf("the agent needs the address of Service %s, which does not exist: create it", service)}
+}
+
 // PodLost means that a free Sandbox has lost its pod, and gets no other.
 func PodLost(pod PodObserved) Obstacle {
 	return Obstacle{v1alpha1.ReasonPodNotReady, fmt.Sprintf("pod %s is lost: %s", pod.Name, cmp.Or(pod.LastExit, "it was deleted, or its labels were changed"))}
@@ -49,6 +56,7 @@ type Observed struct {
 	HoldsWork bool // what HoldsWork says of the Sandbox
 	Routed    bool // the pod is ready, and its EndpointSlice exists
 	Widenings []Widening
+	Exit      *v1alpha1.SandboxExit // how the pod of an agent ended; nil if it has not
 }
 
 // PodObserved is what was seen of a pod. The zero value means that there is none.
@@ -113,6 +121,8 @@ func Assess(seen Observed) Assessment {
 func assessObjects(seen Observed) Assessment {
 	pod := seen.Pod
 	switch {
+	case seen.Exit != nil:
+		return Assessment{Phase: v1alpha1.SandboxFinished, Reason: seen.Exit.Reason, Message: seen.Exit.Message}
 	case seen.Obstacle.reason == v1alpha1.ReasonSandboxRejected:
 		return sandboxFailed(seen.Obstacle.reason, "the API server rejected the sandbox: "+seen.Obstacle.message)
 	case seen.Obstacle.reason == v1alpha1.ReasonPodNotReady:
@@ -153,6 +163,19 @@ func notPrepared(pod PodObserved) Assessment {
 	return sandboxFailed(v1alpha1.ReasonPrepareFailed, fmt.Sprintf("pod %s: %s", pod.Name, pod.PrepareFailure))
 }
 
+// Suspension assesses a Sandbox that is to have no pod.
+func Suspension(podGone bool) Assessment {
+	if podGone {
+		return Assessment{Phase: v1alpha1.SandboxSuspended, Reason: v1alpha1.ReasonSuspended, Message: "it has no pod, and keeps its files"}
+	}
+	return sandboxPending(v1alpha1.ReasonSuspended, "its pod is being deleted")
+}
+
+// Disruption is the exit of an agent that did not end by itself.
+func Disruption(message string, at time.Time) *v1alpha1.SandboxExit {
+	return &v1alpha1.SandboxExit{Reason: v1alpha1.ReasonDisrupted, Message: message, At: metav1.Time{Time: at}}
+}
+
 // BecameLink assesses a Sandbox on the path of whose directory a link was found while it ran.
 func BecameLink(s *v1alpha1.Sandbox) Assessment {
 	return sandboxFailed(v1alpha1.ReasonInvalidMount,
@@ -186,6 +209,8 @@ func Follow(s *v1alpha1.Sandbox) Verdict {
 		return Verdict{Phase: v1alpha1.PhaseBound, Reason: ready.Reason, Message: ready.Message, Addresses: s.Status.Addresses}
 	case s.Status.Phase == v1alpha1.SandboxFailed:
 		return failed(ready.Reason, ready.Message)
+	case ready.Reason == v1alpha1.ReasonSuspended: // it was just set to run. With this reason its claim would sleep again
+		return creating()
 	}
 	return pending(ready.Reason, ready.Message)
 }

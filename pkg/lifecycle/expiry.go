@@ -18,12 +18,15 @@ const minTimeout = 10 * time.Minute
 
 // Expiry is what is due for a claim. The zero value means that nothing is.
 type Expiry struct {
-	Delete bool        // the claim is deleted, if that is still due when it has been read again
-	Failed *Verdict    // the claim is not deleted, but becomes Failed
-	Cause  ExpiryCause // for events and metrics
+	Delete  bool        // the claim is deleted, if that is still due when it has been read again
+	Failed  *Verdict    // the claim is not deleted, but becomes Failed
+	Suspend *Verdict    // the claim does not end, but sleeps
+	Cause   ExpiryCause // of an end, for events and metrics
+
+	retainedUntil time.Time // only with ExpiredAsleep
 }
 
-func (e Expiry) Due() bool { return e.Delete || e.Failed != nil }
+func (e Expiry) Due() bool { return e.Delete || e.Failed != nil || e.Suspend != nil }
 
 // Instead gives what the status of a claim in this phase should say. If it is due to fail, it does so unless the verdict has another phase:
 // its sandbox may have become ready just now.
@@ -77,6 +80,7 @@ const (
 	ExpiredIdle    ExpiryCause = "Idle"                           // it was Bound, and not used for the runtime's idleTimeout
 	ExpiredPending ExpiryCause = v1alpha1.ReasonSandboxNeverReady // it was Pending for too long
 	ExpiredQueued  ExpiryCause = v1alpha1.ReasonQueueWaitExceeded // it was Queued for too long
+	ExpiredAsleep  ExpiryCause = "SuspendedExpired"               // it slept for the whole retention, or its runtime has too many that sleep
 	ExpiredFailed  ExpiryCause = "FailedExpired"                  // it was Failed for long enough
 )
 
@@ -109,8 +113,9 @@ func releaseDeadline(claim *v1alpha1.SandboxClaim) time.Time {
 }
 
 // unusedDeadline is when the claim has not been used for too long. It is zero without lastUsedAt, because then nobody knows when it was used.
+// For a sleeping claim it is zero too: Sleep decides about that.
 func unusedDeadline(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Time {
-	if claim.Status.LastUsedAt == nil || claim.Status.Phase == "" || claim.Status.Phase == v1alpha1.PhaseCompleted {
+	if claim.Status.LastUsedAt == nil || claim.Status.Phase == "" || claim.Status.Phase == v1alpha1.PhaseCompleted || Asleep(claim) {
 		return time.Time{}
 	}
 	return claim.Status.LastUsedAt.Add(timeout(claim.Status.Phase, runtime))

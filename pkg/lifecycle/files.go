@@ -77,12 +77,12 @@ func (f Files) Removable() []Directory {
 	return slices.DeleteFunc(f.Owned(), func(d Directory) bool { return !OnlyFilesLeft(d.Owner) || needed.Has(d.Path) })
 }
 
-// Needed has the directories that a pod may mount, that a promotion has still to read, or that hold work which was not promoted.
+// Needed has the directories that a pod may mount or a fork has still to copy, that a promotion has still to read, or that hold work which was not promoted.
 func (f Files) Needed() sets.Set[string] {
 	needed := sets.Set[string]{}
 	for _, s := range f.Sandboxes {
 		if !OnlyFilesLeft(s) {
-			needed.Insert(DirectoryOf(s))
+			needed.Insert(DirectoryOf(s), StillToCopy(s))
 		}
 	}
 	for _, version := range f.Versions {

@@ -21,7 +21,7 @@ func IsFree(s *v1alpha1.Sandbox) bool { return s.Spec.ClaimRef == nil && s.Delet
 // an upgraded server still binds those that stand. Nor does its volume, if the spec names none: acquire does not know the namespace's.
 func Fits(s *v1alpha1.Sandbox, want *v1alpha1.SandboxSpec) bool {
 	have := s.Spec
-	have.PoolName, have.ClaimRef, have.ToolsImage = want.PoolName, want.ClaimRef, want.ToolsImage
+	have.PoolName, have.ClaimRef, have.ToolsImage, have.ShutdownTime = want.PoolName, want.ClaimRef, want.ToolsImage, want.ShutdownTime
 	if have.Workspace != nil && want.Workspace != nil && want.Workspace.ClaimName == "" {
 		have.Workspace = have.Workspace.DeepCopy()
 		have.Workspace.WorkspaceVolume = v1alpha1.WorkspaceVolume{}

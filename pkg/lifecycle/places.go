@@ -5,9 +5,7 @@ import (
 	"slices"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -17,7 +15,7 @@ import (
 )
 
 // Places decides which claims of an AgentRuntime get a sandbox, and which Sandboxes stand free. Each Sandbox takes one of the runtime's
-// maxConcurrent places, free or bound, from its creation until its pod is gone. Places does not change the objects.
+// maxConcurrent places, free or bound, from its creation until its pod is gone, and none while it is at rest. Places does not change the objects.
 type Places struct {
 	Runtime   *omniav1alpha1.AgentRuntime                             // nil if there is none
 	Claims    []*v1alpha1.SandboxClaim                                // all claims of the runtime
@@ -55,12 +53,13 @@ type Decision struct {
 	Delete []*v1alpha1.Sandbox
 }
 
-// Placement is the decision about one claim that has no sandbox yet.
+// Placement is the decision about one claim that has no sandbox yet, or one at rest.
 type Placement struct {
 	Claim   *v1alpha1.SandboxClaim
 	Verdict Verdict
 	Sandbox *v1alpha1.Sandbox     // the claim gets this one, which exists; nil if it gets none of these. If it is free, it must be bound first
 	Create  *v1alpha1.SandboxSpec // the claim gets a new Sandbox with this spec; nil if it gets none
+	Wake    bool                  // Sandbox is set to run, after the claim was written
 }
 
 // Admitted says whether a claim was given a sandbox. The limits of its session no longer apply to it, even if its Sandbox is replaced.
@@ -73,9 +72,14 @@ func (p Places) Decide() Decision {
 	all := len(p.Sandboxes)
 	p.Sandboxes = slices.DeleteFunc(slices.Clone(p.Sandboxes), func(s *v1alpha1.Sandbox) bool { return OnlyFilesLeft(s) })
 	room := int(p.Runtime.MaxConcurrent()) - max(len(p.Sandboxes), all-maxUnremoved)
+	for _, s := range p.Sandboxes {
+		if s.AtRest() {
+			room++
+		}
+	}
 	bound, extra := p.bound()
 	free := newStock(p.Sandboxes, p.Now)
-	maybeUsed := free.remove(func(s *v1alpha1.Sandbox) bool { return s.CreationTimestamp.Time.Before(p.StoreSince) })
+	maybeUsed := free.remove(p.maybeUsed)
 	out := Decision{Delete: append(extra, maybeUsed...)}
 	session := newSessions(p.Runtime.MaxPerSession(), len(p.Claims))
 	var waiting []*v1alpha1.SandboxClaim
@@ -86,7 +90,7 @@ func (p Places) Decide() Decision {
 		if Admitted(claim) || bound[claim.UID] != nil {
 			session.add(claim)
 		}
-		if s := bound[claim.UID]; s == nil || !Admitted(claim) || s.Name != claim.Status.SandboxName {
+		if s := bound[claim.UID]; s == nil || !Admitted(claim) || s.Name != claim.Status.SandboxName || wantsPlace(claim, s) {
 			waiting = append(waiting, claim)
 		}
 	}
@@ -97,8 +101,10 @@ func (p Places) Decide() Decision {
 		placement := Placement{Claim: claim, Sandbox: bound[claim.UID], Verdict: creating()}
 		if placement.Sandbox == nil {
 			placement = p.decide(claim, session, free, room)
+		} else if wantsPlace(claim, placement.Sandbox) {
+			placement = p.wake(claim, placement.Sandbox, room)
 		}
-		if placement.Create != nil {
+		if placement.Create != nil || placement.Wake {
 			room--
 		}
 		if placement.Verdict.Reason == v1alpha1.ReasonCeilingReached {
@@ -240,10 +246,11 @@ func WaitsForPlace(claim *v1alpha1.SandboxClaim) bool {
 		v1alpha1.ReadyCondition(claim.Status.Conditions).Reason == v1alpha1.ReasonCeilingReached
 }
 
-// comesBefore orders claims for admission: first those that were admitted before, then the oldest.
+// comesBefore orders claims for admission: first those that were admitted before, then the oldest. One that wakes has given up its place, and
+// counts as new.
 func comesBefore(a, b *v1alpha1.SandboxClaim) int {
-	if Admitted(a) != Admitted(b) {
-		if Admitted(a) {
+	if first := Admitted(a) && !wasWoken(a); first != (Admitted(b) && !wasWoken(b)) {
+		if first {
 			return -1
 		}
 		return 1
@@ -251,8 +258,7 @@ func comesBefore(a, b *v1alpha1.SandboxClaim) int {
 	return byAge(a, b)
 }
 
-// byAge orders claims by queuedAt (one without it comes first), then by UID.
+// byAge orders claims by AskedAt (one without it comes first), then by UID.
 func byAge(a, b *v1alpha1.SandboxClaim) int {
-	queuedA, queuedB := ptr.Deref(a.Status.QueuedAt, metav1.MicroTime{}), ptr.Deref(b.Status.QueuedAt, metav1.MicroTime{})
-	return cmp.Or(queuedA.Compare(queuedB.Time), cmp.Compare(a.UID, b.UID))
+	return cmp.Or(AskedAt(a).Compare(AskedAt(b)), cmp.Compare(a.UID, b.UID))
 }

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -94,6 +95,25 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 	}}
 }
 
+// DecidePools decides about the pools of an Agent, whose specs are complete. It needs neither a runtime nor claims.
+func (p Places) DecidePools() Decision {
+	free := newStock(p.Sandboxes, p.Now)
+	maybeUsed := free.remove(p.maybeUsed)
+	pools := p.planPools(free, math.MaxInt32)
+	return Decision{Pools: pools, Delete: append(maybeUsed, free.free...)}
+}
+
+// Fitting gives the best free Sandbox that a session may get in place of a new one with this spec; nil if there is none.
+func (p Places) Fitting(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
+	free := newStock(p.Sandboxes, p.Now)
+	free.remove(p.maybeUsed)
+	return free.take(want)
+}
+
+func (p Places) maybeUsed(s *v1alpha1.Sandbox) bool {
+	return s.CreationTimestamp.Time.Before(p.StoreSince)
+}
+
 // planPools decides about all pools of the runtime. room is how many Sandboxes may be created.
 func (p Places) planPools(free *stock, room int) []PoolPlan {
 	pools := slices.Clone(p.Pools)
@@ -103,7 +123,7 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 	oldest := map[string]string{} // the name of each sandbox's oldest pool
 	plans := make([]PoolPlan, 0, len(pools))
 	for _, pool := range pools {
-		if pool.Wanted != nil {
+		if pool.Wanted != nil && pool.Wanted.Agent == nil {
 			wanted, verdict := p.complete(pool.Wanted, pool.Bindings)
 			pool.Wanted, pool.Reason, pool.Message = wanted, verdict.Reason, verdict.Message
 		}

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -43,7 +44,10 @@ func BeforeEnd(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omnia
 	if !promoted || !expiry.Due() || Terminal(claim.Status.Phase) {
 		return spec, false
 	}
-	due := unusedDeadline(claim, runtime)
+	if expiry.Suspend != nil && s.Suspends() { // it has not run since its last promotion
+		return spec, false
+	}
+	due := cmp.Or(expiry.retainedUntil, unusedDeadline(claim, runtime))
 	spec.Cause, spec.Conflicts = v1alpha1.CauseIdle, v1alpha1.ConflictsKeepBoth
 	if expiry.Cause == ExpiredRelease {
 		spec.Cause, due = v1alpha1.CauseReleased, releaseDeadline(claim)

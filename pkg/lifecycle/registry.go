@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -123,6 +124,6 @@ func (in Registry) handlerFaults(name string, to omniav1alpha1.HandlerSandbox) [
 // ClassOf is the class of a registry's sandbox. Its kind has the same default as a claim's.
 func ClassOf(sandbox omniav1alpha1.RegistrySandbox) v1alpha1.ClassReference {
 	ref := v1alpha1.ClassReference{Name: sandbox.ClassRef.Name, Kind: v1alpha1.ClassKind(sandbox.ClassRef.Kind)}
-	v1alpha1.SetDefaults_ClassReference(&ref)
+	ref.Kind = cmp.Or(ref.Kind, v1alpha1.SandboxClassKind)
 	return ref
 }

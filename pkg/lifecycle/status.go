@@ -17,7 +17,11 @@ var isolationConditions = []string{v1alpha1.ConditionEgressResolved, v1alpha1.Co
 // SetStatus sets the claim's status to a verdict.
 func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTime) {
 	status := &claim.Status
-	if status.Phase != verdict.Phase {
+	sleeps := verdict.Reason == v1alpha1.ReasonSuspended
+	if sleeps {
+		status.Wait = nil
+	}
+	if status.Phase != verdict.Phase || Asleep(claim) != sleeps {
 		status.LastUsedAt = &now
 	}
 	status.Phase = verdict.Phase
@@ -60,14 +64,19 @@ func NameSandbox(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 
 // CopyIsolation gives the claim the Sandbox's conditions that say how it is isolated.
 func CopyIsolation(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
+	CopyIsolationTo(&claim.Status.Conditions, claim.Generation, s)
+}
+
+// CopyIsolationTo does the same for the conditions of any object.
+func CopyIsolationTo(conditions *[]metav1.Condition, generation int64, s *v1alpha1.Sandbox) {
 	for _, condition := range isolationConditions {
 		found := apimeta.FindStatusCondition(s.Status.Conditions, condition)
 		if found == nil {
-			apimeta.RemoveStatusCondition(&claim.Status.Conditions, condition)
+			apimeta.RemoveStatusCondition(conditions, condition)
 			continue
 		}
 		copied := *found
-		copied.ObservedGeneration = claim.Generation
-		apimeta.SetStatusCondition(&claim.Status.Conditions, copied)
+		copied.ObservedGeneration = generation
+		apimeta.SetStatusCondition(conditions, copied)
 	}
 }

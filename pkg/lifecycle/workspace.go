@@ -65,6 +65,14 @@ func DirectoryOf(s *v1alpha1.Sandbox) string {
 	return cmp.Or(s.Spec.Workspace.Path, path.Join(task.Sandboxes, s.Name))
 }
 
+// StillToCopy is the directory that the Sandbox of a fork may not have copied yet; empty if there is none.
+func StillToCopy(s *v1alpha1.Sandbox) string {
+	if s.Spec.Agent == nil || s.Spec.Workspace == nil || s.Status.ReadyAt != nil || s.DeletionTimestamp != nil {
+		return ""
+	}
+	return s.Spec.Workspace.CopyFrom
+}
+
 // SubPathOf is that directory, relative to the volume's root.
 func SubPathOf(s *v1alpha1.Sandbox) string {
 	return path.Join(ptr.Deref(s.Spec.Workspace, v1alpha1.SandboxWorkspace{}).Content, DirectoryOf(s))

@@ -29,7 +29,7 @@ var (
 	// Ended counts claims that have expired, by lifecycle.ExpiryCause.
 	Ended = metrics.NewCounterVec(&metrics.CounterOpts{
 		Namespace: "sandbox_omnia", Name: "claims_ended_total",
-		Help: "Claims that expired, by cause. With Released, Idle and FailedExpired, the claim was deleted. FailedExpired includes Failed claims of " +
+		Help: "Claims that expired, by cause. With Released, Idle, SuspendedExpired and FailedExpired, the claim was deleted. The last two include claims of " +
 			"which a runtime had too many. With SandboxNeverReady and QueueWaitExceeded, it was marked Failed.",
 		StabilityLevel: metrics.ALPHA,
 	}, []string{"cause"})
@@ -47,7 +47,8 @@ func init() {
 	for _, cause := range []string{"hung_up", "session_limit", "instance_limit", "lease_expired"} {
 		Withdrawals.WithLabelValues(cause)
 	}
-	for _, cause := range []lifecycle.ExpiryCause{lifecycle.ExpiredRelease, lifecycle.ExpiredIdle, lifecycle.ExpiredPending, lifecycle.ExpiredQueued, lifecycle.ExpiredFailed} {
+	for _, cause := range []lifecycle.ExpiryCause{lifecycle.ExpiredRelease, lifecycle.ExpiredIdle, lifecycle.ExpiredAsleep,
+		lifecycle.ExpiredPending, lifecycle.ExpiredQueued, lifecycle.ExpiredFailed} {
 		Ended.WithLabelValues(string(cause))
 	}
 	for _, cause := range []v1alpha1.PromotionCause{v1alpha1.CauseAsked, v1alpha1.CauseIdle, v1alpha1.CauseReleased, v1alpha1.CauseUndo, v1alpha1.CauseRetry} {

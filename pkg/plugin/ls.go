@@ -1,21 +1,48 @@
 package plugin
 
 import (
+	"context"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
+const claimsResource, sessionsResource = "sandboxclaims.sandbox.omnia", "agentsessions.sandbox.omnia"
+
 func (p *plugin) lsCommand() *cobra.Command {
+	var sessions, everywhere bool
 	cmd := &cobra.Command{
-		Use: "ls [CLAIM...]", Aliases: []string{"list", "get"}, Short: "List claims, and what they wait for",
+		Use: "ls [CLAIM...]", Aliases: []string{"list", "get"}, Short: "List claims and agent sessions, and what they wait for",
 		Args: arguments(0, math.MaxInt), ValidArgsFunction: p.complete(p.claimNames),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.kubectl(cmd, nil, "get", slices.Concat(given(cmd.LocalFlags()), []string{"sandboxclaims.sandbox.omnia"}, args)...)
-		},
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			flags := slices.DeleteFunc(given(cmd.LocalFlags()), func(flag string) bool { return strings.HasPrefix(flag, "--sessions=") })
+			get := func(resource string) error {
+				return p.kubectl(cmd, nil, "get", slices.Concat(flags, []string{resource}, args)...)
+			}
+			switch {
+			case sessions:
+				return get(sessionsResource)
+			case len(args) > 0 || slices.ContainsFunc(flags, needsOneKind) || !p.seesAny(cmd.Context(), &v1alpha1.AgentSessionList{}, everywhere):
+				return get(claimsResource)
+			case p.seesAny(cmd.Context(), &v1alpha1.SandboxClaimList{}, everywhere):
+				// One call for both kinds would put the kind before each name, and the other commands take only the name.
+				if err := get(claimsResource); err != nil {
+					return err
+				}
+				fmt.Fprintln(p.Out)
+			}
+			return get(sessionsResource)
+		}),
 	}
-	cmd.Flags().BoolP("all-namespaces", "A", false, "List those of all namespaces")
+	cmd.Flags().BoolVar(&sessions, "sessions", false, "List only agent sessions. Without it, names and all flags but -A and -o wide list only claims")
+	cmd.Flags().BoolVarP(&everywhere, "all-namespaces", "A", false, "List those of all namespaces")
 	cmd.Flags().BoolP("watch", "w", false, "Go on showing changes")
 	cmd.Flags().StringP("output", "o", "", "The format, as for kubectl get: wide, name, yaml, json and so on")
 	cmd.Flags().StringP("selector", "l", "", "List only those with these labels")
@@ -23,4 +50,18 @@ func (p *plugin) lsCommand() *cobra.Command {
 	cmd.Flags().String("sort-by", "", "Sort by this field, such as .status.queuedAt")
 	cmd.Flags().Bool("no-headers", false, "Leave out the names of the columns")
 	return cmd
+}
+
+// needsOneKind says whether a flag watches, selects, or asks for output that a script reads.
+func needsOneKind(flag string) bool {
+	return flag != "--all-namespaces=true" && flag != "--output=wide"
+}
+
+// seesAny says whether a kind is served, may be listed, and has an object.
+func (p *plugin) seesAny(ctx context.Context, list client.ObjectList, everywhere bool) bool {
+	options := &client.ListOptions{Limit: 1}
+	if !everywhere {
+		options.Namespace = p.namespace
+	}
+	return p.objects.List(ctx, list, options) == nil && apimeta.LenList(list) > 0
 }

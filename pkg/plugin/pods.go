@@ -42,20 +42,20 @@ func (p *plugin) shell(cmd *cobra.Command, claim string, command []string) error
 
 func (p *plugin) logsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "logs CLAIM", Short: "Show what a sandbox's program printed",
-		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimNames),
+		Use: "logs CLAIM|SESSION", Short: "Show what a sandbox's program or an agent printed",
+		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimAndSessionNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
-			_, pod, err := p.podOf(cmd.Context(), args[0])
+			container, err := p.logOf(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
 			if err := p.mayOnPods(cmd.Context(), "get", "log"); err != nil {
 				return err
 			}
-			return p.kubectl(cmd, nil, "logs", append([]string{inSandbox, pod}, given(cmd.LocalFlags())...)...)
+			return p.kubectl(cmd, nil, "logs", append(container, given(cmd.LocalFlags())...)...)
 		}),
 	}
-	cmd.Flags().StringP("container", "c", v1alpha1.SandboxContainer, "The container: sandbox, or the init container prepare")
+	cmd.Flags().StringP("container", "c", "", "Another container than the main one, such as the init container prepare")
 	cmd.Flags().BoolP("follow", "f", false, "Go on showing what it prints")
 	cmd.Flags().BoolP("previous", "p", false, "Show what it printed before its last restart")
 	cmd.Flags().Duration("since", 0, "Show only what is newer than this, such as 5m")

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -37,13 +38,13 @@ func (p *plugin) claims(ctx context.Context, which ...client.ListOption) ([]v1al
 	return claims.Items, err
 }
 
-// sandboxOf reads a claim's Sandbox; nil if it has none.
-func (p *plugin) sandboxOf(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbox, error) {
-	if claim.Status.SandboxName == "" {
+// sandboxOf reads the Sandbox that a claim or a session names; nil if it has none.
+func (p *plugin) sandboxOf(ctx context.Context, holder metav1.Object, name string) (*v1alpha1.Sandbox, error) {
+	if name == "" {
 		return nil, nil
 	}
 	s := &v1alpha1.Sandbox{}
-	if err := p.get(ctx, claim.Status.SandboxName, s); err != nil || !s.IsFor(claim) {
+	if err := p.get(ctx, name, s); err != nil || !s.IsFor(holder) {
 		return nil, client.IgnoreNotFound(err)
 	}
 	return s, nil
@@ -55,11 +56,11 @@ func (p *plugin) podOf(ctx context.Context, name string) (*v1alpha1.SandboxClaim
 	if err != nil {
 		return nil, "", err
 	}
-	s, err := p.sandboxOf(ctx, claim)
+	s, err := p.sandboxOf(ctx, claim, claim.Status.SandboxName)
 	if err != nil {
 		return nil, "", err
 	}
-	if s == nil {
+	if s == nil || s.Suspends() {
 		return nil, "", fmt.Errorf("claim %s has no pod. It is %s\nSee kubectl sandbox why %[1]s -n %[3]s", name, explain.Progress(explain.Facts{Claim: claim}), p.namespace)
 	}
 	return claim, s.Status.PodName, nil

@@ -21,18 +21,18 @@ import (
 func (p *plugin) whyCommand() *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
-		Use: "why CLAIM", Short: "Explain what a claim waits for or why it failed, and what to do",
-		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimNames),
+		Use: "why CLAIM|SESSION", Short: "Explain what a claim or an agent session waits for or why it failed, and what to do",
+		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimAndSessionNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
-			claim, err := p.claim(cmd.Context(), args[0])
+			claim, session, err := p.claimOrSession(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			facts, err := p.facts(cmd.Context(), claim)
+			explanation, err := p.explanation(cmd.Context(), claim, session)
 			if err != nil {
 				fmt.Fprintln(p.ErrOut, "Warning: some facts are left out:", err)
 			}
-			text, err := render(explain.Claim(facts), format)
+			text, err := render(explanation, format)
 			if err == nil {
 				fmt.Fprintln(p.Out, strings.TrimSpace(escaped(string(text))))
 			}
@@ -80,14 +80,19 @@ func (p *plugin) facts(ctx context.Context, claim *v1alpha1.SandboxClaim) (expla
 // podFacts gathers a claim's Sandbox, and the Events of its pod.
 func (p *plugin) podFacts(ctx context.Context, claim *v1alpha1.SandboxClaim) (explain.Facts, error) {
 	f := explain.Facts{Claim: claim, Now: p.clock.Now()}
-	s, err := p.sandboxOf(ctx, claim)
+	s, err := p.sandboxOf(ctx, claim, claim.Status.SandboxName)
 	if s == nil {
 		return f, err
 	}
-	var events corev1.EventList
-	err = p.objects.List(ctx, &events, client.InNamespace(p.namespace), client.MatchingFields{"involvedObject.name": s.Status.PodName})
-	f.Sandbox, f.Class, f.Events = s, &s.Spec.Class, events.Items
+	f.Sandbox, f.Class = s, &s.Spec.Class
+	f.Events, err = p.podEvents(ctx, s)
 	return f, err
+}
+
+func (p *plugin) podEvents(ctx context.Context, s *v1alpha1.Sandbox) ([]corev1.Event, error) {
+	var events corev1.EventList
+	err := p.objects.List(ctx, &events, client.InNamespace(p.namespace), client.MatchingFields{"involvedObject.name": s.Status.PodName})
+	return events.Items, err
 }
 
 // class reads a class of either kind; nil if there is none.

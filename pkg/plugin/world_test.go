@@ -1,9 +1,11 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os/exec"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -40,10 +42,11 @@ type world struct {
 	others   []client.Object
 	served   *fakediscovery.FakeDiscovery
 
-	forbidden bool                    // whatever concerns pods
-	answers   map[string]func() error // of list, acquire, touch, release and kubectl
-	interrupt func()
-	promoted  v1alpha1.ProjectVersionStatus // the answer of sync, undo and retry
+	forbidden  bool                    // whatever concerns pods
+	answers    map[string]func() error // of list, acquire, touch, release and kubectl
+	unreadable map[string]error        // by kind
+	interrupt  func()
+	promoted   v1alpha1.ProjectVersionStatus // the answer of sync, undo and retry
 
 	mu  sync.Mutex
 	did []string
@@ -85,7 +88,10 @@ func (w *world) run(line string) (int, string) {
 				if answer := w.answers["list"]; answer != nil {
 					return answer()
 				}
-				return c.List(ctx, into, opts...)
+				return cmp.Or(w.unreadable[strings.TrimSuffix(reflect.TypeOf(into).Elem().Name(), "List")], c.List(ctx, into, opts...))
+			},
+			Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+				return cmp.Or(w.unreadable[reflect.TypeOf(into).Elem().Name()], c.Get(ctx, key, into))
 			},
 		}).Build()
 	var out strings.Builder

@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/klog/v2"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/broker"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
@@ -27,17 +28,21 @@ const (
 	reviewTTL = 10 * time.Second
 	// A pod may send podRate requests a second. An address may have reviewRate tokens reviewed: the pods of a node may share one.
 	podRate, reviewRate = 5, 20
+	// gatewayRate is for the introspections of an account that is no sandbox's: a gateway asks at each call of each agent.
+	gatewayRate = 200
 	// burstSeconds is how many seconds' worth of either may come at once.
 	burstSeconds = 4
 	remembered   = 4096
 )
 
-// caller is a pod that has proved who it is.
+// caller is a pod that has proved who it is. Without a name it is only a ServiceAccount, which may introspect and nothing else.
 type caller struct {
-	namespace string
-	uid       types.UID
+	namespace, name string
+	uid             types.UID
 	// proxy is the egress proxy that it belongs to; empty if it belongs to none. Whoever can forge the label can mount the namespace's Secrets too.
 	proxy string
+	// sandbox is the Sandbox that it claims to belong to; empty if there is none.
+	sandbox string
 }
 
 type callers struct {
@@ -61,12 +66,16 @@ func callerOf(r *http.Request) caller { return r.Context().Value(callerKey{}).(c
 
 func (c *callers) authenticate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch pod, err := c.identify(r); {
-		case errors.Is(err, errNoPod):
-			http.Error(w, err.Error(), http.StatusUnauthorized)
-		case errors.Is(err, errTooFast), err == nil && !c.inTime(pod.uid, podRate):
-			w.Header().Set("Retry-After", "1")
-			http.Error(w, errTooFast.Error(), http.StatusTooManyRequests)
+		pod, err := c.identify(r)
+		rate, introspects := podRate, r.URL.Path == broker.IntrospectPath
+		if introspects && pod.sandbox == "" {
+			rate = gatewayRate
+		}
+		switch {
+		case errors.Is(err, errNoPod), err == nil && pod.name == "" && !introspects:
+			http.Error(w, errNoPod.Error(), http.StatusUnauthorized)
+		case errors.Is(err, errTooFast), err == nil && !c.inTime([2]any{pod.uid, rate}, rate):
+			tooFast(w)
 		case err != nil:
 			klog.FromContext(r.Context()).V(2).Info("A pod's token could not be reviewed", "err", err)
 			http.Error(w, "the token cannot be reviewed now: ask again", http.StatusServiceUnavailable)
@@ -74,6 +83,22 @@ func (c *callers) authenticate(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, pod)))
 		}
 	})
+}
+
+// anybody serves what is public.
+func (c *callers) anybody(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !c.inTime(fairshare.HostOf(r.RemoteAddr), reviewRate) {
+			tooFast(w)
+			return
+		}
+		next(w, r)
+	}
+}
+
+func tooFast(w http.ResponseWriter) {
+	w.Header().Set("Retry-After", "1")
+	http.Error(w, errTooFast.Error(), http.StatusTooManyRequests)
 }
 
 func (c *callers) identify(r *http.Request) (caller, error) {
@@ -105,8 +130,11 @@ func (c *callers) review(ctx context.Context, token string) (caller, error) {
 	status := &review.Status
 	name, uid := status.User.Extra[serviceaccount.PodNameKey], status.User.Extra[serviceaccount.PodUIDKey]
 	namespace, _, err := serviceaccount.SplitUsername(status.User.Username)
-	if err != nil || !status.Authenticated || !slices.Contains(status.Audiences, hostobjects.Audience) || len(name) != 1 || len(uid) != 1 {
+	if err != nil || !status.Authenticated || !slices.Contains(status.Audiences, hostobjects.Audience) {
 		return caller{}, errNoPod
+	}
+	if len(name) != 1 || len(uid) != 1 {
+		return caller{namespace: namespace, uid: types.UID(status.User.UID)}, nil
 	}
 	pod, err := c.host.CoreV1().Pods(namespace).Get(ctx, name[0], metav1.GetOptions{})
 	switch {
@@ -115,7 +143,7 @@ func (c *callers) review(ctx context.Context, token string) (caller, error) {
 	case err != nil:
 		return caller{}, err
 	}
-	return caller{namespace: namespace, uid: pod.UID, proxy: hostobjects.ProxyOf(pod)}, nil
+	return caller{namespace: namespace, name: pod.Name, uid: pod.UID, proxy: hostobjects.ProxyOf(pod), sandbox: hostobjects.SandboxName(pod)}, nil
 }
 
 func (c *callers) inTime(who any, perSecond int) bool {

@@ -1,7 +1,6 @@
 package podendpoint
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -10,7 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -61,12 +59,12 @@ func (e *Endpoint) authority(w http.ResponseWriter, _ *http.Request, pod caller)
 // rules answers once a proxy's rules differ from those that it has, or with 204 when it has waited long enough.
 func (e *Endpoint) rules(w http.ResponseWriter, r *http.Request, pod caller) {
 	var report rules.Report
-	seconds, err := strconv.ParseUint(cmp.Or(r.URL.Query().Get("wait"), "0"), 10, 16)
+	wait, err := waitOf(r)
 	if err := errors.Join(err, json.NewDecoder(r.Body).Decode(&report)); err != nil {
 		http.Error(w, "send wait as seconds, and a report as JSON of at most 64 KiB: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	waiting, end := context.WithTimeout(r.Context(), min(time.Duration(seconds)*time.Second, maxWait))
+	waiting, end := context.WithTimeout(r.Context(), wait)
 	defer end()
 	changed := e.waits.join(waiting, pod, end)
 	set := e.rulesOf(r.Context(), pod)

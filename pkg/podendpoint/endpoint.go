@@ -3,6 +3,7 @@
 package podendpoint
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -10,12 +11,18 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strconv"
 	"sync"
 	"time"
 
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/utils/clock"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/broker"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
@@ -35,6 +42,12 @@ type Config struct {
 	Keys func() keys.Ring
 	// SessionOf gives the session of a claim from memory; empty if there is no such claim.
 	SessionOf func(ctx context.Context, namespace, claim string) string
+	// IssuerHost is the name at which tools find the keys of session tokens.
+	IssuerHost string
+	Sessions   setup.Sessions
+	// Revocations gives all AgentRevocations from memory.
+	Revocations func(context.Context) ([]v1alpha1.AgentRevocation, error)
+	Clock       clock.PassiveClock
 }
 
 // Endpoint is the pod endpoint of one replica.
@@ -43,7 +56,7 @@ type Endpoint struct {
 	callers *callers
 	state   *state
 	waits   waits
-	// authorities has the endpoint's certificate authority by its seal.
+	// authorities has the endpoint's certificate authorities by seal and host.
 	authorities sync.Map
 }
 
@@ -79,20 +92,41 @@ func (e *Endpoint) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST "+rules.RulesPath, forProxy(e.rules))
 	mux.Handle("GET "+rules.AuthorityPath, forProxy(e.authority))
-	return http.MaxBytesHandler(e.callers.authenticate(mux), maxBodyBytes)
+	mux.Handle("POST "+agentapi.BootstrapPath, forAgent(e.bootstrap))
+	mux.Handle("POST "+agentapi.ResultPath, forAgent(e.result))
+	mux.Handle("POST "+agentapi.ActivityPath, forAgent(e.activity))
+	public := http.NewServeMux()
+	public.Handle("/", e.callers.authenticate(mux))
+	if issuer, builtin := e.Sessions.Broker.(*broker.Builtin); builtin { // an outside broker answers for its own tokens
+		mux.Handle("POST "+broker.IntrospectPath, issuer.Introspection(e.active))
+		public.Handle("GET "+broker.DiscoveryPath, e.callers.anybody(issuer.Discovery))
+		public.Handle("GET "+broker.KeysPath, e.callers.anybody(issuer.KeySet))
+	}
+	return http.MaxBytesHandler(public, maxBodyBytes)
 }
 
-func (e *Endpoint) certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+// waitOf is for how long a call waits for a change.
+func waitOf(r *http.Request) (time.Duration, error) {
+	seconds, err := strconv.ParseUint(cmp.Or(r.URL.Query().Get("wait"), "0"), 10, 16)
+	return min(time.Duration(seconds)*time.Second, maxWait), err
+}
+
+func (e *Endpoint) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	ring := e.Keys()
 	seal := ring[len(ring)-1] // the oldest, because running pods do not know one that was just added
-	authority, known := e.authorities.Load(seal)
-	if !known {
-		authority, _ = e.authorities.LoadOrStore(seal, seal.PodEndpointAuthority())
+	host, derive := keys.PodEndpointHost, seal.PodEndpointAuthority
+	if hello.ServerName == e.IssuerHost {
+		host, derive = e.IssuerHost, func() *keys.Authority { return seal.IssuerAuthority(e.IssuerHost) }
 	}
-	return authority.(*keys.Authority).Issue(keys.PodEndpointHost, time.Now())
+	key := [2]any{seal, host}
+	authority, known := e.authorities.Load(key)
+	if !known {
+		authority, _ = e.authorities.LoadOrStore(key, derive())
+	}
+	return authority.(*keys.Authority).Issue(host, time.Now())
 }
 
-func writeJSON(w http.ResponseWriter, answer any) {
+func writeJSON(w http.ResponseWriter, body any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(answer) // if the pod has gone, nobody is left to tell
+	_ = json.NewEncoder(w).Encode(body) // if the pod has gone, nobody is left to tell
 }

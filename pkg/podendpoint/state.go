@@ -23,23 +23,32 @@ const byProxy = "proxy"
 // state has all Connections, and the Sandboxes that have any. They belong to its caches, and must not be changed.
 type state struct {
 	sandboxes, connections cache.SharedIndexInformer
+	// sessions are those that a pod may wait for. They only tell when to look again.
+	sessions cache.SharedIndexInformer
 }
 
-// newState calls changed with the namespace of each change.
-func newState(own versioned.Interface, changed func(namespace string)) *state {
+// newState calls changed with the namespace of each change, and with the Sandbox if a session has changed.
+func newState(own versioned.Interface, changed func(namespace, sandbox string)) *state {
 	s := &state{
 		connections: informers.NewConnectionInformer(own, metav1.NamespaceAll, 0, cache.Indexers{}),
 		sandboxes: informers.NewFilteredSandboxInformer(own, metav1.NamespaceAll, 0, cache.Indexers{byProxy: func(object any) ([]string, error) {
 			box := object.(*v1alpha1.Sandbox)
 			return []string{box.Namespace + "/" + box.ProxyName()}, nil
 		}}, func(options *metav1.ListOptions) { options.FieldSelector = "spec.egress.proxy!=" }),
+		sessions: informers.NewFilteredAgentSessionInformer(own, metav1.NamespaceAll, 0, cache.Indexers{}, func(options *metav1.ListOptions) {
+			options.FieldSelector = "status.phase!=Pending,status.phase!=Running,status.phase!=Completed,status.phase!=Failed"
+		}),
 	}
 	tell := func(object any) {
-		if name, err := cache.DeletionHandlingObjectToName(object); err == nil {
-			changed(name.Namespace)
+		if session, ok := object.(*v1alpha1.AgentSession); ok {
+			if session.Status.SandboxName != "" {
+				changed(session.Namespace, session.Status.SandboxName)
+			}
+		} else if name, err := cache.DeletionHandlingObjectToName(object); err == nil {
+			changed(name.Namespace, "")
 		}
 	}
-	for _, informer := range []cache.SharedIndexInformer{s.sandboxes, s.connections} {
+	for _, informer := range []cache.SharedIndexInformer{s.sandboxes, s.connections, s.sessions} {
 		_, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{AddFunc: tell, DeleteFunc: tell, UpdateFunc: func(_, object any) { tell(object) }})
 		utilruntime.Must(errors.Join(err, informer.SetTransform(cachetrim.Trim))) // they fail only after the start
 	}
@@ -50,6 +59,7 @@ func newState(own versioned.Interface, changed func(namespace string)) *state {
 func (s *state) start(ctx context.Context) bool {
 	go s.sandboxes.RunWithContext(ctx)
 	go s.connections.RunWithContext(ctx)
+	go s.sessions.RunWithContext(ctx)
 	return cache.WaitForCacheSync(ctx.Done(), s.sandboxes.HasSynced, s.connections.HasSynced)
 }
 
@@ -82,7 +92,7 @@ type waiter struct {
 	end     context.CancelFunc
 }
 
-// join gives a channel that receives after each change in the pod's namespace, until ctx ends. end is called if the pod begins another wait: the
+// join gives a channel that receives after each change that may concern the pod, until ctx ends. end is called if the pod begins another wait: the
 // connection of this one may have broken unnoticed.
 func (w *waits) join(ctx context.Context, pod caller, end context.CancelFunc) <-chan struct{} {
 	own := &waiter{changed: make(chan struct{}, 1), end: end}
@@ -93,9 +103,10 @@ func (w *waits) join(ctx context.Context, pod caller, end context.CancelFunc) <-
 	return own.changed
 }
 
-func (w *waits) wake(namespace string) {
+// wake wakes the pod of a Sandbox, or the proxies of the namespace if none is named.
+func (w *waits) wake(namespace, sandbox string) {
 	for pod, one := range w.byCaller.Range {
-		if pod.(caller).namespace == namespace {
+		if pod.(caller).namespace == namespace && pod.(caller).sandbox == sandbox {
 			select {
 			case one.(*waiter).changed <- struct{}{}:
 			default:

@@ -2,17 +2,15 @@ package connection
 
 import (
 	"context"
-	"fmt"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
-	"k8s.io/apiserver/pkg/endpoints/request"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // secretAccess requires that whoever writes a Connection's spec may get each Secret that it names. That holds for every change, because whoever may change
@@ -31,20 +29,10 @@ func (s secretAccess) beginUpdate(ctx context.Context, obj, old runtime.Object, 
 }
 
 func (s secretAccess) review(ctx context.Context, c *sandbox.Connection) error {
-	writer, _ := request.UserFrom(ctx)
-	namespace, credentials := request.NamespaceValue(ctx), c.Spec.Credentials
+	review, credentials := access.Review{Authorizer: s.authorizer, Resource: sandbox.Resource("connections"), Name: c.Name}, c.Spec.Credentials
 	for _, credential := range credentials[:min(len(credentials), validation.MaxCredentials)] { // with more, it is refused as invalid
-		name := credential.SecretRef.Name
-		decision, _, err := s.authorizer.Authorize(ctx, authorizer.AttributesRecord{
-			User: writer, Verb: "get", ResourceRequest: true, APIVersion: "v1", Resource: "secrets", Namespace: namespace, Name: name,
-		})
-		switch {
-		case decision == authorizer.DecisionAllow:
-		case err != nil:
-			return apierrors.NewInternalError(fmt.Errorf("asking whether you may get Secret %s/%s: %w", namespace, name, err))
-		default:
-			return apierrors.NewForbidden(sandbox.Resource("connections"), c.Name,
-				fmt.Errorf("you may not get Secret %s/%s: ask for get on it, or leave credentials out", namespace, name))
+		if err := review.RequireGet(ctx, "Secret", credential.SecretRef.Name, "credentials"); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -3,7 +3,6 @@ package connection
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,31 +15,24 @@ import (
 
 type tableConvertor struct{}
 
-// shownHosts is how many hosts a row names.
-const shownHosts = 3
-
 var columns = []metav1.TableColumnDefinition{
-	{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
+	printing.NameColumn,
 	{Name: "Hosts", Type: "string", Description: "What may be reached."},
 	{Name: "TLS", Type: "string", Description: "Whether the proxy reads requests, or only the TLS server name."},
 	{Name: "Credentials", Type: "string", Description: "The types of the credentials that the proxy adds."},
 	{Name: "Ready", Type: "string", Description: "Whether the proxy has them; Unknown until a sandbox uses the Connection."},
-	{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
+	printing.AgeColumn,
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
 	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
 		c := item.(*sandbox.Connection)
-		hosts := strings.Join(c.Spec.Hosts[:min(len(c.Spec.Hosts), shownHosts)], ",")
-		if more := len(c.Spec.Hosts) - shownHosts; more > 0 {
-			hosts += fmt.Sprintf(" + %d more", more)
-		}
 		var credentials []string
 		for _, credential := range c.Spec.Credentials {
 			credentials = append(credentials, string(credential.Type))
 		}
 		ready := v1alpha1.ReadyCondition(c.Status.Conditions)
-		return []any{c.Name, hosts, string(c.Spec.TLS), cmp.Or(strings.Join(credentials, ","), "<none>"), string(ready.Status), age, ready.Message}
+		return []any{c.Name, printing.Some(c.Spec.Hosts), string(c.Spec.TLS), cmp.Or(strings.Join(credentials, ","), "<none>"), string(ready.Status), age, ready.Message}
 	})
 }

@@ -2,6 +2,7 @@
 package printing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+)
+
+// The columns that all kinds have.
+var (
+	NameColumn = metav1.TableColumnDefinition{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]}
+	AgeColumn  = metav1.TableColumnDefinition{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]}
 )
 
 // Table prints an object or a list. cells gives the cells of one object, which has this age.
@@ -41,6 +48,9 @@ func Phase(phase string, deleted *metav1.Time) string {
 
 // ClassName prints a class like kubectl does: the short name of its kind, and its name.
 func ClassName(ref sandbox.ClassReference) string {
+	if ref.Name == "" {
+		return ""
+	}
 	if ref.Kind == sandbox.ClusterSandboxClassKind {
 		return "csbc/" + ref.Name
 	}
@@ -55,4 +65,21 @@ func Addresses(addresses map[string]string) string {
 	}
 	slices.Sort(out)
 	return strings.Join(out, ",")
+}
+
+// Some prints the first entries of a list.
+func Some(list []string) string {
+	const shown = 3
+	if len(list) > shown {
+		return fmt.Sprintf("%s + %d more", strings.Join(list[:shown], ","), len(list)-shown)
+	}
+	return cmp.Or(strings.Join(list, ","), "<none>")
+}
+
+// Owner prints the AgentRuntime that something belongs to, or its Agent.
+func Owner(runtimeName string, agent *sandbox.AgentReference) string {
+	if agent != nil {
+		return "agent/" + agent.Name
+	}
+	return runtimeName
 }

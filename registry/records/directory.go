@@ -37,13 +37,13 @@ var directoryKind = kind[*sandbox.WorkspaceDirectory]{
 		return fields.Set{"spec.agentRuntimeRef.name": d.Spec.AgentRuntimeRef.Name, "spec.sessionID": d.Spec.SessionID}
 	},
 	columns: []metav1.TableColumnDefinition{
-		{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
+		printing.NameColumn,
 		{Name: "Runtime", Type: "string", Description: "The AgentRuntime that it belongs to."},
 		{Name: "Session", Type: "string", Description: "The session that it is for."},
 		{Name: "Handle", Type: "string", Description: "The sandbox and its instance within the session."},
 		{Name: "Mount", Type: "string", Description: "The role and the id that the handle mounted last."},
 		{Name: "State", Type: "string", Description: "Claimed while the handle has a claim, then Ended, and Terminating until its files are removed."},
-		{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
+		printing.AgeColumn,
 		{Name: "Path", Type: "string", Priority: 1, Description: "The directory, relative to the workspace's content."},
 		{Name: "Declared-By", Type: "string", Priority: 1, Description: "The user who declared the mount."},
 	},

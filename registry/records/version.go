@@ -29,7 +29,7 @@ var versionKind = kind[*sandbox.ProjectVersion]{
 		return fields.Set{"spec.project": v.Spec.Project, "spec.claimRef.name": claimOf(v).Name, "status.phase": string(v.Status.Phase)}
 	},
 	columns: []metav1.TableColumnDefinition{
-		{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
+		printing.NameColumn,
 		{Name: "Project", Type: "string", Description: "The project's directory."},
 		{Name: "Cause", Type: "string", Description: "Asked, Idle, Released, Undo or Retry; Preview if it only tells what would change."},
 		{Name: "Phase", Type: "string", Description: "Waiting, Running, Completed, Refused or Failed."},
@@ -38,7 +38,7 @@ var versionKind = kind[*sandbox.ProjectVersion]{
 		{Name: "Changed", Type: "integer", Description: "How many files are replaced."},
 		{Name: "Removed", Type: "integer", Description: "How many files are taken away."},
 		{Name: "Conflicts", Type: "integer", Description: "How many files were changed on both sides."},
-		{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
+		printing.AgeColumn,
 		{Name: "Claim", Type: "string", Priority: 1, Description: "The claim whose work it promotes."},
 		{Name: "Message", Type: "string", Priority: 1, Description: "What happened, and what to do."},
 	},

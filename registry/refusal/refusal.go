@@ -26,6 +26,7 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonNotBound:            http.StatusConflict,
 	v1alpha1.StatusReasonUnknownPort:         http.StatusNotFound,
 	v1alpha1.StatusReasonPortUnreachable:     http.StatusBadGateway,
+	v1alpha1.StatusReasonSessionEnded:        http.StatusConflict,
 
 	v1alpha1.StatusReasonDelegationRefused:  http.StatusForbidden,
 	v1alpha1.StatusReasonUnknownMountRole:   http.StatusUnprocessableEntity,

@@ -228,7 +228,7 @@ func classOf(declared omniav1alpha1.RegistrySandbox) sandbox.ClassReference {
 
 func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireStatus {
 	status := sandbox.SandboxAcquireStatus{
-		ClaimName: claim.Name, ClaimUID: claim.UID, Phase: claim.Status.Phase, Created: created,
+		ClaimName: claim.Name, ClaimUID: claim.UID, Phase: claim.Status.Phase, Created: created, WokenAt: claim.Status.WokenAt,
 	}
 	if mount := sandbox.SandboxMount(versionedClaim(claim).Spec.Mounted()); notScratch(mount) {
 		status.Mount = &mount

@@ -31,7 +31,8 @@ func (b *backlog) set(claim *sandbox.SandboxClaim, exists bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	runtime := types.NamespacedName{Namespace: claim.Namespace, Name: runtimeOf(claim)}
-	if exists && claim.Status.SandboxName == "" && lifecycle.Live(v1alpha1.Phase(claim.Status.Phase), claim.DeletionTimestamp != nil) {
+	waits := claim.Status.SandboxName == "" || lifecycle.WaitsToWake(versionedClaim(claim))
+	if exists && waits && lifecycle.Live(v1alpha1.Phase(claim.Status.Phase), claim.DeletionTimestamp != nil) {
 		if b.waiting == nil {
 			b.waiting = map[types.NamespacedName]sets.Set[string]{}
 		}

@@ -160,7 +160,7 @@ func (a *acquisition) step(ctx context.Context) (*sandbox.SandboxClaim, bool, er
 			}
 		case lifecycle.StepUse:
 			claim, err = a.claims.use(ctx, claim, a.owner.IdleTimeout())
-			if err == nil {
+			if err == nil && !lifecycle.WantsNoPod(versionedClaim(claim)) { // or its suspension was written first
 				return claim, true, nil
 			}
 		case lifecycle.StepWait:

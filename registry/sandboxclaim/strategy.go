@@ -72,6 +72,10 @@ func bindTo(claim *sandbox.SandboxClaim, free *v1alpha1.Sandbox, now metav1.Micr
 	lifecycle.NameSandbox(versioned, free)
 	lifecycle.CopyIsolation(versioned, free)
 	lifecycle.SetStatus(versioned, lifecycle.Follow(free), now)
+	copyStatus(versioned, claim)
+}
+
+func copyStatus(versioned *v1alpha1.SandboxClaim, claim *sandbox.SandboxClaim) {
 	if err := v1alpha1.Convert_v1alpha1_SandboxClaimStatus_To_sandbox_SandboxClaimStatus(&versioned.Status, &claim.Status, nil); err != nil {
 		panic(fmt.Sprintf("converting a claim's status: %v", err)) // cannot happen: both versions have the same fields
 	}

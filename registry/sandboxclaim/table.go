@@ -20,14 +20,14 @@ import (
 type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
-	{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
+	printing.NameColumn,
 	{Name: "Runtime", Type: "string", Description: "The AgentRuntime that the sandbox belongs to."},
 	{Name: "Session", Type: "string", Description: "The session that it is for."},
 	{Name: "Handle", Type: "string", Description: "The sandbox and its instance within the session."},
 	{Name: "Phase", Type: "string", Description: "Queued, Pending, Bound, Completed or Failed."},
 	{Name: "Reason", Type: "string", Description: "The Ready condition's reason: what it waits for, or why it failed."},
 	{Name: "Warnings", Type: "string", Description: "EgressUnresolved if the sandbox reaches less than its class allows, IsolationWeakened if it is allowed more."},
-	{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
+	printing.AgeColumn,
 	{Name: "Class", Type: "string", Priority: 1, Description: "The class of its sandbox."},
 	{Name: "Addresses", Type: "string", Priority: 1, Description: "Where the sandbox can be reached, as port=host:port."},
 	{Name: "Idle", Type: "string", Priority: 1, Description: "How long ago it was last used."},

@@ -66,6 +66,9 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 	} else if err := usable(claim); err != nil {
 		return nil, err
 	}
+	if lifecycle.Asleep(versionedClaim(claim)) { // or its caller would go on dialling an address where nothing answers
+		return nil, apierrors.NewConflict(sandbox.Resource("sandboxclaims"), name, errors.New("the sandbox is suspended: acquire again, which wakes it"))
+	}
 	body.Status = sandbox.SandboxTouchStatus{ClaimUID: claim.UID, Phase: claim.Status.Phase, LastUsedAt: claim.Status.LastUsedAt}
 	body.Status.RenewAfterSeconds = int32(touchInterval(owner.IdleTimeout()) / time.Second)
 	if body.Spec.FindPod {

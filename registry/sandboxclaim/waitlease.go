@@ -18,24 +18,33 @@ import (
 const withdrawalTimeout = 5 * time.Second
 
 // record writes once to a claim that is not Bound that this call waits for it, and that it is in use, which cancels a scheduled release. A release
-// that is scheduled later is not cancelled, because the conversation ended after this call began.
+// that is scheduled later is not cancelled, because the conversation ended after this call began. It wakes a claim that sleeps.
 func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
 	if a.dryRun || a.recorded == claim.UID {
 		return claim, nil
+	}
+	asleep := lifecycle.Asleep(versionedClaim(claim))
+	if asleep {
+		if err := a.waiters.backlog.admit(claim.Namespace, a.key.runtime, a.owner); err != nil {
+			return nil, err
+		}
 	}
 	now := a.clock.Now()
 	current := (*v1alpha1.WaitLease)(claim.Status.Wait)
 	asksAgain := a.waitSeconds > 0 || current != nil // a claim that was created by hand gets no lease from a caller who does not wait
 	waits := a.waits || asksAgain && lifecycle.WaitEndsSoon(current, a.waitSeconds, now)
 	_, longer := lifecycle.ExtendWait(current, a.waitSeconds, now)
-	if waits && longer || claim.Status.ReleaseAt != nil {
+	if asleep || waits && longer || claim.Status.ReleaseAt != nil {
 		cancelled := false
 		updated, err := a.claims.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
 			if err := usable(fresh); err != nil {
 				return false, err
 			}
 			lease, longer := lifecycle.ExtendWait((*v1alpha1.WaitLease)(fresh.Status.Wait), a.waitSeconds, now)
-			longer = longer && waits
+			versioned := versionedClaim(fresh)
+			woken := lifecycle.Wake(versioned, a.clock.Now())
+			copyStatus(versioned, fresh)
+			longer = longer && (waits || woken)
 			if longer {
 				a.lease = (*sandbox.WaitLease)(&lease)
 				fresh.Status.Wait = a.lease
@@ -43,7 +52,7 @@ func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (
 			if cancelled = fresh.Status.ReleaseAt != nil; cancelled {
 				a.claims.markUsed(fresh)
 			}
-			return longer || cancelled, nil
+			return woken || longer || cancelled, nil
 		})
 		if err != nil {
 			return nil, err

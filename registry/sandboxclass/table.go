@@ -17,13 +17,13 @@ import (
 type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
-	{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
+	printing.NameColumn,
 	{Name: "Image", Type: "string", Description: "The container image that a sandbox of the class runs."},
 	{Name: "Ports", Type: "string", Description: "The ports of a sandbox, as name:port."},
 	{Name: "Limits", Type: "string", Description: "The container's limits."},
 	{Name: "RuntimeClass", Type: "string", Description: "The RuntimeClass of the pods."},
 	{Name: "Trusted", Type: "boolean", Description: "Whether the class runs first-party code, for which limits are optional."},
-	{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
+	printing.AgeColumn,
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {

@@ -14,13 +14,13 @@ import (
 type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
-	{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
+	printing.NameColumn,
 	{Name: "Runtime", Type: "string", Description: "The AgentRuntime that it belongs to."},
 	{Name: "Sandbox", Type: "string", Description: "Its name in the runtime's ToolRegistry."},
-	{Name: "Phase", Type: "string", Description: "Pending, Ready or Failed."},
+	{Name: "Phase", Type: "string", Description: "Pending, Ready, Suspended, Finished or Failed."},
 	{Name: "Reason", Type: "string", Description: "The Ready condition's reason: what it waits for, or why it failed."},
-	{Name: "Claim", Type: "string", Description: "The claim that it is bound to."},
-	{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
+	{Name: "Claim", Type: "string", Description: "The claim or the AgentSession that it is bound to."},
+	printing.AgeColumn,
 	{Name: "Class", Type: "string", Priority: 1, Description: "The class that it was built from."},
 	{Name: "Pod", Type: "string", Priority: 1, Description: "Its pod."},
 	{Name: "Node", Type: "string", Priority: 1, Description: "The node that its pod runs on."},
@@ -31,7 +31,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
 		box := item.(*sandbox.Sandbox)
 		return []any{
-			box.Name, runtimeName(box), box.Spec.Sandbox, printing.Phase(string(box.Status.Phase), box.DeletionTimestamp),
+			box.Name, printing.Owner(runtimeName(box), box.Spec.AgentRef), box.Spec.Sandbox, printing.Phase(string(box.Status.Phase), box.DeletionTimestamp),
 			v1alpha1.ReadyCondition(box.Status.Conditions).Reason, claimName(box), age, printing.ClassName(box.Spec.ClassRef), box.Status.PodName,
 			box.Status.NodeName, printing.Addresses(box.Status.Addresses),
 		}

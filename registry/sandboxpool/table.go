@@ -16,13 +16,13 @@ import (
 type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
-	{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
+	printing.NameColumn,
 	{Name: "Runtime", Type: "string", Description: "The AgentRuntime whose claims get its Sandboxes."},
 	{Name: "Sandbox", Type: "string", Description: "The sandbox of the runtime's ToolRegistry that it is for."},
 	{Name: "Replicas", Type: "string", Description: "How many Sandboxes should stand free: a number, or from-to if it follows its use."},
 	{Name: "Ready", Type: "integer", Description: "How many stand free and are Ready."},
 	{Name: "Reason", Type: "string", Description: "The Ready condition's reason: what it waits for."},
-	{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
+	printing.AgeColumn,
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }
 
@@ -35,7 +35,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		}
 		ready := v1alpha1.ReadyCondition(pool.Status.Conditions)
 		return []any{
-			pool.Name, pool.Spec.AgentRuntimeRef.Name, pool.Spec.Sandbox, replicas, pool.Status.ReadyReplicas, ready.Reason, age, ready.Message,
+			pool.Name, printing.Owner(pool.Spec.AgentRuntimeRef.Name, pool.Spec.AgentRef), pool.Spec.Sandbox, replicas, pool.Status.ReadyReplicas, ready.Reason, age, ready.Message,
 		}
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/interned"
 )
 
-// Options returns REST options whose codec shares equal parts of the claims and Sandboxes that it decodes.
+// Options returns REST options whose codec shares equal parts of the claims, sessions and Sandboxes that it decodes.
 func Options(getter generic.RESTOptionsGetter) generic.RESTOptionsGetter {
 	return options{getter}
 }
@@ -53,10 +53,14 @@ func (c codec) Decode(data []byte, defaults *schema.GroupVersionKind, into runti
 	case *sandbox.SandboxClaim:
 		shareMeta(&o.ObjectMeta)
 		interned.Conditions(o.Status.Conditions)
+	case *sandbox.AgentSession:
+		shareMeta(&o.ObjectMeta)
+		o.Status.Run, o.Status.Principal = interned.Of(o.Status.Run), interned.Of(o.Status.Principal)
+		interned.Conditions(o.Status.Conditions)
 	case *sandbox.Sandbox:
 		shareMeta(&o.ObjectMeta)
 		o.Spec.Class, o.Spec.ClaimRef = interned.Of(o.Spec.Class), interned.Of(o.Spec.ClaimRef)
-		o.Spec.Egress = interned.Of(o.Spec.Egress)
+		o.Spec.Egress, o.Spec.Agent = interned.Of(o.Spec.Egress), interned.Of(o.Spec.Agent)
 		interned.Conditions(o.Status.Conditions)
 	}
 	return object, kind, nil

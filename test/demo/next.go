@@ -27,6 +27,9 @@ What to try next, in this folder. The cluster and the server go on.
    kubectl edit csbc shell-small                                 # changes only sandboxes that are created later
    kubectl auth can-i create sandboxclaims.sandbox.omnia --subresource=acquire -n %[3]s --as=system:serviceaccount:%[3]s:%[7]s
 
+   kubectl events --for agentsession/fix-4790
+   kubectl delete ags fix-4790; kubectl apply -f manifests/samples/session; kubectl get ags --watch
+
    kubectl logs -n sandbox-system sandbox-apiserver-0            # the server's own
    kubectl delete pod -n sandbox-system sandbox-apiserver-0      # it comes back with its claims; the sandboxes go on
 

@@ -12,7 +12,10 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-const clusterFolder = ".cluster"
+const (
+	clusterFolder = ".cluster"
+	overlay       = "manifests/overlays/demo"
+)
 
 // startCluster brings the cluster up, or finds it up, with the fake nodes that it has.
 func startCluster(ctx context.Context, s *story) (*framework.Cluster, error) {
@@ -40,8 +43,9 @@ func startCluster(ctx context.Context, s *story) (*framework.Cluster, error) {
 }
 
 func loadImages(ctx context.Context, s *story, c *framework.Cluster) error {
-	return s.ask("build test/images/{sandbox,agent} and cmd/sandbox-{tools,egress}, and load them on the node", func() (string, error) {
-		return framework.SandboxImage + "\n" + framework.AgentImage + "\n" + framework.ToolsImage + "\n" + framework.EgressImage, c.LoadSampleImages(ctx)
+	return s.ask("build test/images/{sandbox,agent,session} and cmd/sandbox-{tools,egress}, and load them on the node", func() (string, error) {
+		images := []string{framework.SandboxImage, framework.AgentImage, framework.SessionImage, framework.ToolsImage, framework.EgressImage}
+		return strings.Join(images, "\n"), c.LoadSampleImages(ctx)
 	})
 }
 
@@ -53,8 +57,8 @@ func installServer(ctx context.Context, s *story, c *framework.Cluster) error {
 	if err != nil {
 		return err
 	}
-	return s.ask("build the images of server and gateway, load them on the node, kubectl apply -k "+framework.LocalOverlay, func() (string, error) {
-		installation, err := c.UpdateOverlay(ctx, framework.LocalOverlay)
+	return s.ask("build the images of server and gateway, load them on the node, kubectl apply -k "+overlay, func() (string, error) {
+		installation, err := c.UpdateOverlay(ctx, overlay)
 		if err != nil {
 			return "", err
 		}

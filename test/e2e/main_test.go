@@ -19,20 +19,21 @@ import (
 
 var shared struct {
 	cluster *framework.Cluster
+	server  *framework.Server
 	// prepared is why the node could not be made ready for sandboxes.
 	prepared error
 }
 
 func TestMain(m *testing.M) {
-	os.Exit(framework.Main(m, framework.ServerOptions{Storage: framework.EmbeddedEtcd}, func(c *framework.Cluster, _ *framework.Servers) {
-		shared.cluster, shared.prepared = c, prepare(context.Background(), c)
+	os.Exit(framework.Main(m, framework.ServerOptions{Storage: framework.EmbeddedEtcd}, func(c *framework.Cluster, servers *framework.Servers) {
+		shared.cluster, shared.server, shared.prepared = c, servers.List[0], prepare(context.Background(), c)
 	}))
 }
 
 // prepare makes the node ready for sandboxes: a test that was killed may have left it cordoned.
 func prepare(ctx context.Context, c *framework.Cluster) error {
 	_, err := c.Kubectl(ctx, "uncordon", "--selector="+framework.RealNodes)
-	return errors.Join(err, c.LoadSampleImages(ctx))
+	return errors.Join(err, c.LoadSampleImages(ctx), c.LoadBusyboxImage(ctx))
 }
 
 const (

@@ -25,6 +25,7 @@ type storage struct {
 	targetPath  string
 	projects    v1alpha1.MountAccess
 	accessModes []string
+	class       func(*framework.ClassWrapper)
 }
 
 // storageWorld is a world whose sandboxes have a workspace.
@@ -40,7 +41,11 @@ func newStorageWorld(t *testing.T, with storage) *storageWorld {
 	workspace := framework.MakeWorkspace(w.namespace)
 	workspace.Spec.Storage.AccessModes = with.accessModes
 	w.CreateWorkspace(t, workspace)
-	w.CreateClasses(t, framework.MakeClass(w.namespace).OnRealNodes().Workspace().Projects(with.projects))
+	class := framework.MakeClass(w.namespace).OnRealNodes().Workspace().Projects(with.projects)
+	if with.class != nil {
+		with.class(class)
+	}
+	w.CreateClasses(t, class)
 	registry := framework.MakeToolRegistry("tools", w.namespace).Sandbox("shell", w.namespace).TargetPath(with.targetPath)
 	if with.session {
 		registry.SessionWorkspace()

@@ -19,6 +19,8 @@ const (
 	EgressImage = "sandbox.omnia/sandbox-egress:dev"
 	// GatewayImage is the image of the gateway that the local overlay runs.
 	GatewayImage = "sandbox.omnia/sandbox-gateway:dev"
+	// SessionImage is the image of manifests/samples/session.
+	SessionImage = "sandbox.omnia/sample-session:dev"
 	// BusyboxImage stands for any public image: it has a shell and nothing of ours. LoadBusyboxImage builds and loads it.
 	BusyboxImage = "sandbox.omnia/busybox:dev"
 
@@ -29,7 +31,7 @@ const (
 // Object is any Kubernetes object.
 type Object = client.Object
 
-// LoadSampleImages builds the sample sandbox, the sample agent, ToolsImage and EgressImage, and loads them on the real node.
+// LoadSampleImages builds the sample sandbox, the sample agent, SessionImage, ToolsImage and EgressImage, and loads them on the real node.
 func (c *Cluster) LoadSampleImages(ctx context.Context) error {
 	busybox, links, err := c.busybox(ctx)
 	if err != nil {
@@ -38,6 +40,7 @@ func (c *Cluster) LoadSampleImages(ctx context.Context) error {
 	files := map[string]string{imageBusybox: busybox, "/bin/dial": filepath.Join(c.Root, "test/images/sandbox/dial")}
 	return c.LoadImages(ctx, map[string]image.Spec{
 		"./test/images/sandbox": {Reference: SandboxImage, Files: files, Links: links},
+		"./test/images/session": {Reference: SessionImage},
 		"./test/images/agent":   {Reference: AgentImage},
 		"./cmd/sandbox-tools":   {Reference: ToolsImage},
 		"./cmd/sandbox-egress":  {Reference: EgressImage},

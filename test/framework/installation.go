@@ -18,7 +18,7 @@ import (
 const (
 	// ServerImage is the image of the server that the local overlay runs.
 	ServerImage = "sandbox.omnia/sandbox-apiserver:dev"
-	// LocalOverlay is the installation that the demo makes.
+	// LocalOverlay is the installation for the local cluster.
 	LocalOverlay = "manifests/overlays/local"
 
 	// gatewayWorkload runs the gateway, in the overlays that have one.
@@ -156,6 +156,7 @@ func (c *Cluster) uninstall(ctx context.Context, overlay string) error {
 		// Nobody acquires any more; then the sandboxes go while there is still somebody who knows whose they are.
 		{"delete", "clusterrole", "omnia-sandboxes:acquire", "--ignore-not-found"},
 		{"delete", "sandboxpools.sandbox.omnia", "--all", "--all-namespaces"},
+		{"delete", "agentsessions.sandbox.omnia", "--all", "--all-namespaces"},
 		{"delete", "connections.sandbox.omnia", "--all", "--all-namespaces"},
 		{"delete", "sandboxclaims.sandbox.omnia", "--all", "--all-namespaces", "--cascade=foreground"},
 		{"delete", "sandboxes.sandbox.omnia", "--all", "--all-namespaces"},

@@ -56,7 +56,7 @@ func (c *Cluster) Apply(ctx context.Context, kustomization string) error {
 // install applies what servers that run as processes need in the cluster before they start: Omnia's CRDs, the server's
 // identity and permissions, and the right of every ServiceAccount to ask. It may be done again.
 func (c *Cluster) install(ctx context.Context) error {
-	for _, kustomization := range []string{"manifests/base/prerequisites", "manifests/components/acquire-for-serviceaccounts"} {
+	for _, kustomization := range []string{"manifests/base/prerequisites", "manifests/components/acquire-for-serviceaccounts", "manifests/components/agent-sessions"} {
 		if err := c.Apply(ctx, kustomization); err != nil {
 			return fmt.Errorf("installing: %w", err)
 		}

@@ -58,12 +58,12 @@ func (c *Cluster) Namespace(t testing.TB) string {
 	return name
 }
 
-// Describe shows a namespace's claims, their Sandboxes, what these consist of, and its events.
+// Describe shows a namespace's claims and sessions, their Sandboxes, what these consist of, and its events.
 func (c *Cluster) Describe(ctx context.Context, namespace string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "namespace %s:\n", namespace)
 	for _, args := range [][]string{
-		{"get", "sandboxclaims.sandbox.omnia,sandboxes.sandbox.omnia,workspacedirectories,projectversions", "--output", "yaml"},
+		{"get", "sandboxclaims.sandbox.omnia,agentsessions,sandboxes.sandbox.omnia,workspacedirectories,projectversions", "--output", "yaml"},
 		{"get", "pods,services,endpointslices,networkpolicies,persistentvolumeclaims", "--output", "wide"},
 		{"get", "events", "--sort-by", ".lastTimestamp"},
 	} {

@@ -181,6 +181,7 @@ func (s *Servers) args(server *Server) []string {
 		"--bind-address=" + s.cluster.Info.NodeIP,
 		"--secure-port=" + strconv.Itoa(server.Port),
 		"--pod-endpoint-port=" + strconv.Itoa(server.PodPort),
+		"--pod-endpoint-cidr=" + s.cluster.Info.NodeIP + "/32",
 		"--canary-port=" + strconv.Itoa(server.CanaryPort),
 		"--await-network-policy=Never", // as on a cluster that enforces at once. The isolation suite and the installations have Auto
 		"--insecure-egress-test-hosts=" + TrackerHost + "=" + OutsideHost,

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/issuer"
 	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
 )
 
@@ -33,9 +34,9 @@ func (s *Servers) wipe(ctx context.Context) error {
 	return errors.Join(err, client.Close(), s.cluster.forgetStore(ctx))
 }
 
-// forgetStore removes what the cluster knows of a store that is gone: servers of another one would not serve. What their probe has found goes too.
+// forgetStore removes what the cluster knows of a store that is gone: servers of another one would not serve. What they published goes too.
 func (c *Cluster) forgetStore(ctx context.Context) error {
-	for _, name := range []string{storeguard.ConfigMapName, v1alpha1.NetworkConfigMap} {
+	for _, name := range []string{storeguard.ConfigMapName, v1alpha1.NetworkConfigMap, issuer.ConfigMapName} {
 		err := c.Kube.CoreV1().ConfigMaps(SystemNamespace).Delete(ctx, name, metav1.DeleteOptions{})
 		if err != nil && !apierrors.IsNotFound(err) {
 			return fmt.Errorf("forgetting the store of servers that are gone: %w", err)

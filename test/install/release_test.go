@@ -143,7 +143,7 @@ func (p person) upgrades(command string) {
 }
 
 func (p person) removes(command string) {
-	p.does("for kind in sbp sbclaim sbx; do kubectl delete $kind --all --all-namespaces; done; " + command + "; kubectl delete -f v0.0.2/omnia-crds.yaml")
+	p.does("for kind in sbp ags sbclaim sbx; do kubectl delete $kind --all --all-namespaces; done; " + command + "; kubectl delete -f v0.0.2/omnia-crds.yaml")
 	p.nothingLeft()
 	assert.Empty(p.t, p.does("kubectl get -f v0.0.2/install.yaml --ignore-not-found -o name"))
 }

@@ -20,6 +20,7 @@ import (
 	tracingapi "k8s.io/component-base/tracing/api/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -98,6 +99,20 @@ func TestComponents_BesideEveryOverlay(t *testing.T) {
 			assert.Empty(t, tracingapi.ValidateTracingConfiguration(read, nil, nil))
 			assert.NotEmpty(t, ptr.Deref(read.Endpoint, ""))
 		})
+	}
+}
+
+func TestAgentSessions_SecretsOnlyWithTheComponent_UsageTokenAlways(t *testing.T) {
+	const binding = "ClusterRoleBinding/omnia-sandboxes:sessions"
+	c := framework.Get(t)
+	for _, overlay := range []string{"embedded", "ha"} {
+		objects := render(t, c, overlay)
+		assert.Contains(t, objects, "ClusterRole/omnia-sandboxes:sessions", "a RoleBinding can name it")
+		assert.NotContains(t, objects, binding)
+		assert.Contains(t, render(t, c, overlay, "agent-sessions"), binding)
+		assert.True(t, slices.ContainsFunc(volumes(t, objects), func(v corev1.Volume) bool {
+			return v.Name == "usage" && v.Projected.Sources[0].ServiceAccountToken.Audience == usage.Audience
+		}))
 	}
 }
 

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
 var (
@@ -30,6 +32,12 @@ func TestDiscovery_Golden(t *testing.T) {
 		list.APIResources[i].StorageVersionHash = ""
 	}
 	assert.Equal(t, []metav1.APIResource{
+		{Name: "agentrevocations", SingularName: "agentrevocation", Kind: "AgentRevocation", Verbs: allVerbs},
+		{Name: "agents", SingularName: "agent", Namespaced: true, Kind: "Agent", Verbs: allVerbs},
+		{Name: "agentsessions", SingularName: "agentsession", Namespaced: true, Kind: "AgentSession", Verbs: allVerbs, ShortNames: []string{"ags"}},
+		{Name: "agentsessions/activity", Namespaced: true, Kind: "AgentSessionActivity", Verbs: actionVerbs},
+		{Name: "agentsessions/result", Namespaced: true, Kind: "AgentSessionResult", Verbs: actionVerbs},
+		{Name: "agentsessions/status", Namespaced: true, Kind: "AgentSession", Verbs: statusVerbs},
 		{Name: "clustersandboxclasses", SingularName: "clustersandboxclass", Kind: "ClusterSandboxClass", Verbs: allVerbs, ShortNames: []string{"csbc"}},
 		{Name: "connections", SingularName: "connection", Namespaced: true, Kind: "Connection", Verbs: allVerbs, ShortNames: []string{"conn"}},
 		{Name: "connections/status", Namespaced: true, Kind: "Connection", Verbs: statusVerbs},
@@ -50,16 +58,18 @@ func TestDiscovery_Golden(t *testing.T) {
 		{Name: "sandboxpools", SingularName: "sandboxpool", Namespaced: true, Kind: "SandboxPool", Verbs: allVerbs, ShortNames: []string{"sbp"}},
 		{Name: "sandboxpools/scale", Namespaced: true, Group: "autoscaling", Version: "v1", Kind: "Scale", Verbs: statusVerbs},
 		{Name: "sandboxpools/status", Namespaced: true, Kind: "SandboxPool", Verbs: statusVerbs},
+		{Name: "sovereigntypolicies", SingularName: "sovereigntypolicy", Kind: "SovereigntyPolicy", Verbs: allVerbs},
+		{Name: "trusttiers", SingularName: "trusttier", Kind: "TrustTier", Verbs: allVerbs},
 		{Name: "workspacedirectories", SingularName: "workspacedirectory", Namespaced: true, Kind: "WorkspaceDirectory", Verbs: allVerbs, ShortNames: []string{"wsdir"}},
 	}, list.APIResources)
 }
 
 func TestOpenAPI_DescribesEveryField(t *testing.T) {
 	w := newWorld(t, onFakeNodes)
-	paths, err := w.Kube.Discovery().OpenAPIV3().Paths()
-	require.NoError(t, err)
-	text, err := paths["apis/"+v1alpha1.SchemeGroupVersion.String()].Schema(runtime.ContentTypeJSON)
-	require.NoError(t, err)
+	text := framework.Eventually(t, framework.BoundTimeout, "the aggregator has the group's OpenAPI", func(ctx context.Context) ([]byte, error) {
+		return w.Kube.Discovery().RESTClient().Get().AbsPath("/openapi/v3/apis", v1alpha1.SchemeGroupVersion.String()).
+			SetHeader("Accept", runtime.ContentTypeJSON).DoRaw(ctx)
+	}, json.Valid)
 	document := struct {
 		Components struct {
 			Schemas map[string]struct {

@@ -5,7 +5,9 @@ package integration
 import (
 	"context"
 	"fmt"
+	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -20,6 +22,7 @@ import (
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation/delegationtest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans/otlptest"
+	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -32,6 +35,8 @@ var shared struct {
 	traces *otlptest.Collector
 	// issuer signs the delegation tokens that both servers accept.
 	issuer *delegationtest.Issuer
+	// usage receives the usage reports of agent sessions.
+	usage usageReceiver
 }
 
 func TestMain(m *testing.M) {
@@ -63,6 +68,14 @@ func run(m *testing.M) int {
 	shared.issuer = delegationtest.New()
 	defer shared.issuer.Close()
 	args = append(args, "--delegation-issuer="+shared.issuer.Name, "--delegation-jwks="+shared.issuer.JWKSURL)
+	shared.usage.calls = map[string]int{}
+	if shared.usage.Ledger, err = doubles.NewLedger(filepath.Join(dir, "ledger")); err != nil {
+		fmt.Fprintln(os.Stderr, "opening a ledger:", err)
+		return 1
+	}
+	receiver := httptest.NewServer(&shared.usage)
+	defer receiver.Close()
+	args = append(args, "--usage-report-url="+receiver.URL, "--usage-token-file=")
 	args = append(args, "--tracing-config-file="+tracing)
 	args = append(args, fmt.Sprintf("--shutdown-delay-duration=%s", shutdownDelay))
 	return framework.Main(m, framework.ServerOptions{Replicas: 2, OwnCertificate: true, ExtraArgs: args}, func(c *framework.Cluster, s *framework.Servers) {

@@ -2,6 +2,9 @@ package integration
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -11,13 +14,16 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -167,5 +173,94 @@ func TestServersOwnAccount_GetsNoOtherVolumeAndNoOtherLog(t *testing.T) {
 	for name, want := range map[string]metav1.StatusReason{pod.Name: metav1.StatusReasonNotFound, "theirs": metav1.StatusReasonForbidden} {
 		err := pods.GetLogs(name, &corev1.PodLogOptions{}).Do(t.Context()).Error()
 		assert.Equal(t, want, apierrors.ReasonForError(err), "the log of pod %s: %v", name, err)
+	}
+}
+
+func TestServersOwnAccount_WritesOnlyTheSecretsOfSessions(t *testing.T) {
+	w := newWorld(t, onFakeNodes)
+	ctx, server := t.Context(), client.NewDryRunClient(w.clientOf(framework.SystemNamespace, framework.ServerName))
+	session := framework.MakeSession("s", w.namespace, "coder")
+	session.UID = "uid"
+	secret := hostobjects.InputSecret(session, "namespace", "task", nil)
+	const notOurs = "this is no agent session's Secret"
+	theirs := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "their-aaaaaaaaaaaaa-token"}}
+	w.Create(t, theirs)
+	framework.Eventually(t, framework.Shortly, "the policy refuses to delete another's Secret", func(ctx context.Context) (string, error) {
+		return fmt.Sprint(server.Delete(ctx, theirs)), nil
+	}, func(said string) bool { return strings.Contains(said, notOurs) })
+	theirs.Labels = secret.Labels
+	require.ErrorContains(t, server.Update(ctx, theirs), notOurs, "labelling it does not make it the server's")
+	require.ErrorContains(t, server.List(ctx, &corev1.SecretList{}, client.InNamespace(w.namespace)), "cannot list")
+
+	require.NoError(t, server.Create(ctx, secret.DeepCopy()), "as the server builds it")
+	for name, change := range map[string]func(*corev1.Secret){
+		"another name":   func(s *corev1.Secret) { s.Name = "database-token" },
+		"in kube-system": func(s *corev1.Secret) { s.Namespace = metav1.NamespaceSystem },
+		"a ServiceAccount's token": func(s *corev1.Secret) {
+			s.Type, s.Annotations = corev1.SecretTypeServiceAccountToken, map[string]string{corev1.ServiceAccountNameKey: "default"}
+		},
+	} {
+		forged := secret.DeepCopy()
+		change(forged)
+		assert.ErrorContains(t, server.Create(ctx, forged), notOurs, name)
+	}
+	secret.OwnerReferences = nil // or the garbage collector would delete it
+	w.Create(t, secret)
+	require.NoError(t, errors.Join(server.Update(ctx, secret), server.Delete(ctx, secret)))
+	for _, name := range []string{keystore.SecretName, framework.ServingCertSecret} {
+		own := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: framework.SystemNamespace, Name: name}}
+		require.NoError(t, server.Update(ctx, own))
+		require.ErrorContains(t, server.Delete(ctx, own), "the only Secrets")
+	}
+}
+
+func TestServersOwnAccount_GivesAnAgentOnlyItsOwnSession(t *testing.T) {
+	w := newWorld(t, onFakeNodes)
+	ctx, server := t.Context(), client.NewDryRunClient(w.clientOf(framework.SystemNamespace, framework.ServerName))
+	box := &v1alpha1.Sandbox{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: hostobjects.Name("coder", "uid"), UID: "uid"}}
+	box.Spec.Class.Image, box.Spec.Agent = framework.SandboxImage, &v1alpha1.SandboxAgent{Delivery: v1alpha1.DeliverySecrets, Env: []string{"A"}}
+	pod := hostobjects.Pod(box, hostobjects.PodName(box.Name, 0))
+	pod.OwnerReferences = nil // nobody must delete it for its missing Sandbox
+	delete(pod.Labels, v1alpha1.LabelSandboxUID)
+	with := func(change func(*corev1.PodSpec)) *corev1.Pod {
+		out := pod.DeepCopy()
+		change(&out.Spec)
+		return out
+	}
+	mounting := func(source corev1.VolumeProjection) *corev1.Pod {
+		volume := corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{source}}}
+		return with(func(p *corev1.PodSpec) {
+			p.Volumes = append(p.Volumes, corev1.Volume{Name: "more", VolumeSource: volume})
+		})
+	}
+	framework.Eventually(t, framework.Shortly, "the policy refuses the same to a pod that is no agent's", func(ctx context.Context) (string, error) {
+		return fmt.Sprint(server.Create(ctx, with(func(p *corev1.PodSpec) { p.Containers[0].Name = "sandbox" }))), nil
+	}, func(said string) bool { return strings.Contains(said, "no token, Secret or ConfigMap") })
+	require.NoError(t, server.Create(ctx, pod.DeepCopy()), "as the server builds it")
+	other := corev1.LocalObjectReference{Name: hostobjects.InputSecretName(hostobjects.Name("coder", "other"))}
+	for name, forged := range map[string]*corev1.Pod{
+		"another session's Secret": mounting(corev1.VolumeProjection{Secret: &corev1.SecretProjection{LocalObjectReference: other}}),
+		"a ConfigMap":              mounting(corev1.VolumeProjection{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: other}}),
+		"a token for Kubernetes":   mounting(corev1.VolumeProjection{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{Path: "t"}}),
+		"another session's variable": with(func(p *corev1.PodSpec) {
+			p.Containers[0].Env = []corev1.EnvVar{{Name: "A", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{LocalObjectReference: other, Key: "k"}}}}
+		}),
+	} {
+		assert.ErrorContains(t, server.Create(ctx, forged), "only the two Secrets of its own session", name)
+	}
+
+	w.Create(t, pod)
+	patch := func(change func(*corev1.PodSpec)) error {
+		return server.Patch(ctx, with(change), client.MergeFrom(pod))
+	}
+	require.NoError(t, patch(func(p *corev1.PodSpec) { p.SchedulingGates, p.ActiveDeadlineSeconds = nil, ptr.To[int64](60) }))
+	for name, change := range map[string]func(*corev1.PodSpec){
+		"the image": func(p *corev1.PodSpec) { p.Containers[0].Image = "another" },
+		"a toleration": func(p *corev1.PodSpec) {
+			p.Tolerations = append(p.Tolerations, corev1.Toleration{Operator: corev1.TolerationOpExists})
+		},
+		"its node": func(p *corev1.PodSpec) { p.NodeSelector = labels.Merge(p.NodeSelector, labels.Set{"a": "b"}) },
+	} {
+		assert.ErrorContains(t, patch(change), "may not be changed", name)
 	}
 }

@@ -2,6 +2,8 @@ package integration
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -26,7 +28,7 @@ func TestPeoplesRoles_SeeClaimsAndClasses_MakeNone(t *testing.T) {
 			framework.Eventually(t, framework.NoticeTimeout, "the role is aggregated", func(context.Context) (bool, error) {
 				return may("list", "sandboxclaims", ""), nil
 			}, func(yes bool) bool { return yes })
-			for _, resource := range []string{"sandboxclaims", "sandboxes", "sandboxclasses", "workspacedirectories", "projectversions", "connections"} {
+			for _, resource := range []string{"sandboxclaims", "sandboxes", "sandboxclasses", "workspacedirectories", "projectversions", "connections", "agents", "agentsessions"} {
 				assert.True(t, may("get", resource, "") && may("watch", resource, ""), resource)
 				for _, verb := range []string{"create", "update", "patch", "delete", "deletecollection"} {
 					assert.False(t, may(verb, resource, ""), "%s %s", verb, resource)
@@ -38,7 +40,28 @@ func TestPeoplesRoles_SeeClaimsAndClasses_MakeNone(t *testing.T) {
 				assert.False(t, may("create", "sandboxclaims", action), action)
 			}
 			assert.False(t, may("create", "projectversions", "undo") || may("create", "projectversions", "retry"), "these change a project")
+			assert.False(t, may("use", "trusttiers", "") || may("impersonate", "users", "") || may("create", "agentsessions", "result"))
 		})
+	}
+}
+
+func TestSessionRoles_EachAllowsOnlyItsOwnPart(t *testing.T) {
+	w := newWorld(t, onFakeNodes)
+	for role, want := range map[string][]string{
+		"session-user":    {"agentsessions", "agentsessions/activity"},
+		"session-gateway": {"agentsessions/activity", "agentsessions/result"},
+		"agent-editor":    {"agents"},
+		"governor":        {"trusttiers", "sovereigntypolicies", "agentrevocations"},
+	} {
+		w.bind(t, role, rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "omnia-sandboxes:" + role})
+		framework.Eventually(t, framework.NoticeTimeout, "what "+role+" may create", func(context.Context) ([]string, error) {
+			all := []string{"agentsessions", "agentsessions/activity", "agentsessions/result", "agents", "trusttiers", "sovereigntypolicies", "agentrevocations"}
+			return slices.DeleteFunc(all, func(name string) bool {
+				resource, subresource, _ := strings.Cut(name, "/")
+				return !w.may(t, role, "create", resource, subresource)
+			}), nil
+		}, func(got []string) bool { return slices.Equal(got, want) })
+		assert.False(t, w.may(t, role, "use", "trusttiers", "") || w.may(t, role, "impersonate", "users", "") || w.may(t, role, "update", "agentsessions", "status"), role)
 	}
 }
 

@@ -93,7 +93,7 @@ func faultsOf(k told, where []string, answers []answer) (faults []string) {
 }
 
 // haveHistory lets a server do something of each kind that it counts: a sandbox that is acquired, touched and released, a
-// call that does not wait, a refusal, a claim that fails, a proxy request to it, and a pool that cannot be filled.
+// call that does not wait, a refusal, a claim that fails, a proxy request to it, a pool that cannot be filled, and an agent session.
 func haveHistory(t *testing.T, c *framework.Cluster) {
 	t.Helper()
 	namespace := c.Namespace(t)
@@ -127,6 +127,13 @@ func haveHistory(t *testing.T, c *framework.Cluster) {
 	require.ErrorContains(t, err, v1alpha1.ReasonClassNotFound)
 
 	c.Create(t, framework.MakePool(namespace, runtimeName, "no-such", 1))
+
+	tier := framework.MakeTier("told", framework.FakeTier) // the same in each call, because it is a label of a series that must grow
+	if _, err := c.Sandbox.SandboxV1alpha1().TrustTiers().Get(t.Context(), tier.Name, metav1.GetOptions{}); err != nil {
+		c.CreateUntilEnd(t, tier)
+	}
+	c.Create(t, framework.MakeAgent("coder", namespace, tier.Name), framework.MakeSession("s", namespace, "coder"))
+	c.Session(t, namespace, "s", func(s *v1alpha1.AgentSession) bool { return s.Status.ReadyAt != nil })
 }
 
 // documented are the metrics of the table in docs/monitoring.md, with their labels.

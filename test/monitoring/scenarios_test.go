@@ -215,6 +215,12 @@ var scenarios = map[string]scenario{
 		fires: []string{steady("sandbox_omnia_claims_egress_unresolved", server, 1)},
 		quiet: []string{fmt.Sprintf("sandbox_omnia_claims_egress_unresolved{%s} 0x%d 1x11", server, at-12)}, // not for long
 	},
+	"SandboxUsageReportsLost": {
+		fires: []string{fmt.Sprintf(`sandbox_omnia_usage_reports_total{%s, result="Lost"} 0x%d 1x9`, server, at-10)},
+		quiet: []string{ // lost long ago
+			steady("sandbox_omnia_usage_reports_total", server+`, result="Lost"`, 3), growing("sandbox_omnia_usage_reports_total", server+`, result="Recorded"`, 5),
+		},
+	},
 	"SandboxControllersWithoutLeader": {
 		fires: []string{steady(up, server, 1), fmt.Sprintf("sandbox_omnia_queue_depth{%s} 0x100 stale", server)},
 		quiet: []string{steady(up, server, 0)}, // nobody serves at all, which others tell

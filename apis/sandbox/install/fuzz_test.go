@@ -51,6 +51,16 @@ func FuzzConnection(f *testing.F) {
 	fuzzKind(f, "Connection")
 }
 
+func FuzzAgentSession(f *testing.F) {
+	f.Add([]byte(`{"spec":{"scopes":[],"ttl":"1h","input":{"configMapRef":{"name":"a"}}}}`))
+	fuzzKind(f, "AgentSession")
+}
+
+func FuzzAgent(f *testing.F) {
+	f.Add([]byte(`{"spec":{"image":"a","idleTimeout":"0s","tools":[{"name":"a"}]}}`))
+	fuzzKind(f, "Agent")
+}
+
 // fuzzKind decodes arbitrary JSON or YAML as the server does, and checks that nothing is lost when the object is converted and encoded.
 func fuzzKind(f *testing.F, kind string) {
 	w := newWire(kind)

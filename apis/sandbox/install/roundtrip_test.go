@@ -46,6 +46,13 @@ func defaulted(serializer.CodecFactory) []any {
 			c.FillNoCustom(access)
 			access.Port, access.TLS, access.ClientCredentials = access.Port|1, sandbox.TLSPassthrough, sandbox.ClientCredentialsKeep
 		},
+		func(ref *sandbox.KeyReference, c randfill.Continue) { ref.Name, ref.Key = c.String(0), "key" },
+		func(spec *sandbox.AgentSpec, c randfill.Continue) {
+			c.FillNoCustom(spec)
+			spec.ImagePullPolicy, spec.Bootstrap = corev1.PullNever, "Image"
+		},
+		func(mode *sandbox.SessionMode, _ randfill.Continue) { *mode = "Claim" },
+		func(mode *sandbox.SovereigntyMode, _ randfill.Continue) { *mode = "Audit" },
 		func(v *sandbox.ScratchVolume, c randfill.Continue) {
 			c.FillNoCustom(v)
 			v.Medium = []sandbox.ScratchMedium{sandbox.ScratchMediumDisk, sandbox.ScratchMediumMemory}[c.Intn(2)]

@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -11,11 +12,9 @@ import (
 // DefaultEnrolmentDuration is the default of spec.enrolment.maxDuration.
 const DefaultEnrolmentDuration = 15 * time.Minute
 
-// SetDefaults_ClassReference makes the namespaced kind the default, so that a claim gets a cluster-wide class only if it asks for one.
-func SetDefaults_ClassReference(ref *ClassReference) {
-	if ref.Kind == "" {
-		ref.Kind = SandboxClassKind
-	}
+// SetDefaults_SandboxClaimSpec makes the namespaced kind the default, so that a claim gets a cluster-wide class only if it asks for one.
+func SetDefaults_SandboxClaimSpec(spec *SandboxClaimSpec) {
+	spec.ClassRef.Kind = cmp.Or(spec.ClassRef.Kind, SandboxClassKind)
 }
 
 func SetDefaults_Enrolment(e *Enrolment) {
@@ -58,4 +57,23 @@ func SetDefaults_ConnectionAccess(access *ConnectionAccess) {
 	if access.ClientCredentials == "" {
 		access.ClientCredentials = ClientCredentialsRemove
 	}
+}
+
+func SetDefaults_AgentSessionSpec(spec *AgentSessionSpec) {
+	if ref := spec.UserAssertionRef; ref != nil {
+		ref.Key = cmp.Or(ref.Key, "token")
+	}
+	if ref := spec.Input.ConfigMapRef; ref != nil {
+		ref.Key = cmp.Or(ref.Key, "task")
+	}
+}
+
+func SetDefaults_AgentSpec(spec *AgentSpec) {
+	spec.ImagePullPolicy, spec.Bootstrap = cmp.Or(spec.ImagePullPolicy, corev1.PullIfNotPresent), cmp.Or(spec.Bootstrap, BootstrapNone)
+}
+
+func SetDefaults_TrustTierSpec(spec *TrustTierSpec) { spec.Mode = cmp.Or(spec.Mode, ModeDirect) }
+
+func SetDefaults_SovereigntyPolicySpec(spec *SovereigntyPolicySpec) {
+	spec.Mode = cmp.Or(spec.Mode, SovereigntyEnforce)
 }

@@ -29,10 +29,13 @@ var DirectoryFieldLabels = []string{"metadata.name", "metadata.namespace", "spec
 // VersionFieldLabels are the field selectors that a list or watch of ProjectVersions accepts.
 var VersionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.project", "spec.claimRef.name", "status.phase"}
 
+// SessionFieldLabels are the field selectors that a list or watch of AgentSessions accepts.
+var SessionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.agentRef.name", "status.principal.user", "status.phase"}
+
 func addFieldLabelConversions(scheme *runtime.Scheme) error {
 	for kind, accepted := range map[string][]string{
 		"SandboxClaim": ClaimFieldLabels, "Sandbox": SandboxFieldLabels, SandboxPoolKind: PoolFieldLabels,
-		"WorkspaceDirectory": DirectoryFieldLabels, "ProjectVersion": VersionFieldLabels,
+		"WorkspaceDirectory": DirectoryFieldLabels, "ProjectVersion": VersionFieldLabels, AgentSessionKind: SessionFieldLabels,
 	} {
 		err := scheme.AddFieldLabelConversionFunc(SchemeGroupVersion.WithKind(kind), func(label, value string) (string, string, error) {
 			if !slices.Contains(accepted, label) {

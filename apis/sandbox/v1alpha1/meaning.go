@@ -23,12 +23,37 @@ func (s *Sandbox) RuntimeName() string {
 // RuntimeName is the name of the pool's AgentRuntime.
 func (p *SandboxPool) RuntimeName() string { return p.Spec.AgentRuntimeRef.Name }
 
+// AgentName is the name of the Sandbox's Agent; empty if it has none.
+func (s *Sandbox) AgentName() string { return ptr.Deref(s.Spec.AgentRef, AgentReference{}).Name }
+
+// AgentName is the name of the pool's Agent; empty if it has none.
+func (p *SandboxPool) AgentName() string { return ptr.Deref(p.Spec.AgentRef, AgentReference{}).Name }
+
+// AgentName is the name of the session's Agent.
+func (s *AgentSession) AgentName() string { return s.Spec.AgentRef.Name }
+
+// User is for whom the session runs. Until its assertion is verified, that is only what its spec says.
+func (s *AgentSession) User() string {
+	return cmp.Or(ptr.Deref(s.Status.Principal, Principal{}).User, s.Spec.User)
+}
+
+// Ended says whether the session has its result.
+func (s *AgentSession) Ended() bool { return s.Status.Outcome != nil }
+
+// Suspends says whether the Sandbox is to have no pod.
+func (s *Sandbox) Suspends() bool { return s.Spec.OperatingMode == OperatingSuspended }
+
+// AtRest says whether the Sandbox is to have no pod, and has none. Only then may its operatingMode be set back.
+func (s *Sandbox) AtRest() bool {
+	return s.Suspends() && s.Status.Phase == SandboxSuspended && ReadyCondition(s.Status.Conditions).ObservedGeneration == s.Generation
+}
+
 // ProxyName is the name of the Sandbox's egress proxy; empty if it has no Connections.
 func (s *Sandbox) ProxyName() string { return ptr.Deref(s.Spec.Egress, SandboxEgress{}).Proxy }
 
-// IsFor says whether the Sandbox is bound to this claim, and not to an earlier one of the same name.
-func (s *Sandbox) IsFor(claim *SandboxClaim) bool {
-	return s.Spec.ClaimRef != nil && s.Spec.ClaimRef.UID == claim.UID
+// IsFor says whether the Sandbox is bound to this claim or session, and not to an earlier one of the same name.
+func (s *Sandbox) IsFor(claim metav1.Object) bool {
+	return s.Spec.ClaimRef != nil && s.Spec.ClaimRef.UID == claim.GetUID()
 }
 
 // Mounted is what a claim mounts, whichever of its two fields says so.

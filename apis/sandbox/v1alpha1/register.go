@@ -32,6 +32,11 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&WorkspaceDirectory{}, &WorkspaceDirectoryList{},
 		&ProjectVersion{}, &ProjectVersionList{},
 		&Connection{}, &ConnectionList{},
+		&AgentSession{}, &AgentSessionList{}, &AgentSessionActivity{}, &AgentSessionResult{},
+		&Agent{}, &AgentList{},
+		&TrustTier{}, &TrustTierList{},
+		&SovereigntyPolicy{}, &SovereigntyPolicyList{},
+		&AgentRevocation{}, &AgentRevocationList{},
 		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxProxyOptions{},
 	)
 	metav1.AddToGroupVersion(scheme, SchemeGroupVersion)

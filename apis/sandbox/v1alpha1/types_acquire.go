@@ -117,6 +117,10 @@ type SandboxAcquireStatus struct {
 	Mount *SandboxMount `json:"mount,omitempty"`
 	// created is true when this call created the claim.
 	Created bool `json:"created"`
+	// wokenAt is the claim's. If it differs from that of an earlier answer, the sandbox was suspended meanwhile, and its processes are new.
+	// +optional
+	// +k8s:opaqueType
+	WokenAt *metav1.MicroTime `json:"wokenAt,omitempty"`
 	// reason is the reason of the claim's Ready condition.
 	// +optional
 	Reason string `json:"reason,omitempty"`

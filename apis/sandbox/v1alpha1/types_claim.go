@@ -191,7 +191,7 @@ type Phase string
 const (
 	// PhaseQueued means that a limit is full; the Ready condition's reason says which.
 	PhaseQueued Phase = "Queued"
-	// PhasePending means that the claim is admitted: its sandbox is being created, or the pod is not ready.
+	// PhasePending means that the claim is admitted: its sandbox is being created or is suspended, or the pod is not ready.
 	PhasePending Phase = "Pending"
 	// PhaseBound means that the sandbox can be reached at status.addresses.
 	PhaseBound Phase = "Bound"
@@ -225,6 +225,10 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	BoundAt *metav1.MicroTime `json:"boundAt,omitempty"`
+	// wokenAt is when the claim was last acquired while it was suspended. It waits for a place by this time, and not by queuedAt.
+	// +optional
+	// +k8s:opaqueType
+	WokenAt *metav1.MicroTime `json:"wokenAt,omitempty"`
 	// lastUsedAt is when the claim was last used. A claim that is not used for too long is deleted, unless lastUsedAt is unset.
 	// +optional
 	// +k8s:opaqueType

@@ -108,7 +108,8 @@ type SandboxClassSpec struct {
 	// +k8s:maxItems=8
 	// +k8s:listType=map
 	// +k8s:listMapKey=name
-	Ports []ClassPort `json:"ports"`
+	// +required
+	Ports []ClassPort `json:"ports,omitempty"`
 	// toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file
 	// requests by MCP. args must be empty with it.
 	// +optional
@@ -121,6 +122,10 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:optional
 	Filesystem *Filesystem `json:"filesystem,omitempty"`
+	// suspendIdle suspends an idle sandbox instead of deleting its claim: the pod goes, and the next acquire wakes it at the same address with its files. It
+	// needs filesystem.workspace.
+	// +optional
+	SuspendIdle bool `json:"suspendIdle,omitempty"`
 	// resources are the container's. limits must set cpu and memory unless the class is trusted.
 	// +optional
 	// +k8s:opaqueType
@@ -209,6 +214,7 @@ const (
 // The containers of a sandbox's pod. It has the init container only if there is something to prepare or to wait for.
 const (
 	SandboxContainer = "sandbox"
+	AgentContainer   = "agent" // in place of SandboxContainer, in the pod of an AgentSession
 	PrepareContainer = "prepare"
 )
 

@@ -42,10 +42,16 @@ type SandboxPoolList struct {
 // SandboxPoolSpec says for which sandbox a pool is, and how many stand free.
 type SandboxPoolSpec struct {
 	// agentRuntimeRef names the AgentRuntime, in the pool's namespace, whose claims get the pool's Sandboxes. It is immutable.
-	AgentRuntimeRef AgentRuntimeReference `json:"agentRuntimeRef"`
+	// +optional
+	AgentRuntimeRef AgentRuntimeReference `json:"agentRuntimeRef,omitzero"`
 	// sandbox is a name in spec.sandboxes of the runtime's ToolRegistry: the first part of the handles of the claims that the pool serves.
 	// It is immutable. Each sandbox of a runtime can have one pool.
-	Sandbox string `json:"sandbox"`
+	// +optional
+	Sandbox string `json:"sandbox,omitempty"`
+	// agentRef names an Agent whose sessions get the pool's Sandboxes, in place of agentRuntimeRef and sandbox. Its tier must have the mode Claim. It is
+	// immutable.
+	// +optional
+	AgentRef *AgentReference `json:"agentRef,omitempty"`
 	// replicas is how many Sandboxes stand free at least: 0 to 1000, by default 1.
 	// +optional
 	// +k8s:minimum=0

@@ -22,7 +22,7 @@ type Sandbox struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says what is built, and for whom. It is immutable, except that claimRef is set once.
+	// spec says what is built, and for whom. It is immutable, except that claimRef is set once, and for the fields that say when its pod ends.
 	Spec SandboxSpec `json:"spec"`
 	// status is what the server reports.
 	// +optional
@@ -55,7 +55,9 @@ type SandboxSpec struct {
 	// +optional
 	PoolName string `json:"poolName,omitempty"`
 	// classRef names the class that it was built from.
-	ClassRef ClassReference `json:"classRef"`
+	// +optional
+	// +k8s:opaqueType
+	ClassRef ClassReference `json:"classRef,omitzero"`
 	// class is a copy of the class, made when the Sandbox was created. A later change of the class does not change the Sandbox.
 	// +k8s:opaqueType
 	Class SandboxClassSpec `json:"class"`
@@ -75,11 +77,30 @@ type SandboxSpec struct {
 	// +optional
 	// +k8s:optional
 	ClaimRef *ClaimReference `json:"claimRef,omitempty"`
+	// agentRef names the Agent whose session it runs, in place of agentRuntimeRef, sandbox and classRef. Such a Sandbox has no Service, nobody may connect
+	// to it, and its pod runs once.
+	// +optional
+	AgentRef *AgentReference `json:"agentRef,omitempty"`
+	// agent is what its container starts; set with agentRef.
+	// +optional
+	// +k8s:opaqueType
+	Agent *SandboxAgent `json:"agent,omitempty"`
+	// operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.
+	// +optional
+	// +k8s:optional
+	OperatingMode OperatingMode `json:"operatingMode,omitempty"`
+	// shutdownTime is when its session expires. If no server runs then, the kubelet ends the pod a minute later.
+	// +optional
+	// +k8s:opaqueType
+	ShutdownTime *metav1.Time `json:"shutdownTime,omitempty"`
+	// terminationGracePeriodSeconds is how long its pod gets to end when it is suspended; unset means 10.
+	// +optional
+	TerminationGracePeriodSeconds *int64 `json:"terminationGracePeriodSeconds,omitempty"`
 }
 
 // ClaimReference names the claim that a Sandbox is bound to, in the Sandbox's own namespace.
 type ClaimReference struct {
-	// kind is SandboxClaim.
+	// kind is SandboxClaim or AgentSession.
 	Kind string `json:"kind"`
 	// name is the claim's name.
 	Name string `json:"name"`
@@ -98,11 +119,15 @@ const (
 	SandboxReady SandboxPhase = "Ready"
 	// SandboxFailed is terminal: the Ready condition says why.
 	SandboxFailed SandboxPhase = "Failed"
+	// SandboxSuspended means that its pod has gone because of its operatingMode.
+	SandboxSuspended SandboxPhase = "Suspended"
+	// SandboxFinished means that the pod of an agent has ended or was lost, and is not replaced.
+	SandboxFinished SandboxPhase = "Finished"
 )
 
 // SandboxStatus is what the server reports of a Sandbox.
 type SandboxStatus struct {
-	// phase is Pending, Ready or Failed.
+	// phase is Pending, Ready, Suspended, Finished or Failed.
 	// +optional
 	// +k8s:optional
 	Phase SandboxPhase `json:"phase,omitempty"`
@@ -112,6 +137,13 @@ type SandboxStatus struct {
 	// podName is the name of its pod. A pod that replaces another has another name.
 	// +optional
 	PodName string `json:"podName,omitempty"`
+	// podUID is set before the pod of an agent may be scheduled. From then on, the agent may have run.
+	// +optional
+	PodUID types.UID `json:"podUID,omitempty"`
+	// exit says how the pod of an agent ended.
+	// +optional
+	// +k8s:opaqueType
+	Exit *SandboxExit `json:"exit,omitempty"`
 	// nodeName is the node that its pod runs on.
 	// +optional
 	NodeName string `json:"nodeName,omitempty"`
@@ -134,4 +166,67 @@ type SandboxStatus struct {
 	// +patchMergeKey=type
 	// +k8s:eachVal=+k8s:opaqueType
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
+}
+
+// OperatingMode says whether a Sandbox has a pod.
+// +k8s:enum
+type OperatingMode string
+
+const (
+	// OperatingRunning means that it has.
+	OperatingRunning OperatingMode = "Running"
+	// OperatingSuspended means that it has not.
+	OperatingSuspended OperatingMode = "Suspended"
+)
+
+// SandboxAgent says what the container of an agent starts, and how the session gets there.
+type SandboxAgent struct {
+	// command is the Agent's.
+	// +optional
+	// +listType=atomic
+	Command []string `json:"command,omitempty"`
+	// delivery is Secrets or Bootstrap.
+	Delivery Delivery `json:"delivery"`
+	// wrapped says that sandbox-tools run starts the command.
+	// +optional
+	Wrapped bool `json:"wrapped,omitempty"`
+	// attested says that the pod gets its token from an attestation service.
+	// +optional
+	Attested bool `json:"attested,omitempty"`
+	// env are the names of the variables in the session's input Secret.
+	// +optional
+	// +listType=atomic
+	Env []string `json:"env,omitempty"`
+	// serviceNames are the hosts in the pod's hosts file. Each names a Service.
+	// +optional
+	// +listType=atomic
+	ServiceNames []string `json:"serviceNames,omitempty"`
+}
+
+// Delivery says how a session gets into its pod.
+type Delivery string
+
+const (
+	// DeliverySecrets mounts two Secrets.
+	DeliverySecrets Delivery = "Secrets"
+	// DeliveryBootstrap has the pod ask the pod endpoint.
+	DeliveryBootstrap Delivery = "Bootstrap"
+)
+
+// SandboxExit says how the pod of an agent ended.
+type SandboxExit struct {
+	// code is the agent's exit code; unset if the pod was lost.
+	// +optional
+	Code *int32 `json:"code,omitempty"`
+	// reason is Exited or Disrupted.
+	Reason string `json:"reason"`
+	// message is for people.
+	Message string `json:"message"`
+	// startedAt is when the agent's container began, if that is known.
+	// +optional
+	// +k8s:opaqueType
+	StartedAt *metav1.Time `json:"startedAt,omitempty"`
+	// at is when it ended, or was found to be lost.
+	// +k8s:opaqueType
+	At metav1.Time `json:"at"`
 }

@@ -11,6 +11,7 @@ const (
 	LabelSession      = "omnia.altairalabs.ai/sandbox-session"       // a claim's spec.sessionID.
 	LabelSandboxUID   = "sandbox.omnia/uid"                          // the Sandbox's UID, on its objects. The NetworkPolicy selects the pod by it.
 	LabelPool         = "sandbox.omnia/pool"                         // the SandboxPool that the Sandbox was created for, if any.
+	LabelAgent        = "sandbox.omnia/agent"                        // on the Sandbox of an Agent and on its objects: the Agent's name.
 	LabelVolume       = "sandbox.omnia/volume"                       // on every pod that mounts the workspace volume. If only one node can hold that, they run beside each other.
 	LabelEgress       = "sandbox.omnia/egress"                       // on the objects of a Sandbox with Connections: the name of its egress proxy.
 	LabelEgressProxy  = "sandbox.omnia/egress-proxy"                 // on the objects and pods of an egress proxy: its name.
@@ -22,6 +23,7 @@ const (
 	FinalizerOrphan     = "sandbox.omnia/orphan"     // on a claim that is deleted by propagationPolicy Orphan, until its Sandbox is marked to stay.
 	FinalizerHost       = "sandbox.omnia/host"       // on a Sandbox, until its pod and its other objects are gone.
 	FinalizerFiles      = "sandbox.omnia/files"      // on a Sandbox, a WorkspaceDirectory or a ProjectVersion, until its directory is removed.
+	FinalizerSession    = "sandbox.omnia/session"    // on an AgentSession, until its pod and its Secrets are gone and its usage is reported.
 )
 
 // Annotations that the server writes.
@@ -89,6 +91,7 @@ const (
 	ReasonWaitingForStorage     = "WaitingForStorage"     // the workspace volume does not exist yet, or has no StorageClass.
 	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy of its Connections does not run yet, or does not answer it.
 	ReasonEgressNotIsolated     = "EgressNotIsolated"     // its NetworkPolicy is not enforced, so its program is not started.
+	ReasonSuspended             = "Suspended"             // the sandbox was idle, and has no pod until it is acquired again.
 	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime's maxConcurrent is full.
 	ReasonSessionLimit          = "SessionLimitReached"   // Queued: the session's maxPerSession is full.
 	ReasonInstanceLimit         = "InstanceLimitReached"  // Queued: the claim's maxInstances is full.
@@ -157,6 +160,71 @@ const (
 	ReasonFilesGone          = "FilesGone"          // Failed: the work to promote, or what an undo needs, is no longer there.
 	ReasonAbandoned          = "Abandoned"          // Failed: it was deleted, or its pods died again and again, before it changed anything.
 	ReasonFileError          = "FileError"          // Failed: another error of the file system.
+)
+
+// Condition types of AgentSessions, besides Ready.
+const (
+	ConditionTokenReady           = "TokenReady"           // says how the agent gets its token, or why it gets none.
+	ConditionTTLClamped           = "TTLClamped"           // true if the ttl was cut. Its reason has the same name.
+	ConditionSovereigntyViolation = "SovereigntyViolation" // true if the session violates the SovereigntyPolicy; the message names each violation.
+)
+
+// Reasons of an AgentSession's Ready condition until it ends. While its pod starts, it has those of its Sandbox.
+const (
+	ReasonAccepted           = "Accepted"           // Pending: it was judged, and nothing is against it.
+	ReasonWaitingForAgent    = "WaitingForAgent"    // Pending: its Agent has 10 seconds to appear.
+	ReasonWaitingForTier     = "WaitingForTier"     // Pending: so has the Agent's TrustTier.
+	ReasonQuotaExceeded      = "QuotaExceeded"      // Pending: the Agent's maxConcurrentSessions is full.
+	ReasonSuspendRequested   = "SuspendRequested"   // spec.suspend is true, or a revocation suspends it.
+	ReasonBlocked            = "Blocked"            // a revocation blocks it.
+	ReasonAssertionPending   = "AssertionPending"   // Provisioning: the Secret of userAssertionRef cannot be read.
+	ReasonInputPending       = "InputPending"       // Provisioning: the ConfigMap with the task cannot be read.
+	ReasonWaitingForSnapshot = "WaitingForSnapshot" // Provisioning: the session to fork still runs.
+	ReasonTokenPending       = "TokenPending"       // the broker or the attestation service gives nothing, or the namespace refuses the Secrets.
+	ReasonBootstrapping      = "Bootstrapping"      // Provisioning: the pod has not fetched the session yet.
+	ReasonRunning            = "Running"            // Running.
+	ReasonIdle               = "Idle"               // Suspended: no activity was reported for its idleTimeout.
+	ReasonBeingForked        = "BeingForked"        // Suspended: a fork copies its files.
+	ReasonResuming           = "Resuming"           // Suspended: its new pod is not ready yet. Also of a suspended claim that was just acquired.
+)
+
+// Reasons of the Ready condition of an AgentSession that has ended. If its Sandbox failed, it has that reason.
+const (
+	ReasonFinished                    = "Finished"                    // Completed: the agent exited.
+	ReasonDisrupted                   = "Disrupted"                   // Completed: its pod was evicted, preempted, deleted or lost.
+	ReasonExpired                     = "Expired"                     // Completed: the ttl is over.
+	ReasonDeleted                     = "Deleted"                     // it is being deleted.
+	ReasonRevoked                     = "Revoked"                     // Failed: a revocation terminated it.
+	ReasonAgentNotFound               = "AgentNotFound"               // Failed: no such Agent.
+	ReasonTierNotFound                = "TierNotFound"                // Failed: no such TrustTier.
+	ReasonSovereigntyViolation        = "SovereigntyViolation"        // Failed: the SovereigntyPolicy does not allow its image, model, tools or jurisdiction.
+	ReasonScopeEscalation             = "ScopeEscalation"             // Failed: it asks for a scope that its Agent does not have.
+	ReasonPrincipalUnverified         = "PrincipalUnverified"         // Failed: the ID token is invalid, or another user's.
+	ReasonInputInvalid                = "InputInvalid"                // Failed: the ConfigMap's task is too large, or no text.
+	ReasonTaskTooLargeForClaim        = "TaskTooLargeForClaim"        // Failed: a task of more than 4 KiB in claim mode.
+	ReasonTemplateNotBootstrapCapable = "TemplateNotBootstrapCapable" // Failed: claim mode, and the Agent's bootstrap is None.
+	ReasonForkMismatch                = "ForkMismatch"                // Failed: the session to fork is gone, has no files, or has another Agent, user or scopes.
+	ReasonAttestationFailed           = "AttestationFailed"           // Failed: the server has no attestation service, or that has refused.
+)
+
+// Reasons that only the outcome of an AgentSession has.
+const (
+	ReasonTTLReached    = "TTLReached"    // the result is Expired.
+	ReasonAgentReported = "AgentReported" // the result is the agent's own.
+	ReasonExited        = "Exited"        // the result follows from the agent's exit code.
+)
+
+// Reasons of the TokenReady condition. It also has Blocked and TokenPending.
+const (
+	ReasonMinted           = "Minted"           // True: the token is in its Secret.
+	ReasonBootstrap        = "Bootstrap"        // True: the pod fetches its token from the pod endpoint.
+	ReasonAttestationGated = "AttestationGated" // True: the pod gets its token from the attestation service. Until it has, Ready has this reason too.
+	ReasonWithdrawn        = "Withdrawn"        // False: the session is suspended or has ended, and gets no more tokens.
+)
+
+// Reasons of a refused activity or result.
+const (
+	StatusReasonSessionEnded metav1.StatusReason = "SessionEnded" // 409: the AgentSession has ended.
 )
 
 // Reasons of a refused acquire, touch or release: the reason of the metav1.Status, as the specification names it.

@@ -24,6 +24,76 @@ func init() {
 // RegisterConversions adds conversion functions to the given scheme.
 // Public to allow building arbitrary schemes.
 func RegisterConversions(s *runtime.Scheme) error {
+	if err := s.AddGeneratedConversionFunc((*Agent)(nil), (*sandbox.Agent)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_Agent_To_sandbox_Agent(a.(*Agent), b.(*sandbox.Agent), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.Agent)(nil), (*Agent)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_Agent_To_v1alpha1_Agent(a.(*sandbox.Agent), b.(*Agent), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentList)(nil), (*sandbox.AgentList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentList_To_sandbox_AgentList(a.(*AgentList), b.(*sandbox.AgentList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentList)(nil), (*AgentList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentList_To_v1alpha1_AgentList(a.(*sandbox.AgentList), b.(*AgentList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentModel)(nil), (*sandbox.AgentModel)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentModel_To_sandbox_AgentModel(a.(*AgentModel), b.(*sandbox.AgentModel), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentModel)(nil), (*AgentModel)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentModel_To_v1alpha1_AgentModel(a.(*sandbox.AgentModel), b.(*AgentModel), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentReference)(nil), (*sandbox.AgentReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentReference_To_sandbox_AgentReference(a.(*AgentReference), b.(*sandbox.AgentReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentReference)(nil), (*AgentReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentReference_To_v1alpha1_AgentReference(a.(*sandbox.AgentReference), b.(*AgentReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentRevocation)(nil), (*sandbox.AgentRevocation)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentRevocation_To_sandbox_AgentRevocation(a.(*AgentRevocation), b.(*sandbox.AgentRevocation), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentRevocation)(nil), (*AgentRevocation)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentRevocation_To_v1alpha1_AgentRevocation(a.(*sandbox.AgentRevocation), b.(*AgentRevocation), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentRevocationList)(nil), (*sandbox.AgentRevocationList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentRevocationList_To_sandbox_AgentRevocationList(a.(*AgentRevocationList), b.(*sandbox.AgentRevocationList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentRevocationList)(nil), (*AgentRevocationList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentRevocationList_To_v1alpha1_AgentRevocationList(a.(*sandbox.AgentRevocationList), b.(*AgentRevocationList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentRevocationSpec)(nil), (*sandbox.AgentRevocationSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentRevocationSpec_To_sandbox_AgentRevocationSpec(a.(*AgentRevocationSpec), b.(*sandbox.AgentRevocationSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentRevocationSpec)(nil), (*AgentRevocationSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentRevocationSpec_To_v1alpha1_AgentRevocationSpec(a.(*sandbox.AgentRevocationSpec), b.(*AgentRevocationSpec), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*AgentRuntimeReference)(nil), (*sandbox.AgentRuntimeReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_AgentRuntimeReference_To_sandbox_AgentRuntimeReference(a.(*AgentRuntimeReference), b.(*sandbox.AgentRuntimeReference), scope)
 	}); err != nil {
@@ -31,6 +101,96 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.AgentRuntimeReference)(nil), (*AgentRuntimeReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_AgentRuntimeReference_To_v1alpha1_AgentRuntimeReference(a.(*sandbox.AgentRuntimeReference), b.(*AgentRuntimeReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentSession)(nil), (*sandbox.AgentSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentSession_To_sandbox_AgentSession(a.(*AgentSession), b.(*sandbox.AgentSession), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentSession)(nil), (*AgentSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentSession_To_v1alpha1_AgentSession(a.(*sandbox.AgentSession), b.(*AgentSession), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentSessionActivity)(nil), (*sandbox.AgentSessionActivity)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentSessionActivity_To_sandbox_AgentSessionActivity(a.(*AgentSessionActivity), b.(*sandbox.AgentSessionActivity), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentSessionActivity)(nil), (*AgentSessionActivity)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentSessionActivity_To_v1alpha1_AgentSessionActivity(a.(*sandbox.AgentSessionActivity), b.(*AgentSessionActivity), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentSessionList)(nil), (*sandbox.AgentSessionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentSessionList_To_sandbox_AgentSessionList(a.(*AgentSessionList), b.(*sandbox.AgentSessionList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentSessionList)(nil), (*AgentSessionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentSessionList_To_v1alpha1_AgentSessionList(a.(*sandbox.AgentSessionList), b.(*AgentSessionList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentSessionResult)(nil), (*sandbox.AgentSessionResult)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentSessionResult_To_sandbox_AgentSessionResult(a.(*AgentSessionResult), b.(*sandbox.AgentSessionResult), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentSessionResult)(nil), (*AgentSessionResult)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentSessionResult_To_v1alpha1_AgentSessionResult(a.(*sandbox.AgentSessionResult), b.(*AgentSessionResult), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentSessionResultSpec)(nil), (*sandbox.AgentSessionResultSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentSessionResultSpec_To_sandbox_AgentSessionResultSpec(a.(*AgentSessionResultSpec), b.(*sandbox.AgentSessionResultSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentSessionResultSpec)(nil), (*AgentSessionResultSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentSessionResultSpec_To_v1alpha1_AgentSessionResultSpec(a.(*sandbox.AgentSessionResultSpec), b.(*AgentSessionResultSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentSessionSpec)(nil), (*sandbox.AgentSessionSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentSessionSpec_To_sandbox_AgentSessionSpec(a.(*AgentSessionSpec), b.(*sandbox.AgentSessionSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentSessionSpec)(nil), (*AgentSessionSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentSessionSpec_To_v1alpha1_AgentSessionSpec(a.(*sandbox.AgentSessionSpec), b.(*AgentSessionSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentSessionStatus)(nil), (*sandbox.AgentSessionStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentSessionStatus_To_sandbox_AgentSessionStatus(a.(*AgentSessionStatus), b.(*sandbox.AgentSessionStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentSessionStatus)(nil), (*AgentSessionStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentSessionStatus_To_v1alpha1_AgentSessionStatus(a.(*sandbox.AgentSessionStatus), b.(*AgentSessionStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentSpec)(nil), (*sandbox.AgentSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentSpec_To_sandbox_AgentSpec(a.(*AgentSpec), b.(*sandbox.AgentSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentSpec)(nil), (*AgentSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentSpec_To_v1alpha1_AgentSpec(a.(*sandbox.AgentSpec), b.(*AgentSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*AgentTool)(nil), (*sandbox.AgentTool)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_AgentTool_To_sandbox_AgentTool(a.(*AgentTool), b.(*sandbox.AgentTool), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.AgentTool)(nil), (*AgentTool)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_AgentTool_To_v1alpha1_AgentTool(a.(*sandbox.AgentTool), b.(*AgentTool), scope)
 	}); err != nil {
 		return err
 	}
@@ -294,6 +454,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*KeyReference)(nil), (*sandbox.KeyReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_KeyReference_To_sandbox_KeyReference(a.(*KeyReference), b.(*sandbox.KeyReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.KeyReference)(nil), (*KeyReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_KeyReference_To_v1alpha1_KeyReference(a.(*sandbox.KeyReference), b.(*KeyReference), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*PreviousMount)(nil), (*sandbox.PreviousMount)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_PreviousMount_To_sandbox_PreviousMount(a.(*PreviousMount), b.(*sandbox.PreviousMount), scope)
 	}); err != nil {
@@ -301,6 +471,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.PreviousMount)(nil), (*PreviousMount)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_PreviousMount_To_v1alpha1_PreviousMount(a.(*sandbox.PreviousMount), b.(*PreviousMount), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*Principal)(nil), (*sandbox.Principal)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_Principal_To_sandbox_Principal(a.(*Principal), b.(*sandbox.Principal), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.Principal)(nil), (*Principal)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_Principal_To_v1alpha1_Principal(a.(*sandbox.Principal), b.(*Principal), scope)
 	}); err != nil {
 		return err
 	}
@@ -384,6 +564,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*ReportedResult)(nil), (*sandbox.ReportedResult)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ReportedResult_To_sandbox_ReportedResult(a.(*ReportedResult), b.(*sandbox.ReportedResult), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ReportedResult)(nil), (*ReportedResult)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ReportedResult_To_v1alpha1_ReportedResult(a.(*sandbox.ReportedResult), b.(*ReportedResult), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*RequestRule)(nil), (*sandbox.RequestRule)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_RequestRule_To_sandbox_RequestRule(a.(*RequestRule), b.(*sandbox.RequestRule), scope)
 	}); err != nil {
@@ -401,6 +591,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.RequestedBy)(nil), (*RequestedBy)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_RequestedBy_To_v1alpha1_RequestedBy(a.(*sandbox.RequestedBy), b.(*RequestedBy), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*RevocationMatch)(nil), (*sandbox.RevocationMatch)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_RevocationMatch_To_sandbox_RevocationMatch(a.(*RevocationMatch), b.(*sandbox.RevocationMatch), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.RevocationMatch)(nil), (*RevocationMatch)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_RevocationMatch_To_v1alpha1_RevocationMatch(a.(*sandbox.RevocationMatch), b.(*RevocationMatch), scope)
 	}); err != nil {
 		return err
 	}
@@ -441,6 +641,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxAcquireStatus)(nil), (*SandboxAcquireStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_SandboxAcquireStatus_To_v1alpha1_SandboxAcquireStatus(a.(*sandbox.SandboxAcquireStatus), b.(*SandboxAcquireStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxAgent)(nil), (*sandbox.SandboxAgent)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxAgent_To_sandbox_SandboxAgent(a.(*SandboxAgent), b.(*sandbox.SandboxAgent), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxAgent)(nil), (*SandboxAgent)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent(a.(*sandbox.SandboxAgent), b.(*SandboxAgent), scope)
 	}); err != nil {
 		return err
 	}
@@ -521,6 +731,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxEgress)(nil), (*SandboxEgress)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(a.(*sandbox.SandboxEgress), b.(*SandboxEgress), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxExit)(nil), (*sandbox.SandboxExit)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxExit_To_sandbox_SandboxExit(a.(*SandboxExit), b.(*sandbox.SandboxExit), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxExit)(nil), (*SandboxExit)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxExit_To_v1alpha1_SandboxExit(a.(*sandbox.SandboxExit), b.(*SandboxExit), scope)
 	}); err != nil {
 		return err
 	}
@@ -734,6 +954,36 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SessionBootstrap)(nil), (*sandbox.SessionBootstrap)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SessionBootstrap_To_sandbox_SessionBootstrap(a.(*SessionBootstrap), b.(*sandbox.SessionBootstrap), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SessionBootstrap)(nil), (*SessionBootstrap)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SessionBootstrap_To_v1alpha1_SessionBootstrap(a.(*sandbox.SessionBootstrap), b.(*SessionBootstrap), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SessionFork)(nil), (*sandbox.SessionFork)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SessionFork_To_sandbox_SessionFork(a.(*SessionFork), b.(*sandbox.SessionFork), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SessionFork)(nil), (*SessionFork)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SessionFork_To_v1alpha1_SessionFork(a.(*sandbox.SessionFork), b.(*SessionFork), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SessionInput)(nil), (*sandbox.SessionInput)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SessionInput_To_sandbox_SessionInput(a.(*SessionInput), b.(*sandbox.SessionInput), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SessionInput)(nil), (*SessionInput)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SessionInput_To_v1alpha1_SessionInput(a.(*sandbox.SessionInput), b.(*SessionInput), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*SessionMissing)(nil), (*sandbox.SessionMissing)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_SessionMissing_To_sandbox_SessionMissing(a.(*SessionMissing), b.(*sandbox.SessionMissing), scope)
 	}); err != nil {
@@ -744,6 +994,76 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SessionOutcome)(nil), (*sandbox.SessionOutcome)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SessionOutcome_To_sandbox_SessionOutcome(a.(*SessionOutcome), b.(*sandbox.SessionOutcome), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SessionOutcome)(nil), (*SessionOutcome)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SessionOutcome_To_v1alpha1_SessionOutcome(a.(*sandbox.SessionOutcome), b.(*SessionOutcome), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SessionRelease)(nil), (*sandbox.SessionRelease)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SessionRelease_To_sandbox_SessionRelease(a.(*SessionRelease), b.(*sandbox.SessionRelease), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SessionRelease)(nil), (*SessionRelease)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SessionRelease_To_v1alpha1_SessionRelease(a.(*sandbox.SessionRelease), b.(*SessionRelease), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SessionRun)(nil), (*sandbox.SessionRun)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SessionRun_To_sandbox_SessionRun(a.(*SessionRun), b.(*sandbox.SessionRun), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SessionRun)(nil), (*SessionRun)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SessionRun_To_v1alpha1_SessionRun(a.(*sandbox.SessionRun), b.(*SessionRun), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SessionToken)(nil), (*sandbox.SessionToken)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SessionToken_To_sandbox_SessionToken(a.(*SessionToken), b.(*sandbox.SessionToken), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SessionToken)(nil), (*SessionToken)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SessionToken_To_v1alpha1_SessionToken(a.(*sandbox.SessionToken), b.(*SessionToken), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SovereigntyPolicy)(nil), (*sandbox.SovereigntyPolicy)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SovereigntyPolicy_To_sandbox_SovereigntyPolicy(a.(*SovereigntyPolicy), b.(*sandbox.SovereigntyPolicy), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SovereigntyPolicy)(nil), (*SovereigntyPolicy)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SovereigntyPolicy_To_v1alpha1_SovereigntyPolicy(a.(*sandbox.SovereigntyPolicy), b.(*SovereigntyPolicy), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SovereigntyPolicyList)(nil), (*sandbox.SovereigntyPolicyList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SovereigntyPolicyList_To_sandbox_SovereigntyPolicyList(a.(*SovereigntyPolicyList), b.(*sandbox.SovereigntyPolicyList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SovereigntyPolicyList)(nil), (*SovereigntyPolicyList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SovereigntyPolicyList_To_v1alpha1_SovereigntyPolicyList(a.(*sandbox.SovereigntyPolicyList), b.(*SovereigntyPolicyList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SovereigntyPolicySpec)(nil), (*sandbox.SovereigntyPolicySpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SovereigntyPolicySpec_To_sandbox_SovereigntyPolicySpec(a.(*SovereigntyPolicySpec), b.(*sandbox.SovereigntyPolicySpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SovereigntyPolicySpec)(nil), (*SovereigntyPolicySpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec(a.(*sandbox.SovereigntyPolicySpec), b.(*SovereigntyPolicySpec), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ToolServer)(nil), (*sandbox.ToolServer)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ToolServer_To_sandbox_ToolServer(a.(*ToolServer), b.(*sandbox.ToolServer), scope)
 	}); err != nil {
@@ -751,6 +1071,46 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.ToolServer)(nil), (*ToolServer)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_ToolServer_To_v1alpha1_ToolServer(a.(*sandbox.ToolServer), b.(*ToolServer), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*TrustTier)(nil), (*sandbox.TrustTier)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_TrustTier_To_sandbox_TrustTier(a.(*TrustTier), b.(*sandbox.TrustTier), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.TrustTier)(nil), (*TrustTier)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_TrustTier_To_v1alpha1_TrustTier(a.(*sandbox.TrustTier), b.(*TrustTier), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*TrustTierList)(nil), (*sandbox.TrustTierList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_TrustTierList_To_sandbox_TrustTierList(a.(*TrustTierList), b.(*sandbox.TrustTierList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.TrustTierList)(nil), (*TrustTierList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_TrustTierList_To_v1alpha1_TrustTierList(a.(*sandbox.TrustTierList), b.(*TrustTierList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*TrustTierReference)(nil), (*sandbox.TrustTierReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_TrustTierReference_To_sandbox_TrustTierReference(a.(*TrustTierReference), b.(*sandbox.TrustTierReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.TrustTierReference)(nil), (*TrustTierReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_TrustTierReference_To_v1alpha1_TrustTierReference(a.(*sandbox.TrustTierReference), b.(*TrustTierReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*TrustTierSpec)(nil), (*sandbox.TrustTierSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_TrustTierSpec_To_sandbox_TrustTierSpec(a.(*TrustTierSpec), b.(*sandbox.TrustTierSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.TrustTierSpec)(nil), (*TrustTierSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_TrustTierSpec_To_v1alpha1_TrustTierSpec(a.(*sandbox.TrustTierSpec), b.(*TrustTierSpec), scope)
 	}); err != nil {
 		return err
 	}
@@ -852,6 +1212,162 @@ func RegisterConversions(s *runtime.Scheme) error {
 	return nil
 }
 
+func autoConvert_v1alpha1_Agent_To_sandbox_Agent(in *Agent, out *sandbox.Agent, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_AgentSpec_To_sandbox_AgentSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_Agent_To_sandbox_Agent is an autogenerated conversion function.
+func Convert_v1alpha1_Agent_To_sandbox_Agent(in *Agent, out *sandbox.Agent, s conversion.Scope) error {
+	return autoConvert_v1alpha1_Agent_To_sandbox_Agent(in, out, s)
+}
+
+func autoConvert_sandbox_Agent_To_v1alpha1_Agent(in *sandbox.Agent, out *Agent, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_AgentSpec_To_v1alpha1_AgentSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_Agent_To_v1alpha1_Agent is an autogenerated conversion function.
+func Convert_sandbox_Agent_To_v1alpha1_Agent(in *sandbox.Agent, out *Agent, s conversion.Scope) error {
+	return autoConvert_sandbox_Agent_To_v1alpha1_Agent(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentList_To_sandbox_AgentList(in *AgentList, out *sandbox.AgentList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.Agent)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_AgentList_To_sandbox_AgentList is an autogenerated conversion function.
+func Convert_v1alpha1_AgentList_To_sandbox_AgentList(in *AgentList, out *sandbox.AgentList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentList_To_sandbox_AgentList(in, out, s)
+}
+
+func autoConvert_sandbox_AgentList_To_v1alpha1_AgentList(in *sandbox.AgentList, out *AgentList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]Agent)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_AgentList_To_v1alpha1_AgentList is an autogenerated conversion function.
+func Convert_sandbox_AgentList_To_v1alpha1_AgentList(in *sandbox.AgentList, out *AgentList, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentList_To_v1alpha1_AgentList(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentModel_To_sandbox_AgentModel(in *AgentModel, out *sandbox.AgentModel, s conversion.Scope) error {
+	*out = *(*sandbox.AgentModel)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_AgentModel_To_sandbox_AgentModel is an autogenerated conversion function.
+func Convert_v1alpha1_AgentModel_To_sandbox_AgentModel(in *AgentModel, out *sandbox.AgentModel, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentModel_To_sandbox_AgentModel(in, out, s)
+}
+
+func autoConvert_sandbox_AgentModel_To_v1alpha1_AgentModel(in *sandbox.AgentModel, out *AgentModel, s conversion.Scope) error {
+	*out = *(*AgentModel)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_AgentModel_To_v1alpha1_AgentModel is an autogenerated conversion function.
+func Convert_sandbox_AgentModel_To_v1alpha1_AgentModel(in *sandbox.AgentModel, out *AgentModel, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentModel_To_v1alpha1_AgentModel(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentReference_To_sandbox_AgentReference(in *AgentReference, out *sandbox.AgentReference, s conversion.Scope) error {
+	*out = *(*sandbox.AgentReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_AgentReference_To_sandbox_AgentReference is an autogenerated conversion function.
+func Convert_v1alpha1_AgentReference_To_sandbox_AgentReference(in *AgentReference, out *sandbox.AgentReference, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentReference_To_sandbox_AgentReference(in, out, s)
+}
+
+func autoConvert_sandbox_AgentReference_To_v1alpha1_AgentReference(in *sandbox.AgentReference, out *AgentReference, s conversion.Scope) error {
+	*out = *(*AgentReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_AgentReference_To_v1alpha1_AgentReference is an autogenerated conversion function.
+func Convert_sandbox_AgentReference_To_v1alpha1_AgentReference(in *sandbox.AgentReference, out *AgentReference, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentReference_To_v1alpha1_AgentReference(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentRevocation_To_sandbox_AgentRevocation(in *AgentRevocation, out *sandbox.AgentRevocation, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_AgentRevocationSpec_To_sandbox_AgentRevocationSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_AgentRevocation_To_sandbox_AgentRevocation is an autogenerated conversion function.
+func Convert_v1alpha1_AgentRevocation_To_sandbox_AgentRevocation(in *AgentRevocation, out *sandbox.AgentRevocation, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentRevocation_To_sandbox_AgentRevocation(in, out, s)
+}
+
+func autoConvert_sandbox_AgentRevocation_To_v1alpha1_AgentRevocation(in *sandbox.AgentRevocation, out *AgentRevocation, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_AgentRevocationSpec_To_v1alpha1_AgentRevocationSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_AgentRevocation_To_v1alpha1_AgentRevocation is an autogenerated conversion function.
+func Convert_sandbox_AgentRevocation_To_v1alpha1_AgentRevocation(in *sandbox.AgentRevocation, out *AgentRevocation, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentRevocation_To_v1alpha1_AgentRevocation(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentRevocationList_To_sandbox_AgentRevocationList(in *AgentRevocationList, out *sandbox.AgentRevocationList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.AgentRevocation)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_AgentRevocationList_To_sandbox_AgentRevocationList is an autogenerated conversion function.
+func Convert_v1alpha1_AgentRevocationList_To_sandbox_AgentRevocationList(in *AgentRevocationList, out *sandbox.AgentRevocationList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentRevocationList_To_sandbox_AgentRevocationList(in, out, s)
+}
+
+func autoConvert_sandbox_AgentRevocationList_To_v1alpha1_AgentRevocationList(in *sandbox.AgentRevocationList, out *AgentRevocationList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]AgentRevocation)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_AgentRevocationList_To_v1alpha1_AgentRevocationList is an autogenerated conversion function.
+func Convert_sandbox_AgentRevocationList_To_v1alpha1_AgentRevocationList(in *sandbox.AgentRevocationList, out *AgentRevocationList, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentRevocationList_To_v1alpha1_AgentRevocationList(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentRevocationSpec_To_sandbox_AgentRevocationSpec(in *AgentRevocationSpec, out *sandbox.AgentRevocationSpec, s conversion.Scope) error {
+	*out = *(*sandbox.AgentRevocationSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_AgentRevocationSpec_To_sandbox_AgentRevocationSpec is an autogenerated conversion function.
+func Convert_v1alpha1_AgentRevocationSpec_To_sandbox_AgentRevocationSpec(in *AgentRevocationSpec, out *sandbox.AgentRevocationSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentRevocationSpec_To_sandbox_AgentRevocationSpec(in, out, s)
+}
+
+func autoConvert_sandbox_AgentRevocationSpec_To_v1alpha1_AgentRevocationSpec(in *sandbox.AgentRevocationSpec, out *AgentRevocationSpec, s conversion.Scope) error {
+	*out = *(*AgentRevocationSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_AgentRevocationSpec_To_v1alpha1_AgentRevocationSpec is an autogenerated conversion function.
+func Convert_sandbox_AgentRevocationSpec_To_v1alpha1_AgentRevocationSpec(in *sandbox.AgentRevocationSpec, out *AgentRevocationSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentRevocationSpec_To_v1alpha1_AgentRevocationSpec(in, out, s)
+}
+
 func autoConvert_v1alpha1_AgentRuntimeReference_To_sandbox_AgentRuntimeReference(in *AgentRuntimeReference, out *sandbox.AgentRuntimeReference, s conversion.Scope) error {
 	*out = *(*sandbox.AgentRuntimeReference)(unsafe.Pointer(in))
 	return nil
@@ -870,6 +1386,206 @@ func autoConvert_sandbox_AgentRuntimeReference_To_v1alpha1_AgentRuntimeReference
 // Convert_sandbox_AgentRuntimeReference_To_v1alpha1_AgentRuntimeReference is an autogenerated conversion function.
 func Convert_sandbox_AgentRuntimeReference_To_v1alpha1_AgentRuntimeReference(in *sandbox.AgentRuntimeReference, out *AgentRuntimeReference, s conversion.Scope) error {
 	return autoConvert_sandbox_AgentRuntimeReference_To_v1alpha1_AgentRuntimeReference(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentSession_To_sandbox_AgentSession(in *AgentSession, out *sandbox.AgentSession, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_AgentSessionSpec_To_sandbox_AgentSessionSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_AgentSessionStatus_To_sandbox_AgentSessionStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_AgentSession_To_sandbox_AgentSession is an autogenerated conversion function.
+func Convert_v1alpha1_AgentSession_To_sandbox_AgentSession(in *AgentSession, out *sandbox.AgentSession, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentSession_To_sandbox_AgentSession(in, out, s)
+}
+
+func autoConvert_sandbox_AgentSession_To_v1alpha1_AgentSession(in *sandbox.AgentSession, out *AgentSession, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_AgentSessionSpec_To_v1alpha1_AgentSessionSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_AgentSessionStatus_To_v1alpha1_AgentSessionStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_AgentSession_To_v1alpha1_AgentSession is an autogenerated conversion function.
+func Convert_sandbox_AgentSession_To_v1alpha1_AgentSession(in *sandbox.AgentSession, out *AgentSession, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentSession_To_v1alpha1_AgentSession(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentSessionActivity_To_sandbox_AgentSessionActivity(in *AgentSessionActivity, out *sandbox.AgentSessionActivity, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	return nil
+}
+
+// Convert_v1alpha1_AgentSessionActivity_To_sandbox_AgentSessionActivity is an autogenerated conversion function.
+func Convert_v1alpha1_AgentSessionActivity_To_sandbox_AgentSessionActivity(in *AgentSessionActivity, out *sandbox.AgentSessionActivity, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentSessionActivity_To_sandbox_AgentSessionActivity(in, out, s)
+}
+
+func autoConvert_sandbox_AgentSessionActivity_To_v1alpha1_AgentSessionActivity(in *sandbox.AgentSessionActivity, out *AgentSessionActivity, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	return nil
+}
+
+// Convert_sandbox_AgentSessionActivity_To_v1alpha1_AgentSessionActivity is an autogenerated conversion function.
+func Convert_sandbox_AgentSessionActivity_To_v1alpha1_AgentSessionActivity(in *sandbox.AgentSessionActivity, out *AgentSessionActivity, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentSessionActivity_To_v1alpha1_AgentSessionActivity(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentSessionList_To_sandbox_AgentSessionList(in *AgentSessionList, out *sandbox.AgentSessionList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.AgentSession)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_AgentSessionList_To_sandbox_AgentSessionList is an autogenerated conversion function.
+func Convert_v1alpha1_AgentSessionList_To_sandbox_AgentSessionList(in *AgentSessionList, out *sandbox.AgentSessionList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentSessionList_To_sandbox_AgentSessionList(in, out, s)
+}
+
+func autoConvert_sandbox_AgentSessionList_To_v1alpha1_AgentSessionList(in *sandbox.AgentSessionList, out *AgentSessionList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]AgentSession)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_AgentSessionList_To_v1alpha1_AgentSessionList is an autogenerated conversion function.
+func Convert_sandbox_AgentSessionList_To_v1alpha1_AgentSessionList(in *sandbox.AgentSessionList, out *AgentSessionList, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentSessionList_To_v1alpha1_AgentSessionList(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentSessionResult_To_sandbox_AgentSessionResult(in *AgentSessionResult, out *sandbox.AgentSessionResult, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_AgentSessionResultSpec_To_sandbox_AgentSessionResultSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_AgentSessionResult_To_sandbox_AgentSessionResult is an autogenerated conversion function.
+func Convert_v1alpha1_AgentSessionResult_To_sandbox_AgentSessionResult(in *AgentSessionResult, out *sandbox.AgentSessionResult, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentSessionResult_To_sandbox_AgentSessionResult(in, out, s)
+}
+
+func autoConvert_sandbox_AgentSessionResult_To_v1alpha1_AgentSessionResult(in *sandbox.AgentSessionResult, out *AgentSessionResult, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_AgentSessionResultSpec_To_v1alpha1_AgentSessionResultSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_AgentSessionResult_To_v1alpha1_AgentSessionResult is an autogenerated conversion function.
+func Convert_sandbox_AgentSessionResult_To_v1alpha1_AgentSessionResult(in *sandbox.AgentSessionResult, out *AgentSessionResult, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentSessionResult_To_v1alpha1_AgentSessionResult(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentSessionResultSpec_To_sandbox_AgentSessionResultSpec(in *AgentSessionResultSpec, out *sandbox.AgentSessionResultSpec, s conversion.Scope) error {
+	*out = *(*sandbox.AgentSessionResultSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_AgentSessionResultSpec_To_sandbox_AgentSessionResultSpec is an autogenerated conversion function.
+func Convert_v1alpha1_AgentSessionResultSpec_To_sandbox_AgentSessionResultSpec(in *AgentSessionResultSpec, out *sandbox.AgentSessionResultSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentSessionResultSpec_To_sandbox_AgentSessionResultSpec(in, out, s)
+}
+
+func autoConvert_sandbox_AgentSessionResultSpec_To_v1alpha1_AgentSessionResultSpec(in *sandbox.AgentSessionResultSpec, out *AgentSessionResultSpec, s conversion.Scope) error {
+	*out = *(*AgentSessionResultSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_AgentSessionResultSpec_To_v1alpha1_AgentSessionResultSpec is an autogenerated conversion function.
+func Convert_sandbox_AgentSessionResultSpec_To_v1alpha1_AgentSessionResultSpec(in *sandbox.AgentSessionResultSpec, out *AgentSessionResultSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentSessionResultSpec_To_v1alpha1_AgentSessionResultSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentSessionSpec_To_sandbox_AgentSessionSpec(in *AgentSessionSpec, out *sandbox.AgentSessionSpec, s conversion.Scope) error {
+	*out = *(*sandbox.AgentSessionSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_AgentSessionSpec_To_sandbox_AgentSessionSpec is an autogenerated conversion function.
+func Convert_v1alpha1_AgentSessionSpec_To_sandbox_AgentSessionSpec(in *AgentSessionSpec, out *sandbox.AgentSessionSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentSessionSpec_To_sandbox_AgentSessionSpec(in, out, s)
+}
+
+func autoConvert_sandbox_AgentSessionSpec_To_v1alpha1_AgentSessionSpec(in *sandbox.AgentSessionSpec, out *AgentSessionSpec, s conversion.Scope) error {
+	*out = *(*AgentSessionSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_AgentSessionSpec_To_v1alpha1_AgentSessionSpec is an autogenerated conversion function.
+func Convert_sandbox_AgentSessionSpec_To_v1alpha1_AgentSessionSpec(in *sandbox.AgentSessionSpec, out *AgentSessionSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentSessionSpec_To_v1alpha1_AgentSessionSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentSessionStatus_To_sandbox_AgentSessionStatus(in *AgentSessionStatus, out *sandbox.AgentSessionStatus, s conversion.Scope) error {
+	*out = *(*sandbox.AgentSessionStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_AgentSessionStatus_To_sandbox_AgentSessionStatus is an autogenerated conversion function.
+func Convert_v1alpha1_AgentSessionStatus_To_sandbox_AgentSessionStatus(in *AgentSessionStatus, out *sandbox.AgentSessionStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentSessionStatus_To_sandbox_AgentSessionStatus(in, out, s)
+}
+
+func autoConvert_sandbox_AgentSessionStatus_To_v1alpha1_AgentSessionStatus(in *sandbox.AgentSessionStatus, out *AgentSessionStatus, s conversion.Scope) error {
+	*out = *(*AgentSessionStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_AgentSessionStatus_To_v1alpha1_AgentSessionStatus is an autogenerated conversion function.
+func Convert_sandbox_AgentSessionStatus_To_v1alpha1_AgentSessionStatus(in *sandbox.AgentSessionStatus, out *AgentSessionStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentSessionStatus_To_v1alpha1_AgentSessionStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentSpec_To_sandbox_AgentSpec(in *AgentSpec, out *sandbox.AgentSpec, s conversion.Scope) error {
+	*out = *(*sandbox.AgentSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_AgentSpec_To_sandbox_AgentSpec is an autogenerated conversion function.
+func Convert_v1alpha1_AgentSpec_To_sandbox_AgentSpec(in *AgentSpec, out *sandbox.AgentSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentSpec_To_sandbox_AgentSpec(in, out, s)
+}
+
+func autoConvert_sandbox_AgentSpec_To_v1alpha1_AgentSpec(in *sandbox.AgentSpec, out *AgentSpec, s conversion.Scope) error {
+	*out = *(*AgentSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_AgentSpec_To_v1alpha1_AgentSpec is an autogenerated conversion function.
+func Convert_sandbox_AgentSpec_To_v1alpha1_AgentSpec(in *sandbox.AgentSpec, out *AgentSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentSpec_To_v1alpha1_AgentSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_AgentTool_To_sandbox_AgentTool(in *AgentTool, out *sandbox.AgentTool, s conversion.Scope) error {
+	*out = *(*sandbox.AgentTool)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_AgentTool_To_sandbox_AgentTool is an autogenerated conversion function.
+func Convert_v1alpha1_AgentTool_To_sandbox_AgentTool(in *AgentTool, out *sandbox.AgentTool, s conversion.Scope) error {
+	return autoConvert_v1alpha1_AgentTool_To_sandbox_AgentTool(in, out, s)
+}
+
+func autoConvert_sandbox_AgentTool_To_v1alpha1_AgentTool(in *sandbox.AgentTool, out *AgentTool, s conversion.Scope) error {
+	*out = *(*AgentTool)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_AgentTool_To_v1alpha1_AgentTool is an autogenerated conversion function.
+func Convert_sandbox_AgentTool_To_v1alpha1_AgentTool(in *sandbox.AgentTool, out *AgentTool, s conversion.Scope) error {
+	return autoConvert_sandbox_AgentTool_To_v1alpha1_AgentTool(in, out, s)
 }
 
 func autoConvert_v1alpha1_AllowedService_To_sandbox_AllowedService(in *AllowedService, out *sandbox.AllowedService, s conversion.Scope) error {
@@ -1414,6 +2130,26 @@ func Convert_sandbox_HTTPGet_To_v1alpha1_HTTPGet(in *sandbox.HTTPGet, out *HTTPG
 	return autoConvert_sandbox_HTTPGet_To_v1alpha1_HTTPGet(in, out, s)
 }
 
+func autoConvert_v1alpha1_KeyReference_To_sandbox_KeyReference(in *KeyReference, out *sandbox.KeyReference, s conversion.Scope) error {
+	*out = *(*sandbox.KeyReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_KeyReference_To_sandbox_KeyReference is an autogenerated conversion function.
+func Convert_v1alpha1_KeyReference_To_sandbox_KeyReference(in *KeyReference, out *sandbox.KeyReference, s conversion.Scope) error {
+	return autoConvert_v1alpha1_KeyReference_To_sandbox_KeyReference(in, out, s)
+}
+
+func autoConvert_sandbox_KeyReference_To_v1alpha1_KeyReference(in *sandbox.KeyReference, out *KeyReference, s conversion.Scope) error {
+	*out = *(*KeyReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_KeyReference_To_v1alpha1_KeyReference is an autogenerated conversion function.
+func Convert_sandbox_KeyReference_To_v1alpha1_KeyReference(in *sandbox.KeyReference, out *KeyReference, s conversion.Scope) error {
+	return autoConvert_sandbox_KeyReference_To_v1alpha1_KeyReference(in, out, s)
+}
+
 func autoConvert_v1alpha1_PreviousMount_To_sandbox_PreviousMount(in *PreviousMount, out *sandbox.PreviousMount, s conversion.Scope) error {
 	*out = *(*sandbox.PreviousMount)(unsafe.Pointer(in))
 	return nil
@@ -1432,6 +2168,26 @@ func autoConvert_sandbox_PreviousMount_To_v1alpha1_PreviousMount(in *sandbox.Pre
 // Convert_sandbox_PreviousMount_To_v1alpha1_PreviousMount is an autogenerated conversion function.
 func Convert_sandbox_PreviousMount_To_v1alpha1_PreviousMount(in *sandbox.PreviousMount, out *PreviousMount, s conversion.Scope) error {
 	return autoConvert_sandbox_PreviousMount_To_v1alpha1_PreviousMount(in, out, s)
+}
+
+func autoConvert_v1alpha1_Principal_To_sandbox_Principal(in *Principal, out *sandbox.Principal, s conversion.Scope) error {
+	*out = *(*sandbox.Principal)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_Principal_To_sandbox_Principal is an autogenerated conversion function.
+func Convert_v1alpha1_Principal_To_sandbox_Principal(in *Principal, out *sandbox.Principal, s conversion.Scope) error {
+	return autoConvert_v1alpha1_Principal_To_sandbox_Principal(in, out, s)
+}
+
+func autoConvert_sandbox_Principal_To_v1alpha1_Principal(in *sandbox.Principal, out *Principal, s conversion.Scope) error {
+	*out = *(*Principal)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_Principal_To_v1alpha1_Principal is an autogenerated conversion function.
+func Convert_sandbox_Principal_To_v1alpha1_Principal(in *sandbox.Principal, out *Principal, s conversion.Scope) error {
+	return autoConvert_sandbox_Principal_To_v1alpha1_Principal(in, out, s)
 }
 
 func autoConvert_v1alpha1_ProjectChange_To_sandbox_ProjectChange(in *ProjectChange, out *sandbox.ProjectChange, s conversion.Scope) error {
@@ -1608,6 +2364,26 @@ func Convert_sandbox_ReleasedClaim_To_v1alpha1_ReleasedClaim(in *sandbox.Release
 	return autoConvert_sandbox_ReleasedClaim_To_v1alpha1_ReleasedClaim(in, out, s)
 }
 
+func autoConvert_v1alpha1_ReportedResult_To_sandbox_ReportedResult(in *ReportedResult, out *sandbox.ReportedResult, s conversion.Scope) error {
+	*out = *(*sandbox.ReportedResult)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_ReportedResult_To_sandbox_ReportedResult is an autogenerated conversion function.
+func Convert_v1alpha1_ReportedResult_To_sandbox_ReportedResult(in *ReportedResult, out *sandbox.ReportedResult, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ReportedResult_To_sandbox_ReportedResult(in, out, s)
+}
+
+func autoConvert_sandbox_ReportedResult_To_v1alpha1_ReportedResult(in *sandbox.ReportedResult, out *ReportedResult, s conversion.Scope) error {
+	*out = *(*ReportedResult)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_ReportedResult_To_v1alpha1_ReportedResult is an autogenerated conversion function.
+func Convert_sandbox_ReportedResult_To_v1alpha1_ReportedResult(in *sandbox.ReportedResult, out *ReportedResult, s conversion.Scope) error {
+	return autoConvert_sandbox_ReportedResult_To_v1alpha1_ReportedResult(in, out, s)
+}
+
 func autoConvert_v1alpha1_RequestRule_To_sandbox_RequestRule(in *RequestRule, out *sandbox.RequestRule, s conversion.Scope) error {
 	*out = *(*sandbox.RequestRule)(unsafe.Pointer(in))
 	return nil
@@ -1646,6 +2422,26 @@ func autoConvert_sandbox_RequestedBy_To_v1alpha1_RequestedBy(in *sandbox.Request
 // Convert_sandbox_RequestedBy_To_v1alpha1_RequestedBy is an autogenerated conversion function.
 func Convert_sandbox_RequestedBy_To_v1alpha1_RequestedBy(in *sandbox.RequestedBy, out *RequestedBy, s conversion.Scope) error {
 	return autoConvert_sandbox_RequestedBy_To_v1alpha1_RequestedBy(in, out, s)
+}
+
+func autoConvert_v1alpha1_RevocationMatch_To_sandbox_RevocationMatch(in *RevocationMatch, out *sandbox.RevocationMatch, s conversion.Scope) error {
+	*out = *(*sandbox.RevocationMatch)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_RevocationMatch_To_sandbox_RevocationMatch is an autogenerated conversion function.
+func Convert_v1alpha1_RevocationMatch_To_sandbox_RevocationMatch(in *RevocationMatch, out *sandbox.RevocationMatch, s conversion.Scope) error {
+	return autoConvert_v1alpha1_RevocationMatch_To_sandbox_RevocationMatch(in, out, s)
+}
+
+func autoConvert_sandbox_RevocationMatch_To_v1alpha1_RevocationMatch(in *sandbox.RevocationMatch, out *RevocationMatch, s conversion.Scope) error {
+	*out = *(*RevocationMatch)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_RevocationMatch_To_v1alpha1_RevocationMatch is an autogenerated conversion function.
+func Convert_sandbox_RevocationMatch_To_v1alpha1_RevocationMatch(in *sandbox.RevocationMatch, out *RevocationMatch, s conversion.Scope) error {
+	return autoConvert_sandbox_RevocationMatch_To_v1alpha1_RevocationMatch(in, out, s)
 }
 
 func autoConvert_v1alpha1_Sandbox_To_sandbox_Sandbox(in *Sandbox, out *sandbox.Sandbox, s conversion.Scope) error {
@@ -1750,6 +2546,26 @@ func autoConvert_sandbox_SandboxAcquireStatus_To_v1alpha1_SandboxAcquireStatus(i
 // Convert_sandbox_SandboxAcquireStatus_To_v1alpha1_SandboxAcquireStatus is an autogenerated conversion function.
 func Convert_sandbox_SandboxAcquireStatus_To_v1alpha1_SandboxAcquireStatus(in *sandbox.SandboxAcquireStatus, out *SandboxAcquireStatus, s conversion.Scope) error {
 	return autoConvert_sandbox_SandboxAcquireStatus_To_v1alpha1_SandboxAcquireStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxAgent_To_sandbox_SandboxAgent(in *SandboxAgent, out *sandbox.SandboxAgent, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxAgent)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxAgent_To_sandbox_SandboxAgent is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxAgent_To_sandbox_SandboxAgent(in *SandboxAgent, out *sandbox.SandboxAgent, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxAgent_To_sandbox_SandboxAgent(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent(in *sandbox.SandboxAgent, out *SandboxAgent, s conversion.Scope) error {
+	*out = *(*SandboxAgent)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent is an autogenerated conversion function.
+func Convert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent(in *sandbox.SandboxAgent, out *SandboxAgent, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent(in, out, s)
 }
 
 func autoConvert_v1alpha1_SandboxClaim_To_sandbox_SandboxClaim(in *SandboxClaim, out *sandbox.SandboxClaim, s conversion.Scope) error {
@@ -1932,6 +2748,26 @@ func autoConvert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in *sandbox.San
 // Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress is an autogenerated conversion function.
 func Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in *sandbox.SandboxEgress, out *SandboxEgress, s conversion.Scope) error {
 	return autoConvert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxExit_To_sandbox_SandboxExit(in *SandboxExit, out *sandbox.SandboxExit, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxExit)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxExit_To_sandbox_SandboxExit is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxExit_To_sandbox_SandboxExit(in *SandboxExit, out *sandbox.SandboxExit, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxExit_To_sandbox_SandboxExit(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxExit_To_v1alpha1_SandboxExit(in *sandbox.SandboxExit, out *SandboxExit, s conversion.Scope) error {
+	*out = *(*SandboxExit)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxExit_To_v1alpha1_SandboxExit is an autogenerated conversion function.
+func Convert_sandbox_SandboxExit_To_v1alpha1_SandboxExit(in *sandbox.SandboxExit, out *SandboxExit, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxExit_To_v1alpha1_SandboxExit(in, out, s)
 }
 
 func autoConvert_v1alpha1_SandboxList_To_sandbox_SandboxList(in *SandboxList, out *sandbox.SandboxList, s conversion.Scope) error {
@@ -2424,6 +3260,66 @@ func Convert_sandbox_SecretKeyReference_To_v1alpha1_SecretKeyReference(in *sandb
 	return autoConvert_sandbox_SecretKeyReference_To_v1alpha1_SecretKeyReference(in, out, s)
 }
 
+func autoConvert_v1alpha1_SessionBootstrap_To_sandbox_SessionBootstrap(in *SessionBootstrap, out *sandbox.SessionBootstrap, s conversion.Scope) error {
+	*out = *(*sandbox.SessionBootstrap)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SessionBootstrap_To_sandbox_SessionBootstrap is an autogenerated conversion function.
+func Convert_v1alpha1_SessionBootstrap_To_sandbox_SessionBootstrap(in *SessionBootstrap, out *sandbox.SessionBootstrap, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SessionBootstrap_To_sandbox_SessionBootstrap(in, out, s)
+}
+
+func autoConvert_sandbox_SessionBootstrap_To_v1alpha1_SessionBootstrap(in *sandbox.SessionBootstrap, out *SessionBootstrap, s conversion.Scope) error {
+	*out = *(*SessionBootstrap)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SessionBootstrap_To_v1alpha1_SessionBootstrap is an autogenerated conversion function.
+func Convert_sandbox_SessionBootstrap_To_v1alpha1_SessionBootstrap(in *sandbox.SessionBootstrap, out *SessionBootstrap, s conversion.Scope) error {
+	return autoConvert_sandbox_SessionBootstrap_To_v1alpha1_SessionBootstrap(in, out, s)
+}
+
+func autoConvert_v1alpha1_SessionFork_To_sandbox_SessionFork(in *SessionFork, out *sandbox.SessionFork, s conversion.Scope) error {
+	*out = *(*sandbox.SessionFork)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SessionFork_To_sandbox_SessionFork is an autogenerated conversion function.
+func Convert_v1alpha1_SessionFork_To_sandbox_SessionFork(in *SessionFork, out *sandbox.SessionFork, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SessionFork_To_sandbox_SessionFork(in, out, s)
+}
+
+func autoConvert_sandbox_SessionFork_To_v1alpha1_SessionFork(in *sandbox.SessionFork, out *SessionFork, s conversion.Scope) error {
+	*out = *(*SessionFork)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SessionFork_To_v1alpha1_SessionFork is an autogenerated conversion function.
+func Convert_sandbox_SessionFork_To_v1alpha1_SessionFork(in *sandbox.SessionFork, out *SessionFork, s conversion.Scope) error {
+	return autoConvert_sandbox_SessionFork_To_v1alpha1_SessionFork(in, out, s)
+}
+
+func autoConvert_v1alpha1_SessionInput_To_sandbox_SessionInput(in *SessionInput, out *sandbox.SessionInput, s conversion.Scope) error {
+	*out = *(*sandbox.SessionInput)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SessionInput_To_sandbox_SessionInput is an autogenerated conversion function.
+func Convert_v1alpha1_SessionInput_To_sandbox_SessionInput(in *SessionInput, out *sandbox.SessionInput, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SessionInput_To_sandbox_SessionInput(in, out, s)
+}
+
+func autoConvert_sandbox_SessionInput_To_v1alpha1_SessionInput(in *sandbox.SessionInput, out *SessionInput, s conversion.Scope) error {
+	*out = *(*SessionInput)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SessionInput_To_v1alpha1_SessionInput is an autogenerated conversion function.
+func Convert_sandbox_SessionInput_To_v1alpha1_SessionInput(in *sandbox.SessionInput, out *SessionInput, s conversion.Scope) error {
+	return autoConvert_sandbox_SessionInput_To_v1alpha1_SessionInput(in, out, s)
+}
+
 func autoConvert_v1alpha1_SessionMissing_To_sandbox_SessionMissing(in *SessionMissing, out *sandbox.SessionMissing, s conversion.Scope) error {
 	*out = *(*sandbox.SessionMissing)(unsafe.Pointer(in))
 	return nil
@@ -2444,6 +3340,154 @@ func Convert_sandbox_SessionMissing_To_v1alpha1_SessionMissing(in *sandbox.Sessi
 	return autoConvert_sandbox_SessionMissing_To_v1alpha1_SessionMissing(in, out, s)
 }
 
+func autoConvert_v1alpha1_SessionOutcome_To_sandbox_SessionOutcome(in *SessionOutcome, out *sandbox.SessionOutcome, s conversion.Scope) error {
+	*out = *(*sandbox.SessionOutcome)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SessionOutcome_To_sandbox_SessionOutcome is an autogenerated conversion function.
+func Convert_v1alpha1_SessionOutcome_To_sandbox_SessionOutcome(in *SessionOutcome, out *sandbox.SessionOutcome, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SessionOutcome_To_sandbox_SessionOutcome(in, out, s)
+}
+
+func autoConvert_sandbox_SessionOutcome_To_v1alpha1_SessionOutcome(in *sandbox.SessionOutcome, out *SessionOutcome, s conversion.Scope) error {
+	*out = *(*SessionOutcome)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SessionOutcome_To_v1alpha1_SessionOutcome is an autogenerated conversion function.
+func Convert_sandbox_SessionOutcome_To_v1alpha1_SessionOutcome(in *sandbox.SessionOutcome, out *SessionOutcome, s conversion.Scope) error {
+	return autoConvert_sandbox_SessionOutcome_To_v1alpha1_SessionOutcome(in, out, s)
+}
+
+func autoConvert_v1alpha1_SessionRelease_To_sandbox_SessionRelease(in *SessionRelease, out *sandbox.SessionRelease, s conversion.Scope) error {
+	*out = *(*sandbox.SessionRelease)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SessionRelease_To_sandbox_SessionRelease is an autogenerated conversion function.
+func Convert_v1alpha1_SessionRelease_To_sandbox_SessionRelease(in *SessionRelease, out *sandbox.SessionRelease, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SessionRelease_To_sandbox_SessionRelease(in, out, s)
+}
+
+func autoConvert_sandbox_SessionRelease_To_v1alpha1_SessionRelease(in *sandbox.SessionRelease, out *SessionRelease, s conversion.Scope) error {
+	*out = *(*SessionRelease)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SessionRelease_To_v1alpha1_SessionRelease is an autogenerated conversion function.
+func Convert_sandbox_SessionRelease_To_v1alpha1_SessionRelease(in *sandbox.SessionRelease, out *SessionRelease, s conversion.Scope) error {
+	return autoConvert_sandbox_SessionRelease_To_v1alpha1_SessionRelease(in, out, s)
+}
+
+func autoConvert_v1alpha1_SessionRun_To_sandbox_SessionRun(in *SessionRun, out *sandbox.SessionRun, s conversion.Scope) error {
+	*out = *(*sandbox.SessionRun)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SessionRun_To_sandbox_SessionRun is an autogenerated conversion function.
+func Convert_v1alpha1_SessionRun_To_sandbox_SessionRun(in *SessionRun, out *sandbox.SessionRun, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SessionRun_To_sandbox_SessionRun(in, out, s)
+}
+
+func autoConvert_sandbox_SessionRun_To_v1alpha1_SessionRun(in *sandbox.SessionRun, out *SessionRun, s conversion.Scope) error {
+	*out = *(*SessionRun)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SessionRun_To_v1alpha1_SessionRun is an autogenerated conversion function.
+func Convert_sandbox_SessionRun_To_v1alpha1_SessionRun(in *sandbox.SessionRun, out *SessionRun, s conversion.Scope) error {
+	return autoConvert_sandbox_SessionRun_To_v1alpha1_SessionRun(in, out, s)
+}
+
+func autoConvert_v1alpha1_SessionToken_To_sandbox_SessionToken(in *SessionToken, out *sandbox.SessionToken, s conversion.Scope) error {
+	*out = *(*sandbox.SessionToken)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SessionToken_To_sandbox_SessionToken is an autogenerated conversion function.
+func Convert_v1alpha1_SessionToken_To_sandbox_SessionToken(in *SessionToken, out *sandbox.SessionToken, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SessionToken_To_sandbox_SessionToken(in, out, s)
+}
+
+func autoConvert_sandbox_SessionToken_To_v1alpha1_SessionToken(in *sandbox.SessionToken, out *SessionToken, s conversion.Scope) error {
+	*out = *(*SessionToken)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SessionToken_To_v1alpha1_SessionToken is an autogenerated conversion function.
+func Convert_sandbox_SessionToken_To_v1alpha1_SessionToken(in *sandbox.SessionToken, out *SessionToken, s conversion.Scope) error {
+	return autoConvert_sandbox_SessionToken_To_v1alpha1_SessionToken(in, out, s)
+}
+
+func autoConvert_v1alpha1_SovereigntyPolicy_To_sandbox_SovereigntyPolicy(in *SovereigntyPolicy, out *sandbox.SovereigntyPolicy, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SovereigntyPolicySpec_To_sandbox_SovereigntyPolicySpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SovereigntyPolicy_To_sandbox_SovereigntyPolicy is an autogenerated conversion function.
+func Convert_v1alpha1_SovereigntyPolicy_To_sandbox_SovereigntyPolicy(in *SovereigntyPolicy, out *sandbox.SovereigntyPolicy, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SovereigntyPolicy_To_sandbox_SovereigntyPolicy(in, out, s)
+}
+
+func autoConvert_sandbox_SovereigntyPolicy_To_v1alpha1_SovereigntyPolicy(in *sandbox.SovereigntyPolicy, out *SovereigntyPolicy, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SovereigntyPolicy_To_v1alpha1_SovereigntyPolicy is an autogenerated conversion function.
+func Convert_sandbox_SovereigntyPolicy_To_v1alpha1_SovereigntyPolicy(in *sandbox.SovereigntyPolicy, out *SovereigntyPolicy, s conversion.Scope) error {
+	return autoConvert_sandbox_SovereigntyPolicy_To_v1alpha1_SovereigntyPolicy(in, out, s)
+}
+
+func autoConvert_v1alpha1_SovereigntyPolicyList_To_sandbox_SovereigntyPolicyList(in *SovereigntyPolicyList, out *sandbox.SovereigntyPolicyList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.SovereigntyPolicy)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_SovereigntyPolicyList_To_sandbox_SovereigntyPolicyList is an autogenerated conversion function.
+func Convert_v1alpha1_SovereigntyPolicyList_To_sandbox_SovereigntyPolicyList(in *SovereigntyPolicyList, out *sandbox.SovereigntyPolicyList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SovereigntyPolicyList_To_sandbox_SovereigntyPolicyList(in, out, s)
+}
+
+func autoConvert_sandbox_SovereigntyPolicyList_To_v1alpha1_SovereigntyPolicyList(in *sandbox.SovereigntyPolicyList, out *SovereigntyPolicyList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]SovereigntyPolicy)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_SovereigntyPolicyList_To_v1alpha1_SovereigntyPolicyList is an autogenerated conversion function.
+func Convert_sandbox_SovereigntyPolicyList_To_v1alpha1_SovereigntyPolicyList(in *sandbox.SovereigntyPolicyList, out *SovereigntyPolicyList, s conversion.Scope) error {
+	return autoConvert_sandbox_SovereigntyPolicyList_To_v1alpha1_SovereigntyPolicyList(in, out, s)
+}
+
+func autoConvert_v1alpha1_SovereigntyPolicySpec_To_sandbox_SovereigntyPolicySpec(in *SovereigntyPolicySpec, out *sandbox.SovereigntyPolicySpec, s conversion.Scope) error {
+	*out = *(*sandbox.SovereigntyPolicySpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SovereigntyPolicySpec_To_sandbox_SovereigntyPolicySpec is an autogenerated conversion function.
+func Convert_v1alpha1_SovereigntyPolicySpec_To_sandbox_SovereigntyPolicySpec(in *SovereigntyPolicySpec, out *sandbox.SovereigntyPolicySpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SovereigntyPolicySpec_To_sandbox_SovereigntyPolicySpec(in, out, s)
+}
+
+func autoConvert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec(in *sandbox.SovereigntyPolicySpec, out *SovereigntyPolicySpec, s conversion.Scope) error {
+	*out = *(*SovereigntyPolicySpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec is an autogenerated conversion function.
+func Convert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec(in *sandbox.SovereigntyPolicySpec, out *SovereigntyPolicySpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec(in, out, s)
+}
+
 func autoConvert_v1alpha1_ToolServer_To_sandbox_ToolServer(in *ToolServer, out *sandbox.ToolServer, s conversion.Scope) error {
 	*out = *(*sandbox.ToolServer)(unsafe.Pointer(in))
 	return nil
@@ -2462,6 +3506,94 @@ func autoConvert_sandbox_ToolServer_To_v1alpha1_ToolServer(in *sandbox.ToolServe
 // Convert_sandbox_ToolServer_To_v1alpha1_ToolServer is an autogenerated conversion function.
 func Convert_sandbox_ToolServer_To_v1alpha1_ToolServer(in *sandbox.ToolServer, out *ToolServer, s conversion.Scope) error {
 	return autoConvert_sandbox_ToolServer_To_v1alpha1_ToolServer(in, out, s)
+}
+
+func autoConvert_v1alpha1_TrustTier_To_sandbox_TrustTier(in *TrustTier, out *sandbox.TrustTier, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_TrustTierSpec_To_sandbox_TrustTierSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_TrustTier_To_sandbox_TrustTier is an autogenerated conversion function.
+func Convert_v1alpha1_TrustTier_To_sandbox_TrustTier(in *TrustTier, out *sandbox.TrustTier, s conversion.Scope) error {
+	return autoConvert_v1alpha1_TrustTier_To_sandbox_TrustTier(in, out, s)
+}
+
+func autoConvert_sandbox_TrustTier_To_v1alpha1_TrustTier(in *sandbox.TrustTier, out *TrustTier, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_TrustTierSpec_To_v1alpha1_TrustTierSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_TrustTier_To_v1alpha1_TrustTier is an autogenerated conversion function.
+func Convert_sandbox_TrustTier_To_v1alpha1_TrustTier(in *sandbox.TrustTier, out *TrustTier, s conversion.Scope) error {
+	return autoConvert_sandbox_TrustTier_To_v1alpha1_TrustTier(in, out, s)
+}
+
+func autoConvert_v1alpha1_TrustTierList_To_sandbox_TrustTierList(in *TrustTierList, out *sandbox.TrustTierList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.TrustTier)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_TrustTierList_To_sandbox_TrustTierList is an autogenerated conversion function.
+func Convert_v1alpha1_TrustTierList_To_sandbox_TrustTierList(in *TrustTierList, out *sandbox.TrustTierList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_TrustTierList_To_sandbox_TrustTierList(in, out, s)
+}
+
+func autoConvert_sandbox_TrustTierList_To_v1alpha1_TrustTierList(in *sandbox.TrustTierList, out *TrustTierList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]TrustTier)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_TrustTierList_To_v1alpha1_TrustTierList is an autogenerated conversion function.
+func Convert_sandbox_TrustTierList_To_v1alpha1_TrustTierList(in *sandbox.TrustTierList, out *TrustTierList, s conversion.Scope) error {
+	return autoConvert_sandbox_TrustTierList_To_v1alpha1_TrustTierList(in, out, s)
+}
+
+func autoConvert_v1alpha1_TrustTierReference_To_sandbox_TrustTierReference(in *TrustTierReference, out *sandbox.TrustTierReference, s conversion.Scope) error {
+	*out = *(*sandbox.TrustTierReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_TrustTierReference_To_sandbox_TrustTierReference is an autogenerated conversion function.
+func Convert_v1alpha1_TrustTierReference_To_sandbox_TrustTierReference(in *TrustTierReference, out *sandbox.TrustTierReference, s conversion.Scope) error {
+	return autoConvert_v1alpha1_TrustTierReference_To_sandbox_TrustTierReference(in, out, s)
+}
+
+func autoConvert_sandbox_TrustTierReference_To_v1alpha1_TrustTierReference(in *sandbox.TrustTierReference, out *TrustTierReference, s conversion.Scope) error {
+	*out = *(*TrustTierReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_TrustTierReference_To_v1alpha1_TrustTierReference is an autogenerated conversion function.
+func Convert_sandbox_TrustTierReference_To_v1alpha1_TrustTierReference(in *sandbox.TrustTierReference, out *TrustTierReference, s conversion.Scope) error {
+	return autoConvert_sandbox_TrustTierReference_To_v1alpha1_TrustTierReference(in, out, s)
+}
+
+func autoConvert_v1alpha1_TrustTierSpec_To_sandbox_TrustTierSpec(in *TrustTierSpec, out *sandbox.TrustTierSpec, s conversion.Scope) error {
+	*out = *(*sandbox.TrustTierSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_TrustTierSpec_To_sandbox_TrustTierSpec is an autogenerated conversion function.
+func Convert_v1alpha1_TrustTierSpec_To_sandbox_TrustTierSpec(in *TrustTierSpec, out *sandbox.TrustTierSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_TrustTierSpec_To_sandbox_TrustTierSpec(in, out, s)
+}
+
+func autoConvert_sandbox_TrustTierSpec_To_v1alpha1_TrustTierSpec(in *sandbox.TrustTierSpec, out *TrustTierSpec, s conversion.Scope) error {
+	*out = *(*TrustTierSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_TrustTierSpec_To_v1alpha1_TrustTierSpec is an autogenerated conversion function.
+func Convert_sandbox_TrustTierSpec_To_v1alpha1_TrustTierSpec(in *sandbox.TrustTierSpec, out *TrustTierSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_TrustTierSpec_To_v1alpha1_TrustTierSpec(in, out, s)
 }
 
 func autoConvert_v1alpha1_VersionReference_To_sandbox_VersionReference(in *VersionReference, out *sandbox.VersionReference, s conversion.Scope) error {

@@ -16,6 +16,10 @@ import (
 // Public to allow building arbitrary schemes.
 // All generated defaulters are covering - they call all nested defaulters.
 func RegisterDefaults(scheme *runtime.Scheme) error {
+	scheme.AddTypeDefaultingFunc(&Agent{}, func(obj interface{}) { SetObjectDefaults_Agent(obj.(*Agent)) })
+	scheme.AddTypeDefaultingFunc(&AgentList{}, func(obj interface{}) { SetObjectDefaults_AgentList(obj.(*AgentList)) })
+	scheme.AddTypeDefaultingFunc(&AgentSession{}, func(obj interface{}) { SetObjectDefaults_AgentSession(obj.(*AgentSession)) })
+	scheme.AddTypeDefaultingFunc(&AgentSessionList{}, func(obj interface{}) { SetObjectDefaults_AgentSessionList(obj.(*AgentSessionList)) })
 	scheme.AddTypeDefaultingFunc(&ClusterSandboxClass{}, func(obj interface{}) { SetObjectDefaults_ClusterSandboxClass(obj.(*ClusterSandboxClass)) })
 	scheme.AddTypeDefaultingFunc(&ClusterSandboxClassList{}, func(obj interface{}) { SetObjectDefaults_ClusterSandboxClassList(obj.(*ClusterSandboxClassList)) })
 	scheme.AddTypeDefaultingFunc(&Connection{}, func(obj interface{}) { SetObjectDefaults_Connection(obj.(*Connection)) })
@@ -28,7 +32,52 @@ func RegisterDefaults(scheme *runtime.Scheme) error {
 	scheme.AddTypeDefaultingFunc(&SandboxList{}, func(obj interface{}) { SetObjectDefaults_SandboxList(obj.(*SandboxList)) })
 	scheme.AddTypeDefaultingFunc(&SandboxPool{}, func(obj interface{}) { SetObjectDefaults_SandboxPool(obj.(*SandboxPool)) })
 	scheme.AddTypeDefaultingFunc(&SandboxPoolList{}, func(obj interface{}) { SetObjectDefaults_SandboxPoolList(obj.(*SandboxPoolList)) })
+	scheme.AddTypeDefaultingFunc(&SovereigntyPolicy{}, func(obj interface{}) { SetObjectDefaults_SovereigntyPolicy(obj.(*SovereigntyPolicy)) })
+	scheme.AddTypeDefaultingFunc(&SovereigntyPolicyList{}, func(obj interface{}) { SetObjectDefaults_SovereigntyPolicyList(obj.(*SovereigntyPolicyList)) })
+	scheme.AddTypeDefaultingFunc(&TrustTier{}, func(obj interface{}) { SetObjectDefaults_TrustTier(obj.(*TrustTier)) })
+	scheme.AddTypeDefaultingFunc(&TrustTierList{}, func(obj interface{}) { SetObjectDefaults_TrustTierList(obj.(*TrustTierList)) })
 	return nil
+}
+
+func SetObjectDefaults_Agent(in *Agent) {
+	SetDefaults_AgentSpec(&in.Spec)
+	if in.Spec.Filesystem != nil {
+		for i := range in.Spec.Filesystem.Scratch {
+			a := &in.Spec.Filesystem.Scratch[i]
+			SetDefaults_ScratchVolume(a)
+		}
+	}
+}
+
+func SetObjectDefaults_AgentList(in *AgentList) {
+	for i := range in.Items {
+		a := &in.Items[i]
+		SetObjectDefaults_Agent(a)
+	}
+}
+
+func SetObjectDefaults_AgentSession(in *AgentSession) {
+	SetDefaults_AgentSessionSpec(&in.Spec)
+	if in.Status.Run != nil {
+		SetDefaults_SandboxClassSpec(&in.Status.Run.Class)
+		if in.Status.Run.Class.Filesystem != nil {
+			for i := range in.Status.Run.Class.Filesystem.Scratch {
+				a := &in.Status.Run.Class.Filesystem.Scratch[i]
+				SetDefaults_ScratchVolume(a)
+			}
+		}
+		for i := range in.Status.Run.Class.Mounts {
+			a := &in.Status.Run.Class.Mounts[i]
+			SetDefaults_ClassMount(a)
+		}
+	}
+}
+
+func SetObjectDefaults_AgentSessionList(in *AgentSessionList) {
+	for i := range in.Items {
+		a := &in.Items[i]
+		SetObjectDefaults_AgentSession(a)
+	}
 }
 
 func SetObjectDefaults_ClusterSandboxClass(in *ClusterSandboxClass) {
@@ -64,7 +113,6 @@ func SetObjectDefaults_ConnectionList(in *ConnectionList) {
 }
 
 func SetObjectDefaults_Sandbox(in *Sandbox) {
-	SetDefaults_ClassReference(&in.Spec.ClassRef)
 	SetDefaults_SandboxClassSpec(&in.Spec.Class)
 	if in.Spec.Class.Filesystem != nil {
 		for i := range in.Spec.Class.Filesystem.Scratch {
@@ -85,7 +133,7 @@ func SetObjectDefaults_Sandbox(in *Sandbox) {
 }
 
 func SetObjectDefaults_SandboxClaim(in *SandboxClaim) {
-	SetDefaults_ClassReference(&in.Spec.ClassRef)
+	SetDefaults_SandboxClaimSpec(&in.Spec)
 	if in.Spec.Enrolment != nil {
 		SetDefaults_Enrolment(in.Spec.Enrolment)
 	}
@@ -134,5 +182,27 @@ func SetObjectDefaults_SandboxPoolList(in *SandboxPoolList) {
 	for i := range in.Items {
 		a := &in.Items[i]
 		SetObjectDefaults_SandboxPool(a)
+	}
+}
+
+func SetObjectDefaults_SovereigntyPolicy(in *SovereigntyPolicy) {
+	SetDefaults_SovereigntyPolicySpec(&in.Spec)
+}
+
+func SetObjectDefaults_SovereigntyPolicyList(in *SovereigntyPolicyList) {
+	for i := range in.Items {
+		a := &in.Items[i]
+		SetObjectDefaults_SovereigntyPolicy(a)
+	}
+}
+
+func SetObjectDefaults_TrustTier(in *TrustTier) {
+	SetDefaults_TrustTierSpec(&in.Spec)
+}
+
+func SetObjectDefaults_TrustTierList(in *TrustTierList) {
+	for i := range in.Items {
+		a := &in.Items[i]
+		SetObjectDefaults_TrustTier(a)
 	}
 }

@@ -9,8 +9,88 @@
 package v1alpha1
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Agent) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Agent"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentModel) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentModel"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentReference) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentReference"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentRevocation) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentRevocation"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentRevocationList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentRevocationList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentRevocationSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentRevocationSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in AgentRuntimeReference) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.AgentRuntimeReference"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentSession) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentSession"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentSessionActivity) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentSessionActivity"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentSessionList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentSessionList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentSessionResult) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentSessionResult"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentSessionResultSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentSessionResultSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentSessionSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentSessionSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentSessionStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentSessionStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AgentTool) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AgentTool"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -144,8 +224,18 @@ func (in HTTPGet) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in KeyReference) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.KeyReference"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in PreviousMount) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.PreviousMount"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Principal) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Principal"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -189,6 +279,11 @@ func (in ReleasedClaim) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ReportedResult) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ReportedResult"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in RequestRule) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.RequestRule"
 }
@@ -196,6 +291,11 @@ func (in RequestRule) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in RequestedBy) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.RequestedBy"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RevocationMatch) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.RevocationMatch"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -216,6 +316,11 @@ func (in SandboxAcquireSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxAcquireStatus) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxAcquireStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxAgent) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxAgent"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -256,6 +361,11 @@ func (in SandboxClassSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxEgress) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxEgress"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxExit) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxExit"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -364,13 +474,83 @@ func (in SecretKeyReference) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SessionBootstrap) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SessionBootstrap"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SessionFork) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SessionFork"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SessionInput) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SessionInput"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SessionMissing) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SessionMissing"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SessionOutcome) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SessionOutcome"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SessionRelease) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SessionRelease"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SessionRun) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SessionRun"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SessionToken) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SessionToken"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SovereigntyPolicy) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SovereigntyPolicy"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SovereigntyPolicyList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SovereigntyPolicyList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SovereigntyPolicySpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SovereigntyPolicySpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ToolServer) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ToolServer"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TrustTier) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.TrustTier"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TrustTierList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.TrustTierList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TrustTierReference) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.TrustTierReference"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TrustTierSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.TrustTierSpec"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

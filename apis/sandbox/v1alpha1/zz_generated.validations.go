@@ -27,6 +27,51 @@ func init() { localSchemeBuilder.Register(RegisterValidations) }
 // RegisterValidations adds validation functions to the given scheme.
 // Public to allow building arbitrary schemes.
 func RegisterValidations(scheme *runtime.Scheme) error {
+	// type Agent
+	scheme.AddValidationFunc(
+		(*Agent)(nil),
+		func(ctx context.Context, op operation.Operation, obj, oldObj interface{}) field.ErrorList {
+			switch op.Request.SubresourcePath() {
+			case "/":
+				return Validate_Agent(
+					ctx, op, nil, /* fldPath */
+					obj.(*Agent),
+					safe.Cast[*Agent](oldObj))
+			}
+			return field.ErrorList{
+				field.InternalError(nil, fmt.Errorf("no validation found for %T, subresource: %v", obj, op.Request.SubresourcePath())),
+			}
+		})
+	// type AgentRevocation
+	scheme.AddValidationFunc(
+		(*AgentRevocation)(nil),
+		func(ctx context.Context, op operation.Operation, obj, oldObj interface{}) field.ErrorList {
+			switch op.Request.SubresourcePath() {
+			case "/":
+				return Validate_AgentRevocation(
+					ctx, op, nil, /* fldPath */
+					obj.(*AgentRevocation),
+					safe.Cast[*AgentRevocation](oldObj))
+			}
+			return field.ErrorList{
+				field.InternalError(nil, fmt.Errorf("no validation found for %T, subresource: %v", obj, op.Request.SubresourcePath())),
+			}
+		})
+	// type AgentSession
+	scheme.AddValidationFunc(
+		(*AgentSession)(nil),
+		func(ctx context.Context, op operation.Operation, obj, oldObj interface{}) field.ErrorList {
+			switch op.Request.SubresourcePath() {
+			case "/", "/status":
+				return Validate_AgentSession(
+					ctx, op, nil, /* fldPath */
+					obj.(*AgentSession),
+					safe.Cast[*AgentSession](oldObj))
+			}
+			return field.ErrorList{
+				field.InternalError(nil, fmt.Errorf("no validation found for %T, subresource: %v", obj, op.Request.SubresourcePath())),
+			}
+		})
 	// type ClusterSandboxClass
 	scheme.AddValidationFunc(
 		(*ClusterSandboxClass)(nil),
@@ -117,7 +162,702 @@ func RegisterValidations(scheme *runtime.Scheme) error {
 				field.InternalError(nil, fmt.Errorf("no validation found for %T, subresource: %v", obj, op.Request.SubresourcePath())),
 			}
 		})
+	// type SovereigntyPolicy
+	scheme.AddValidationFunc(
+		(*SovereigntyPolicy)(nil),
+		func(ctx context.Context, op operation.Operation, obj, oldObj interface{}) field.ErrorList {
+			switch op.Request.SubresourcePath() {
+			case "/":
+				return Validate_SovereigntyPolicy(
+					ctx, op, nil, /* fldPath */
+					obj.(*SovereigntyPolicy),
+					safe.Cast[*SovereigntyPolicy](oldObj))
+			}
+			return field.ErrorList{
+				field.InternalError(nil, fmt.Errorf("no validation found for %T, subresource: %v", obj, op.Request.SubresourcePath())),
+			}
+		})
+	// type TrustTier
+	scheme.AddValidationFunc(
+		(*TrustTier)(nil),
+		func(ctx context.Context, op operation.Operation, obj, oldObj interface{}) field.ErrorList {
+			switch op.Request.SubresourcePath() {
+			case "/":
+				return Validate_TrustTier(
+					ctx, op, nil, /* fldPath */
+					obj.(*TrustTier),
+					safe.Cast[*TrustTier](oldObj))
+			}
+			return field.ErrorList{
+				field.InternalError(nil, fmt.Errorf("no validation found for %T, subresource: %v", obj, op.Request.SubresourcePath())),
+			}
+		})
 	return nil
+}
+
+// Validate_Agent validates an instance of Agent according
+// to declarative validation rules in the API schema.
+func Validate_Agent(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *Agent) (errs field.ErrorList) {
+
+	// field Agent.TypeMeta has no validation
+	// field Agent.ObjectMeta has no validation
+
+	{ // field Agent.Spec
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *AgentSpec,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_AgentSpec(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *Agent) *AgentSpec {
+				return &oldObj.Spec
+			})
+		errs = append(errs, fn(fldPath.Child("spec"), &obj.Spec, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+var symbolsForAgentBootstrap = sets.New(BootstrapImage, BootstrapNone, BootstrapWrapper)
+
+// Validate_AgentBootstrap validates an instance of AgentBootstrap according
+// to declarative validation rules in the API schema.
+func Validate_AgentBootstrap(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *AgentBootstrap) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForAgentBootstrap, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
+// Validate_AgentRevocation validates an instance of AgentRevocation according
+// to declarative validation rules in the API schema.
+func Validate_AgentRevocation(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *AgentRevocation) (errs field.ErrorList) {
+
+	// field AgentRevocation.TypeMeta has no validation
+	// field AgentRevocation.ObjectMeta has no validation
+
+	{ // field AgentRevocation.Spec
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *AgentRevocationSpec,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_AgentRevocationSpec(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentRevocation) *AgentRevocationSpec {
+				return &oldObj.Spec
+			})
+		errs = append(errs, fn(fldPath.Child("spec"), &obj.Spec, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+// Validate_AgentRevocationSpec validates an instance of AgentRevocationSpec according
+// to declarative validation rules in the API schema.
+func Validate_AgentRevocationSpec(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *AgentRevocationSpec) (errs field.ErrorList) {
+
+	{ // field AgentRevocationSpec.Action
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *RevocationAction,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_RevocationAction(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentRevocationSpec) *RevocationAction {
+				return &oldObj.Action
+			})
+		errs = append(errs, fn(fldPath.Child("action"), &obj.Action, oldVal, oldObj != nil)...)
+	}
+
+	{ // field AgentRevocationSpec.Reason
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentRevocationSpec) *string {
+				return &oldObj.Reason
+			})
+		errs = append(errs, fn(fldPath.Child("reason"), &obj.Reason, oldVal, oldObj != nil)...)
+	}
+
+	{ // field AgentRevocationSpec.Match
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *RevocationMatch,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_RevocationMatch(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentRevocationSpec) *RevocationMatch {
+				return &oldObj.Match
+			})
+		errs = append(errs, fn(fldPath.Child("match"), &obj.Match, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+// Validate_AgentSession validates an instance of AgentSession according
+// to declarative validation rules in the API schema.
+func Validate_AgentSession(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *AgentSession) (errs field.ErrorList) {
+
+	// field AgentSession.TypeMeta has no validation
+	// field AgentSession.ObjectMeta has no validation
+
+	{ // field AgentSession.Spec
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *AgentSessionSpec,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_AgentSessionSpec(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSession) *AgentSessionSpec {
+				return &oldObj.Spec
+			})
+		errs = append(errs, fn(fldPath.Child("spec"), &obj.Spec, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSession.Status has no validation
+	return errs
+}
+
+// Validate_AgentSessionSpec validates an instance of AgentSessionSpec according
+// to declarative validation rules in the API schema.
+func Validate_AgentSessionSpec(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *AgentSessionSpec) (errs field.ErrorList) {
+
+	// field AgentSessionSpec.AgentRef has no validation
+
+	{ // field AgentSessionSpec.User
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 253); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSessionSpec) *string {
+				return &oldObj.User
+			})
+		errs = append(errs, fn(fldPath.Child("user"), &obj.User, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSessionSpec.UserAssertionRef has no validation
+
+	{ // field AgentSessionSpec.Scopes
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSessionSpec) []string {
+				return oldObj.Scopes
+			})
+		errs = append(errs, fn(fldPath.Child("scopes"), obj.Scopes, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSessionSpec.TTL has no validation
+
+	{ // field AgentSessionSpec.Input
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *SessionInput,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_SessionInput(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSessionSpec) *SessionInput {
+				return &oldObj.Input
+			})
+		errs = append(errs, fn(fldPath.Child("input"), &obj.Input, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSessionSpec.Fork has no validation
+	// field AgentSessionSpec.Suspend has no validation
+	return errs
+}
+
+// Validate_AgentSessionStatus validates an instance of AgentSessionStatus according
+// to declarative validation rules in the API schema.
+func Validate_AgentSessionStatus(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *AgentSessionStatus) (errs field.ErrorList) {
+
+	// field AgentSessionStatus.ObservedGeneration has no validation
+
+	{ // field AgentSessionStatus.Phase
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *SessionPhase,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalValue(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_SessionPhase(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSessionStatus) *SessionPhase {
+				return &oldObj.Phase
+			})
+		errs = append(errs, fn(fldPath.Child("phase"), &obj.Phase, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSessionStatus.Principal has no validation
+
+	{ // field AgentSessionStatus.Run
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *SessionRun,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_SessionRun(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSessionStatus) *SessionRun {
+				return oldObj.Run
+			})
+		errs = append(errs, fn(fldPath.Child("run"), obj.Run, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSessionStatus.SandboxName has no validation
+	// field AgentSessionStatus.QueuedAt has no validation
+	// field AgentSessionStatus.StartedAt has no validation
+	// field AgentSessionStatus.ExpiresAt has no validation
+	// field AgentSessionStatus.ReadyAt has no validation
+	// field AgentSessionStatus.ReadyIn has no validation
+	// field AgentSessionStatus.LastActivityAt has no validation
+	// field AgentSessionStatus.SuspendedAt has no validation
+	// field AgentSessionStatus.SuspendedSeconds has no validation
+	// field AgentSessionStatus.Token has no validation
+	// field AgentSessionStatus.Release has no validation
+	// field AgentSessionStatus.Bootstrap has no validation
+	// field AgentSessionStatus.Reported has no validation
+	// field AgentSessionStatus.Outcome has no validation
+	// field AgentSessionStatus.Conditions has no validation
+	return errs
+}
+
+// Validate_AgentSpec validates an instance of AgentSpec according
+// to declarative validation rules in the API schema.
+func Validate_AgentSpec(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *AgentSpec) (errs field.ErrorList) {
+
+	{ // field AgentSpec.Image
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) *string {
+				return &oldObj.Image
+			})
+		errs = append(errs, fn(fldPath.Child("image"), &obj.Image, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSpec.ImagePullPolicy has no validation
+
+	{ // field AgentSpec.Command
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) []string {
+				return oldObj.Command
+			})
+		errs = append(errs, fn(fldPath.Child("command"), obj.Command, oldVal, oldObj != nil)...)
+	}
+
+	{ // field AgentSpec.Args
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) []string {
+				return oldObj.Args
+			})
+		errs = append(errs, fn(fldPath.Child("args"), obj.Args, oldVal, oldObj != nil)...)
+	}
+
+	{ // field AgentSpec.Env
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []EnvVar,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil, Validate_EnvVar); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) []EnvVar {
+				return oldObj.Env
+			})
+		errs = append(errs, fn(fldPath.Child("env"), obj.Env, oldVal, oldObj != nil)...)
+	}
+
+	{ // field AgentSpec.Filesystem
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *Filesystem,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalPointer(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_Filesystem(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) *Filesystem {
+				return oldObj.Filesystem
+			})
+		errs = append(errs, fn(fldPath.Child("filesystem"), obj.Filesystem, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSpec.Resources has no validation
+
+	{ // field AgentSpec.Egress
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *Egress,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalPointer(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_Egress(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) *Egress {
+				return oldObj.Egress
+			})
+		errs = append(errs, fn(fldPath.Child("egress"), obj.Egress, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSpec.TrustTierRef has no validation
+	// field AgentSpec.Model has no validation
+
+	{ // field AgentSpec.Tools
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []AgentTool,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) []AgentTool {
+				return oldObj.Tools
+			})
+		errs = append(errs, fn(fldPath.Child("tools"), obj.Tools, oldVal, oldObj != nil)...)
+	}
+
+	{ // field AgentSpec.Scopes
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) []string {
+				return oldObj.Scopes
+			})
+		errs = append(errs, fn(fldPath.Child("scopes"), obj.Scopes, oldVal, oldObj != nil)...)
+	}
+
+	// field AgentSpec.MaxSessionTTL has no validation
+	// field AgentSpec.IdleTimeout has no validation
+
+	{ // field AgentSpec.MaxConcurrentSessions
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *int32,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.Minimum(ctx, op, fldPath, obj, oldObj, 1); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) *int32 {
+				return oldObj.MaxConcurrentSessions
+			})
+		errs = append(errs, fn(fldPath.Child("maxConcurrentSessions"), obj.MaxConcurrentSessions, oldVal, oldObj != nil)...)
+	}
+
+	{ // field AgentSpec.Bootstrap
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *AgentBootstrap,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_AgentBootstrap(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) *AgentBootstrap {
+				return &oldObj.Bootstrap
+			})
+		errs = append(errs, fn(fldPath.Child("bootstrap"), &obj.Bootstrap, oldVal, oldObj != nil)...)
+	}
+
+	return errs
 }
 
 // Validate_AllowedService validates an instance of AllowedService according
@@ -1433,6 +2173,21 @@ func Validate_MountAccess(
 	return errs
 }
 
+var symbolsForOperatingMode = sets.New(OperatingRunning, OperatingSuspended)
+
+// Validate_OperatingMode validates an instance of OperatingMode according
+// to declarative validation rules in the API schema.
+func Validate_OperatingMode(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *OperatingMode) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForOperatingMode, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
 var symbolsForPhase = sets.New(PhaseBound, PhaseCompleted, PhaseFailed, PhasePending, PhaseQueued)
 
 // Validate_Phase validates an instance of Phase according
@@ -1553,6 +2308,59 @@ func Validate_RequestRule(
 		errs = append(errs, fn(fldPath.Child("paths"), obj.Paths, oldVal, oldObj != nil)...)
 	}
 
+	return errs
+}
+
+var symbolsForRevocationAction = sets.New(RevocationBlock, RevocationSuspend, RevocationTerminate)
+
+// Validate_RevocationAction validates an instance of RevocationAction according
+// to declarative validation rules in the API schema.
+func Validate_RevocationAction(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *RevocationAction) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForRevocationAction, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
+// Validate_RevocationMatch validates an instance of RevocationMatch according
+// to declarative validation rules in the API schema.
+func Validate_RevocationMatch(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *RevocationMatch) (errs field.ErrorList) {
+
+	// field RevocationMatch.Namespace has no validation
+	// field RevocationMatch.Agent has no validation
+
+	{ // field RevocationMatch.User
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 253); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *RevocationMatch) *string {
+				return &oldObj.User
+			})
+		errs = append(errs, fn(fldPath.Child("user"), &obj.User, oldVal, oldObj != nil)...)
+	}
+
+	// field RevocationMatch.TrustTier has no validation
+	// field RevocationMatch.Session has no validation
 	return errs
 }
 
@@ -1974,6 +2782,7 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.SandboxName has no validation
 	// field SandboxClaimStatus.QueuedAt has no validation
 	// field SandboxClaimStatus.BoundAt has no validation
+	// field SandboxClaimStatus.WokenAt has no validation
 	// field SandboxClaimStatus.LastUsedAt has no validation
 	// field SandboxClaimStatus.ReleaseAt has no validation
 
@@ -2259,6 +3068,7 @@ func Validate_SandboxClassSpec(
 		errs = append(errs, fn(fldPath.Child("filesystem"), obj.Filesystem, oldVal, oldObj != nil)...)
 	}
 
+	// field SandboxClassSpec.SuspendIdle has no validation
 	// field SandboxClassSpec.Resources has no validation
 	// field SandboxClassSpec.Trusted has no validation
 
@@ -2607,7 +3417,7 @@ func Validate_SandboxMount(
 	return errs
 }
 
-var symbolsForSandboxPhase = sets.New(SandboxFailed, SandboxPending, SandboxReady)
+var symbolsForSandboxPhase = sets.New(SandboxFailed, SandboxFinished, SandboxPending, SandboxReady, SandboxSuspended)
 
 // Validate_SandboxPhase validates an instance of SandboxPhase according
 // to declarative validation rules in the API schema.
@@ -2686,6 +3496,7 @@ func Validate_SandboxPoolSpec(
 
 	// field SandboxPoolSpec.AgentRuntimeRef has no validation
 	// field SandboxPoolSpec.Sandbox has no validation
+	// field SandboxPoolSpec.AgentRef has no validation
 
 	{ // field SandboxPoolSpec.Replicas
 		fn := func(
@@ -2836,29 +3647,7 @@ func Validate_SandboxSpec(
 	// field SandboxSpec.AgentRuntimeRef has no validation
 	// field SandboxSpec.Sandbox has no validation
 	// field SandboxSpec.PoolName has no validation
-
-	{ // field SandboxSpec.ClassRef
-		fn := func(
-			fldPath *field.Path,
-			obj, oldObj *ClassReference,
-			oldValueCorrelated bool) (errs field.ErrorList) {
-			// don't revalidate unchanged data
-			if oldValueCorrelated && op.Type == operation.Update {
-				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
-					return nil
-				}
-			}
-			// call the type's validation function
-			errs = append(errs, Validate_ClassReference(ctx, op, fldPath, obj, oldObj)...)
-			return
-		}
-		oldVal := safe.Field(oldObj,
-			func(oldObj *SandboxSpec) *ClassReference {
-				return &oldObj.ClassRef
-			})
-		errs = append(errs, fn(fldPath.Child("classRef"), &obj.ClassRef, oldVal, oldObj != nil)...)
-	}
-
+	// field SandboxSpec.ClassRef has no validation
 	// field SandboxSpec.Class has no validation
 	// field SandboxSpec.ToolsImage has no validation
 	// field SandboxSpec.Workspace has no validation
@@ -2892,6 +3681,41 @@ func Validate_SandboxSpec(
 		errs = append(errs, fn(fldPath.Child("claimRef"), obj.ClaimRef, oldVal, oldObj != nil)...)
 	}
 
+	// field SandboxSpec.AgentRef has no validation
+	// field SandboxSpec.Agent has no validation
+
+	{ // field SandboxSpec.OperatingMode
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *OperatingMode,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalValue(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_OperatingMode(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxSpec) *OperatingMode {
+				return &oldObj.OperatingMode
+			})
+		errs = append(errs, fn(fldPath.Child("operatingMode"), &obj.OperatingMode, oldVal, oldObj != nil)...)
+	}
+
+	// field SandboxSpec.ShutdownTime has no validation
+	// field SandboxSpec.TerminationGracePeriodSeconds has no validation
 	return errs
 }
 
@@ -2933,6 +3757,8 @@ func Validate_SandboxStatus(
 
 	// field SandboxStatus.Addresses has no validation
 	// field SandboxStatus.PodName has no validation
+	// field SandboxStatus.PodUID has no validation
+	// field SandboxStatus.Exit has no validation
 	// field SandboxStatus.NodeName has no validation
 	// field SandboxStatus.PodIPs has no validation
 	// field SandboxStatus.EgressAddress has no validation
@@ -3037,6 +3863,339 @@ func Validate_ScratchVolume(
 	return errs
 }
 
+// Validate_SessionInput validates an instance of SessionInput according
+// to declarative validation rules in the API schema.
+func Validate_SessionInput(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SessionInput) (errs field.ErrorList) {
+
+	// field SessionInput.Task has no validation
+	// field SessionInput.ConfigMapRef has no validation
+
+	{ // field SessionInput.Env
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []EnvVar,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil, Validate_EnvVar); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SessionInput) []EnvVar {
+				return oldObj.Env
+			})
+		errs = append(errs, fn(fldPath.Child("env"), obj.Env, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+var symbolsForSessionMode = sets.New(ModeClaim, ModeDirect)
+
+// Validate_SessionMode validates an instance of SessionMode according
+// to declarative validation rules in the API schema.
+func Validate_SessionMode(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SessionMode) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForSessionMode, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
+var symbolsForSessionPhase = sets.New(SessionCompleted, SessionFailed, SessionPending, SessionProvisioning, SessionRunning, SessionSuspended)
+
+// Validate_SessionPhase validates an instance of SessionPhase according
+// to declarative validation rules in the API schema.
+func Validate_SessionPhase(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SessionPhase) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForSessionPhase, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
+// Validate_SessionRun validates an instance of SessionRun according
+// to declarative validation rules in the API schema.
+func Validate_SessionRun(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SessionRun) (errs field.ErrorList) {
+
+	// field SessionRun.Class has no validation
+	// field SessionRun.Agent has no validation
+	// field SessionRun.TrustTier has no validation
+
+	{ // field SessionRun.Mode
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *SessionMode,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_SessionMode(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SessionRun) *SessionMode {
+				return &oldObj.Mode
+			})
+		errs = append(errs, fn(fldPath.Child("mode"), &obj.Mode, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SessionRun.Bootstrap
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *AgentBootstrap,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_AgentBootstrap(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SessionRun) *AgentBootstrap {
+				return &oldObj.Bootstrap
+			})
+		errs = append(errs, fn(fldPath.Child("bootstrap"), &obj.Bootstrap, oldVal, oldObj != nil)...)
+	}
+
+	// field SessionRun.Scopes has no validation
+	// field SessionRun.Model has no validation
+	// field SessionRun.Tools has no validation
+	// field SessionRun.IdleTimeout has no validation
+	// field SessionRun.TTL has no validation
+	return errs
+}
+
+var symbolsForSovereigntyMode = sets.New(SovereigntyAudit, SovereigntyEnforce)
+
+// Validate_SovereigntyMode validates an instance of SovereigntyMode according
+// to declarative validation rules in the API schema.
+func Validate_SovereigntyMode(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SovereigntyMode) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForSovereigntyMode, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
+// Validate_SovereigntyPolicy validates an instance of SovereigntyPolicy according
+// to declarative validation rules in the API schema.
+func Validate_SovereigntyPolicy(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SovereigntyPolicy) (errs field.ErrorList) {
+
+	// field SovereigntyPolicy.TypeMeta has no validation
+	// field SovereigntyPolicy.ObjectMeta has no validation
+
+	{ // field SovereigntyPolicy.Spec
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *SovereigntyPolicySpec,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_SovereigntyPolicySpec(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SovereigntyPolicy) *SovereigntyPolicySpec {
+				return &oldObj.Spec
+			})
+		errs = append(errs, fn(fldPath.Child("spec"), &obj.Spec, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+// Validate_SovereigntyPolicySpec validates an instance of SovereigntyPolicySpec according
+// to declarative validation rules in the API schema.
+func Validate_SovereigntyPolicySpec(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SovereigntyPolicySpec) (errs field.ErrorList) {
+
+	{ // field SovereigntyPolicySpec.Mode
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *SovereigntyMode,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_SovereigntyMode(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SovereigntyPolicySpec) *SovereigntyMode {
+				return &oldObj.Mode
+			})
+		errs = append(errs, fn(fldPath.Child("mode"), &obj.Mode, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SovereigntyPolicySpec.Images
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 256).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SovereigntyPolicySpec) []string {
+				return oldObj.Images
+			})
+		errs = append(errs, fn(fldPath.Child("images"), obj.Images, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SovereigntyPolicySpec.ModelHosts
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 256).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SovereigntyPolicySpec) []string {
+				return oldObj.ModelHosts
+			})
+		errs = append(errs, fn(fldPath.Child("modelHosts"), obj.ModelHosts, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SovereigntyPolicySpec.ToolHosts
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 256).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SovereigntyPolicySpec) []string {
+				return oldObj.ToolHosts
+			})
+		errs = append(errs, fn(fldPath.Child("toolHosts"), obj.ToolHosts, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SovereigntyPolicySpec.Jurisdictions
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 256).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SovereigntyPolicySpec) []string {
+				return oldObj.Jurisdictions
+			})
+		errs = append(errs, fn(fldPath.Child("jurisdictions"), obj.Jurisdictions, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
 var symbolsForTLSMode = sets.New(TLSInspect, TLSPassthrough)
 
 // Validate_TLSMode validates an instance of TLSMode according
@@ -3049,6 +4208,209 @@ func Validate_TLSMode(
 		errs = append(errs, e...)
 	}
 
+	return errs
+}
+
+// Validate_TrustTier validates an instance of TrustTier according
+// to declarative validation rules in the API schema.
+func Validate_TrustTier(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *TrustTier) (errs field.ErrorList) {
+
+	// field TrustTier.TypeMeta has no validation
+	// field TrustTier.ObjectMeta has no validation
+
+	{ // field TrustTier.Spec
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *TrustTierSpec,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_TrustTierSpec(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *TrustTier) *TrustTierSpec {
+				return &oldObj.Spec
+			})
+		errs = append(errs, fn(fldPath.Child("spec"), &obj.Spec, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
+// Validate_TrustTierSpec validates an instance of TrustTierSpec according
+// to declarative validation rules in the API schema.
+func Validate_TrustTierSpec(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *TrustTierSpec) (errs field.ErrorList) {
+
+	{ // field TrustTierSpec.RuntimeClassName
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.LongName(ctx, op, fldPath, obj, oldObj); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *TrustTierSpec) *string {
+				return oldObj.RuntimeClassName
+			})
+		errs = append(errs, fn(fldPath.Child("runtimeClassName"), obj.RuntimeClassName, oldVal, oldObj != nil)...)
+	}
+
+	{ // field TrustTierSpec.NodeSelector
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj map[string]string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxProperties(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *TrustTierSpec) map[string]string {
+				return oldObj.NodeSelector
+			})
+		errs = append(errs, fn(fldPath.Child("nodeSelector"), obj.NodeSelector, oldVal, oldObj != nil)...)
+	}
+
+	{ // field TrustTierSpec.Tolerations
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []v1.Toleration,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *TrustTierSpec) []v1.Toleration {
+				return oldObj.Tolerations
+			})
+		errs = append(errs, fn(fldPath.Child("tolerations"), obj.Tolerations, oldVal, oldObj != nil)...)
+	}
+
+	// field TrustTierSpec.MaxSessionTTL has no validation
+
+	{ // field TrustTierSpec.Jurisdiction
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 63); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *TrustTierSpec) *string {
+				return &oldObj.Jurisdiction
+			})
+		errs = append(errs, fn(fldPath.Child("jurisdiction"), &obj.Jurisdiction, oldVal, oldObj != nil)...)
+	}
+
+	{ // field TrustTierSpec.Scopes
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *TrustTierSpec) []string {
+				return oldObj.Scopes
+			})
+		errs = append(errs, fn(fldPath.Child("scopes"), obj.Scopes, oldVal, oldObj != nil)...)
+	}
+
+	{ // field TrustTierSpec.Mode
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *SessionMode,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_SessionMode(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *TrustTierSpec) *SessionMode {
+				return &oldObj.Mode
+			})
+		errs = append(errs, fn(fldPath.Child("mode"), &obj.Mode, oldVal, oldObj != nil)...)
+	}
+
+	// field TrustTierSpec.Attestation has no validation
 	return errs
 }
 

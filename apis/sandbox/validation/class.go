@@ -92,6 +92,9 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 		errs = append(errs, validateToolServer(spec, at)...)
 	}
 	errs = append(errs, validateToolsVolume(spec, at)...)
+	if spec.SuspendIdle && !hasWorkspace(spec) {
+		errs = append(errs, field.Forbidden(at.Child("suspendIdle"), "only the files of a workspace outlive a suspension: add filesystem.workspace or drop suspendIdle"))
+	}
 	if spec.View != nil {
 		errs = append(errs, validatePortName(spec, spec.View.Port, at.Child("view", "port"))...)
 	}
@@ -169,24 +172,32 @@ func validateToolServer(spec *sandbox.SandboxClassSpec, at *field.Path) field.Er
 
 // validateToolsVolume refuses volumes that are in the way of the one that the init container fills.
 func validateToolsVolume(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
-	if spec.Filesystem == nil || spec.ToolServer == nil && len(spec.Connections) == 0 {
+	if spec.ToolServer == nil && len(spec.Connections) == 0 {
+		return nil
+	}
+	return validateNotReserved(spec.Filesystem, "is reserved for the tool server and for Connections: choose another", at.Child("filesystem"),
+		[]string{v1alpha1.ToolsVolume}, []string{v1alpha1.ToolsPath})
+}
+
+// validateNotReserved refuses volumes with one of these names, or within one of these folders.
+func validateNotReserved(fs *sandbox.Filesystem, message string, at *field.Path, names, folders []string) field.ErrorList {
+	if fs == nil {
 		return nil
 	}
 	var errs field.ErrorList
-	const reserved = "is reserved for the tool server and for Connections: choose another"
 	checkPath := func(mountPath string, of *field.Path) {
-		if within(path.Clean(mountPath), v1alpha1.ToolsPath) {
-			errs = append(errs, field.Invalid(of.Child("mountPath"), mountPath, reserved))
+		if slices.ContainsFunc(folders, func(folder string) bool { return within(path.Clean(mountPath), folder) }) {
+			errs = append(errs, field.Invalid(of.Child("mountPath"), mountPath, message))
 		}
 	}
-	if hasWorkspace(spec) {
-		checkPath(spec.Filesystem.Workspace.MountPath, at.Child("filesystem", "workspace"))
+	if fs.Workspace != nil {
+		checkPath(fs.Workspace.MountPath, at.Child("workspace"))
 	}
-	for i, v := range spec.Filesystem.Scratch {
-		volume := at.Child("filesystem", "scratch").Index(i)
+	for i, v := range fs.Scratch {
+		volume := at.Child("scratch").Index(i)
 		checkPath(v.MountPath, volume)
-		if v.Name == v1alpha1.ToolsVolume {
-			errs = append(errs, field.Invalid(volume.Child("name"), v.Name, reserved))
+		if slices.Contains(names, v.Name) {
+			errs = append(errs, field.Invalid(volume.Child("name"), v.Name, message))
 		}
 	}
 	return errs

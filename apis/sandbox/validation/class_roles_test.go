@@ -36,6 +36,8 @@ func TestValidateSandboxClassMounts(t *testing.T) {
 		"no access, which decoding defaults":  {offering(sandbox.ClassMount{Role: "a"}), []string{"spec.mounts[0].access"}},
 		"64 roles: good":                      {offering(manyMounts(64)...), nil},
 		"65 roles":                            {offering(manyMounts(65)...), []string{"spec.mounts"}},
+		"suspendIdle without a workspace":     {func(c *class) { c.SuspendIdle = true }, []string{"spec.suspendIdle"}},
+		"suspendIdle with a workspace: good":  {func(c *class) { offering()(c); c.SuspendIdle = true }, nil},
 		"mounts without a workspace":          {func(c *class) { c.Mounts = manyMounts(1) }, []string{"spec.mounts"}},
 		"a scratch mount, the default: good": {func(c *class) {
 			c.Mounts = []sandbox.ClassMount{{Role: sandbox.MountRoleScratch, Access: sandbox.MountReadWrite}}

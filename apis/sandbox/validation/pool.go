@@ -1,21 +1,24 @@
 package validation
 
 import (
+	"slices"
+
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
-	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 )
 
-// maxPoolMeta is how many bytes the metadata of a pool may have. Whoever may edit a namespace may write pools, and every replica holds them in memory.
-const maxPoolMeta = 16 << 10
+// maxTenantMeta is how many bytes the metadata of a pool, an Agent or a session may have. Tenants write those, and every replica holds them in memory.
+const maxTenantMeta = 16 << 10
 
-// validatePoolMeta refuses metadata that grow too large. They may always shrink, so that a finalizer can be removed.
-func validatePoolMeta(pool *sandbox.SandboxPool, sizeBefore int) field.ErrorList {
-	if pool.ObjectMeta.Size() <= max(maxPoolMeta, sizeBefore) {
+// validateMetaSize refuses metadata that grow too large, beside the copy of the spec that kubectl apply keeps. They may always shrink, so that a
+// finalizer can be removed. old is nil for a new object.
+func validateMetaSize(meta, old *metav1.ObjectMeta, spec any) field.ErrorList {
+	if size := meta.Size(); size <= max(maxTenantMeta, old.Size()) || size <= maxTenantMeta+len(encoded(spec)) {
 		return nil
 	}
 	return field.ErrorList{field.Forbidden(field.NewPath("metadata"), "may have 16 KiB in all: drop annotations and labels that nobody needs")}
@@ -23,12 +26,15 @@ func validatePoolMeta(pool *sandbox.SandboxPool, sizeBefore int) field.ErrorList
 
 func ValidateSandboxPool(pool *sandbox.SandboxPool) field.ErrorList {
 	spec, at := &pool.Spec, field.NewPath("spec")
-	errs := append(validateMeta(&pool.ObjectMeta, true, apivalidation.NameIsDNSLabel), validatePoolMeta(pool, 0)...)
-	errs = append(errs, validateRuntimeName(spec.AgentRuntimeRef.Name, at.Child("agentRuntimeRef", "name"))...)
-	if spec.Sandbox == "" {
-		errs = append(errs, field.Required(at.Child("sandbox"), "name a sandbox of the runtime's ToolRegistry"))
-	} else {
-		errs = append(errs, invalid(at.Child("sandbox"), spec.Sandbox, utilvalidation.IsDNS1123Label(spec.Sandbox))...)
+	errs := append(validateMeta(&pool.ObjectMeta, true, apivalidation.NameIsDNSLabel), validateMetaSize(&pool.ObjectMeta, nil, nil)...)
+	switch {
+	case spec.AgentRef == nil:
+		errs = slices.Concat(errs, validateRuntimeName(spec.AgentRuntimeRef.Name, at.Child("agentRuntimeRef", "name")),
+			validateLabel(spec.Sandbox, "name a sandbox of the runtime's ToolRegistry", at.Child("sandbox")))
+	case spec.AgentRuntimeRef.Name != "" || spec.Sandbox != "":
+		errs = append(errs, field.Forbidden(at.Child("agentRef"), "stands in place of agentRuntimeRef and sandbox: drop it, or those two"))
+	default:
+		errs = append(errs, validateLabel(spec.AgentRef.Name, "name an Agent of this namespace", at.Child("agentRef", "name"))...)
 	}
 	return append(errs, validatePoolSize(spec, at)...)
 }
@@ -43,10 +49,13 @@ func validatePoolSize(spec *sandbox.SandboxPoolSpec, at *field.Path) field.Error
 // ValidateSandboxPoolUpdate checks a changed pool, whose size alone may change.
 func ValidateSandboxPoolUpdate(pool, old *sandbox.SandboxPool) field.ErrorList {
 	spec, before, at := &pool.Spec, &old.Spec, field.NewPath("spec")
-	errs := append(validateMetaUpdate(&pool.ObjectMeta, &old.ObjectMeta), validatePoolMeta(pool, old.ObjectMeta.Size())...)
+	errs := append(validateMetaUpdate(&pool.ObjectMeta, &old.ObjectMeta), validateMetaSize(&pool.ObjectMeta, &old.ObjectMeta, nil)...)
 	const immutable = "is immutable: create another pool"
 	if spec.AgentRuntimeRef != before.AgentRuntimeRef {
 		errs = append(errs, field.Forbidden(at.Child("agentRuntimeRef"), immutable))
+	}
+	if !ptr.Equal(spec.AgentRef, before.AgentRef) {
+		errs = append(errs, field.Forbidden(at.Child("agentRef"), immutable))
 	}
 	if spec.Sandbox != before.Sandbox {
 		errs = append(errs, field.Forbidden(at.Child("sandbox"), immutable))

@@ -18,7 +18,7 @@ func goodPool() *sandbox.SandboxPool {
 }
 
 func annotateMuch(p *sandbox.SandboxPool) {
-	p.Annotations = map[string]string{"a": strings.Repeat("a", maxPoolMeta)}
+	p.Annotations = map[string]string{"a": strings.Repeat("a", maxTenantMeta)}
 }
 
 func TestValidateSandboxPool(t *testing.T) {
@@ -26,13 +26,17 @@ func TestValidateSandboxPool(t *testing.T) {
 		change func(*sandbox.SandboxPool)
 		want   []string
 	}{
-		"good":                                {func(*sandbox.SandboxPool) {}, nil},
-		"no replicas at all: good":            {func(p *sandbox.SandboxPool) { p.Spec.Replicas = ptr.To[int32](0) }, nil},
-		"as many as there may be: good":       {func(p *sandbox.SandboxPool) { p.Spec.Replicas = ptr.To[int32](1000) }, nil},
-		"maxReplicas as many: good":           {func(p *sandbox.SandboxPool) { p.Spec.MaxReplicas = ptr.To[int32](2) }, nil},
-		"a name that no label can have":       {func(p *sandbox.SandboxPool) { p.Name = "a.b" }, []string{"metadata.name"}},
-		"large annotations":                   {annotateMuch, []string{"metadata"}},
-		"no runtime":                          {func(p *sandbox.SandboxPool) { p.Spec.AgentRuntimeRef.Name = "" }, []string{"spec.agentRuntimeRef.name"}},
+		"good":                          {func(*sandbox.SandboxPool) {}, nil},
+		"no replicas at all: good":      {func(p *sandbox.SandboxPool) { p.Spec.Replicas = ptr.To[int32](0) }, nil},
+		"as many as there may be: good": {func(p *sandbox.SandboxPool) { p.Spec.Replicas = ptr.To[int32](1000) }, nil},
+		"maxReplicas as many: good":     {func(p *sandbox.SandboxPool) { p.Spec.MaxReplicas = ptr.To[int32](2) }, nil},
+		"a name that no label can have": {func(p *sandbox.SandboxPool) { p.Name = "a.b" }, []string{"metadata.name"}},
+		"large annotations":             {annotateMuch, []string{"metadata"}},
+		"no runtime":                    {func(p *sandbox.SandboxPool) { p.Spec.AgentRuntimeRef.Name = "" }, []string{"spec.agentRuntimeRef.name"}},
+		"an Agent: good": {func(p *sandbox.SandboxPool) {
+			p.Spec = sandbox.SandboxPoolSpec{AgentRef: &sandbox.AgentReference{Name: "coder"}}
+		}, nil},
+		"an Agent and a runtime":              {func(p *sandbox.SandboxPool) { p.Spec.AgentRef = &sandbox.AgentReference{Name: "coder"} }, []string{"spec.agentRef"}},
 		"no sandbox":                          {func(p *sandbox.SandboxPool) { p.Spec.Sandbox = "" }, []string{"spec.sandbox"}},
 		"a whole handle in place of its name": {func(p *sandbox.SandboxPool) { p.Spec.Sandbox = "shell/default" }, []string{"spec.sandbox"}},
 		"negative replicas":                   {func(p *sandbox.SandboxPool) { p.Spec.Replicas = ptr.To[int32](-1) }, []string{"spec.replicas"}},
@@ -57,6 +61,7 @@ func TestValidateSandboxPoolUpdate(t *testing.T) {
 		"its size: good":             {func(p *sandbox.SandboxPool) { p.Spec.Replicas, p.Spec.MaxReplicas = ptr.To[int32](5), ptr.To[int32](9) }, nil},
 		"more than maxReplicas":      {func(p *sandbox.SandboxPool) { p.Spec.Replicas, p.Spec.MaxReplicas = ptr.To[int32](5), ptr.To[int32](4) }, []string{"spec.maxReplicas"}},
 		"another runtime":            {func(p *sandbox.SandboxPool) { p.Spec.AgentRuntimeRef.Name = "other" }, []string{"spec.agentRuntimeRef"}},
+		"another Agent":              {func(p *sandbox.SandboxPool) { p.Spec.AgentRef = &sandbox.AgentReference{Name: "coder"} }, []string{"spec.agentRef"}},
 		"another sandbox of runtime": {func(p *sandbox.SandboxPool) { p.Spec.Sandbox = "browser" }, []string{"spec.sandbox"}},
 	} {
 		t.Run(name, func(t *testing.T) {

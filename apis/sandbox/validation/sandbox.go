@@ -14,13 +14,14 @@ func ValidateSandbox(box *sandbox.Sandbox) field.ErrorList {
 	return validateMeta(&box.ObjectMeta, true, apivalidation.NameIsDNS1035Label)
 }
 
-// ValidateSandboxUpdate checks a changed Sandbox: only its claim may be set, and only once.
+// ValidateSandboxUpdate checks a changed Sandbox: its claim may be set once, and it may be suspended and resumed.
 func ValidateSandboxUpdate(box, old *sandbox.Sandbox) field.ErrorList {
 	errs := validateMetaUpdate(&box.ObjectMeta, &old.ObjectMeta)
 	next, before := box.Spec, old.Spec
 	if before.ClaimRef == nil {
-		next.ClaimRef = nil
+		next.ClaimRef, next.ShutdownTime = nil, nil
 	}
+	next.OperatingMode, next.TerminationGracePeriodSeconds = before.OperatingMode, before.TerminationGracePeriodSeconds
 	if !apiequality.Semantic.DeepEqual(next, before) {
 		errs = append(errs, field.Forbidden(field.NewPath("spec"), "is immutable, except that claimRef is set once"))
 	}

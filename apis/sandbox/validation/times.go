@@ -35,7 +35,7 @@ func validateStatusTimes(status *sandbox.SandboxClaimStatus, at *field.Path) fie
 		name string
 		time *metav1.MicroTime
 	}{
-		{"queuedAt", status.QueuedAt}, {"boundAt", status.BoundAt}, {"lastUsedAt", status.LastUsedAt},
+		{"queuedAt", status.QueuedAt}, {"boundAt", status.BoundAt}, {"wokenAt", status.WokenAt}, {"lastUsedAt", status.LastUsedAt},
 		{"releaseAt", status.ReleaseAt}, {"expiresAt", status.ExpiresAt}, {"lastSyncedAt", status.LastSyncedAt},
 	} {
 		if set.time != nil {

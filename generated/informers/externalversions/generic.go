@@ -40,6 +40,12 @@ func (f *genericInformer) Lister() cache.GenericLister {
 func (f *sharedInformerFactory) ForResource(resource schema.GroupVersionResource) (GenericInformer, error) {
 	switch resource {
 	// Group=sandbox.omnia, Version=v1alpha1
+	case v1alpha1.SchemeGroupVersion.WithResource("agents"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().Agents().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("agentrevocations"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().AgentRevocations().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("agentsessions"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().AgentSessions().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("clustersandboxclasses"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().ClusterSandboxClasses().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("connections"):
@@ -54,6 +60,10 @@ func (f *sharedInformerFactory) ForResource(resource schema.GroupVersionResource
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxClasses().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxpools"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxPools().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("sovereigntypolicies"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SovereigntyPolicies().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("trusttiers"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().TrustTiers().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("workspacedirectories"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().WorkspaceDirectories().Informer()}, nil
 

@@ -18,6 +18,10 @@ acquireForServiceAccounts: true
 # its ServiceAccount in each namespace that has Connections.
 egressInAllNamespaces: true
 
+# Agent sessions may run in every namespace. The server may then read all Secrets and ConfigMaps. If false, bind the ClusterRole omnia-sandboxes:sessions to
+# its ServiceAccount in each namespace that has Agents.
+agentSessions: false
+
 # The default is 1 with the embedded etcd, which allows no more, and 3 with an external one.
 replicas: null
 
@@ -43,6 +47,10 @@ securePort: 8443
 # For a control plane that cannot reach the pods' network. Each replica then needs a node on which securePort, 8083 and 8084 are free. The Pod
 # Security level of sandbox-system becomes "privileged", and most network plugins do not apply the server's NetworkPolicy.
 hostNetwork: false
+
+# With hostNetwork, agent sessions need the addresses of the nodes on which the server may run, such as [10.0.0.0/24]. An agent's NetworkPolicy cannot name the
+# server's pods then, and allows the port 8083 at these addresses.
+podEndpointCIDRs: []
 
 # The mount roles that an acquire may declare in every Workspace. [] means none. If null, there is this one:
 #   - {name: project, path: "arena/workspaces/{id}/{user}", mustExist: true, minRole: editor}

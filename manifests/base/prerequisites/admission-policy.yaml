@@ -1,4 +1,4 @@
-# Holds the server's own account to the objects of sandboxes and egress proxies, as the server builds them. Its ClusterRole lets it write pods in every namespace: without
+# Holds the server's own account to the objects of sandboxes, agent sessions and egress proxies, as the server builds them. Its ClusterRole lets it write pods in every namespace: without
 # this policy, whoever had its token could run anything anywhere. If a webhook of the cluster adds something to sandboxes' pods that is refused here, such
 # as a sidecar with a token, exempt pods with the label sandbox.omnia/uid from it.
 apiVersion: admissionregistration.k8s.io/v1
@@ -10,12 +10,11 @@ metadata:
 spec:
   matchConstraints:
     resourceRules:
-      - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [pods, services, persistentvolumeclaims]}
+      - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [pods, services, persistentvolumeclaims, secrets]}
       - {apiGroups: [discovery.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [endpointslices]}
       - {apiGroups: [networking.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [networkpolicies]}
       - {apiGroups: [apps], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [deployments]}
       - {apiGroups: [policy], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [poddisruptionbudgets]}
-      - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE], resources: [secrets]}
   matchConditions:
     - name: by-the-server
       expression: request.userInfo.username == 'system:serviceaccount:sandbox-system:sandbox-apiserver'
@@ -44,23 +43,46 @@ spec:
       expression: dyn(object).metadata.?labels[?'kubernetes.io/service-name'].orValue('')
     - name: volume
       expression: "'workspace-' + request.namespace + '-content'"
+    - name: secret
+      expression: request.resource.resource == 'secrets'
+    - name: agent # not by its label, which others can remove
+      expression: >-
+        variables.written == 'pods' && variables.name.matches('-[a-z2-7]{13}-[0-9]+$')
+        && variables.spec.restartPolicy == 'Never' && variables.spec.containers.exists(c, c.name == 'agent')
+    - name: sandbox # of a pod
+      expression: variables.name.substring(0, variables.name.lastIndexOf('-'))
   validations:
-    - expression: variables.written != 'secrets' || variables.name == 'sandbox-keys' && dyn(object).type == 'Opaque'
-      message: the only Secret that the server may create is sandbox-keys
+    - expression: >-
+        !variables.secret || request.namespace != 'sandbox-system'
+        || request.operation == 'CREATE' && variables.name == 'sandbox-keys' && variables.before.type == 'Opaque'
+        || request.operation == 'UPDATE' && variables.name in ['sandbox-keys', 'sandbox-apiserver-cert']
+      message: in sandbox-system, the only Secrets that the server may write are sandbox-keys and sandbox-apiserver-cert
+      reason: Forbidden
+    # Kubernetes would fill a Secret of another type with a ServiceAccount's token.
+    - expression: >-
+        !variables.secret || request.namespace == 'sandbox-system'
+        || request.namespace != 'kube-system' && variables.name.matches('-[a-z2-7]{13}-(token|input)$') && variables.before.type == 'Opaque'
+        && (variables.before.metadata.?labels[?'app.kubernetes.io/managed-by'].orValue('') == 'sandbox-apiserver'
+          || variables.before.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'AgentSession' && o.apiVersion.startsWith('sandbox.omnia/')))
+      message: this is no agent session's Secret
       reason: Forbidden
     - expression: "variables.written in ['', 'secrets'] || variables.probe || !(request.namespace in ['kube-system', 'sandbox-system'])"
       message: there are no sandboxes in kube-system and sandbox-system
       reason: Forbidden
     # It restores one of the two labels, and deletes a pod that has lost both.
     - expression: >-
-        variables.written in ['persistentvolumeclaims', 'secrets']
+        variables.written == 'persistentvolumeclaims' || variables.secret
         || variables.before.metadata.?labels[?'sandbox.omnia/uid'].hasValue()
         || variables.before.metadata.?labels[?'app.kubernetes.io/managed-by'].orValue('') == 'sandbox-apiserver'
         || variables.before.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Sandbox' && o.apiVersion.startsWith('sandbox.omnia/'))
       message: this is no sandbox's object
       reason: Forbidden
-    - expression: variables.written != 'pods' || request.operation == 'CREATE' || variables.spec == dyn(oldObject).spec
-      message: the spec of a sandbox's pod may not be changed
+    # Kubernetes itself sees to it that gates are only removed, and that a deadline only gets shorter.
+    - expression: >-
+        variables.written != 'pods' || request.operation == 'CREATE' || variables.spec == variables.before.spec
+        || variables.agent && [variables.spec, variables.before.spec].all(spec, spec.all(field, field in ['schedulingGates', 'activeDeadlineSeconds']
+          || variables.spec[?field] == variables.before.spec[?field]))
+      message: the spec of a sandbox's pod may not be changed, except for an agent's scheduling gate and deadline
       reason: Forbidden
     # A probe and a hook are sent by the node.
     - expression: >-
@@ -93,10 +115,18 @@ spec:
         !variables.runs
         || variables.spec.?serviceAccountName.orValue('default') == 'default'
         && !variables.spec.?automountServiceAccountToken.orValue(true)
-        && variables.spec.?volumes.orValue([]).all(v, variables.written == 'deployments'
+        && variables.spec.?volumes.orValue([]).all(v, variables.written == 'deployments' || variables.agent && has(v.projected)
           || has(v.emptyDir) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
-        && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, !has(e.valueFrom)))
+        && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, variables.agent || !has(e.valueFrom)))
       message: a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes beside its namespace's workspace volume
+      reason: Forbidden
+    - expression: >-
+        !variables.agent
+        || variables.spec.?volumes.orValue([]).all(v, !has(v.projected) || v.projected.sources.all(s, has(s.downwardAPI)
+          || s.?secret.name.orValue('') in [variables.sandbox + '-token', variables.sandbox + '-input']
+          || s.?serviceAccountToken.audience.orValue('') == 'omnia-sandboxes'))
+        && variables.containers.all(c, c.?env.orValue([]).all(e, !has(e.valueFrom) || e.valueFrom.?secretKeyRef.name.orValue('') == variables.sandbox + '-input'))
+      message: an agent's pod may have only the two Secrets of its own session, and a token that the Kubernetes API refuses
       reason: Forbidden
     - expression: >-
         !(variables.written in ['deployments', 'poddisruptionbudgets'])

@@ -11,6 +11,7 @@ resources:
   - rbac-servingcert.yaml
   - rbac-store.yaml
   - rbac-people.yaml
+  - rbac-sessions.yaml
   - admission-policy.yaml
   - serving-cert.yaml
   - flowcontrol.yaml

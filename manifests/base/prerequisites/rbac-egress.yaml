@@ -41,15 +41,15 @@ rules:
   - apiGroups: [""]
     resources: [secrets, configmaps]
     verbs: [create]
-  # The server's own keys, from which the proxies' certificate authorities are derived.
+  # The server's own keys, from which the proxies' certificate authorities are derived, and which sign session tokens.
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [sandbox-keys]
     verbs: [get, update]
-  # When the cluster was found to enforce NetworkPolicy.
+  # When the cluster was found to enforce NetworkPolicy, and how to reach the issuer of session tokens.
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [sandbox-network]
+    resourceNames: [sandbox-network, sandbox-issuer]
     verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -68,7 +68,7 @@ subjects:
     name: sandbox-apiserver
     namespace: sandbox-system
 ---
-# kubectl sandbox version shows that finding to everybody.
+# kubectl sandbox version shows that finding to everybody, and anybody may check a session token.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -79,7 +79,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [sandbox-network]
+    resourceNames: [sandbox-network, sandbox-issuer]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -13,7 +13,7 @@ rules:
     resources: [sandboxclaims, sandboxclaims/status, sandboxes, sandboxes/status, sandboxpools, sandboxpools/status, sandboxclasses, clustersandboxclasses]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
-    resources: [workspacedirectories, projectversions, connections, connections/status]
+    resources: [workspacedirectories, projectversions, connections, connections/status, agents, agentsessions, agentsessions/status]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxes/scale, sandboxpools/scale]
@@ -45,7 +45,7 @@ metadata:
     app.kubernetes.io/part-of: omnia-sandboxes
 rules:
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclaims, sandboxes, sandboxpools, sandboxclasses, clustersandboxclasses, connections]
+    resources: [sandboxclaims, sandboxes, sandboxpools, sandboxclasses, clustersandboxclasses, connections, agents, agentsessions]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims]

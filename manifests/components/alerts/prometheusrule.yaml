@@ -298,6 +298,18 @@ spec:
               The store was lost or restored, or somebody removed a finalizer. They may hold work, so the server never removes
               them. The leader's log names them: docs/volumes.md, "Unowned directories".
 
+    - name: sandbox-omnia.sessions
+      rules:
+        - alert: SandboxUsageReportsLost
+          expr: sum(increase(sandbox_omnia_usage_reports_total{result="Lost"}[1h])) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: The usage of {{ $value | humanize }} agent sessions was not recorded in the last hour
+            description: >-
+              The receiver of --usage-report-url did not take their reports, and the server has given up. Repair it, and enter
+              them from the sessions' status while that is kept: docs/session-tokens.md, "The usage receiver".
+
     - name: sandbox-omnia.isolation
       rules:
         - alert: SandboxIsolationWeakened

@@ -88,9 +88,15 @@ spec:
           volumeMounts:
             - {name: certs, mountPath: /certs}
             - {name: tmp, mountPath: /tmp}
+            - {name: usage, mountPath: /var/run/secrets/omnia/usage, readOnly: true}
       volumes:
         # The certificate as the Secret holds it: the server writes it here and reloads it. Never on a disk.
         - name: certs
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
         - name: tmp
           emptyDir: {sizeLimit: 64Mi}
+        # By this token the receiver of --usage-report-url knows the server. The Kubernetes API refuses it.
+        - name: usage
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, audience: omnia-usage, expirationSeconds: 3600}

@@ -5,6 +5,7 @@ resources:
   - ../embedded
 components:
   - ../../components/acquire-for-serviceaccounts
+  - ../../components/agent-sessions
   - ../../components/gateway
 images:
   - name: sandbox-apiserver

@@ -48,6 +48,10 @@ func Trim(object any) (any, error) {
 		if o.Spec.Size() > maxMeta {
 			o.Spec = policyv1.PodDisruptionBudgetSpec{}
 		}
+	case *v1alpha1.AgentSession:
+		trimSession(o)
+	case *v1alpha1.Agent:
+		o.ObjectMeta = trimMeta(&o.ObjectMeta)
 	case *v1alpha1.Connection:
 		o.ObjectMeta = trimMeta(&o.ObjectMeta)
 	case *v1alpha1.WorkspaceDirectory:
@@ -77,6 +81,18 @@ func trimClaim(claim *v1alpha1.SandboxClaim) {
 	interned.Conditions(status.Conditions)
 }
 
+// trimSession keeps the finalizers however large they are, because the server's own is among them.
+func trimSession(s *v1alpha1.AgentSession) {
+	finalizers := s.Finalizers
+	s.Labels, s.OwnerReferences = nil, nil
+	s.ObjectMeta = trimMeta(&s.ObjectMeta)
+	if s.Finalizers = interned.Of(finalizers); s.Ended() {
+		s.Spec.Input = v1alpha1.SessionInput{}
+	}
+	s.Status.Run, s.Status.Principal = interned.Of(s.Status.Run), interned.Of(s.Status.Principal)
+	interned.Conditions(s.Status.Conditions)
+}
+
 func trimSandbox(s *v1alpha1.Sandbox) {
 	annotations := s.Annotations
 	s.ObjectMeta = trimMeta(&s.ObjectMeta)
@@ -89,7 +105,7 @@ func trimSandbox(s *v1alpha1.Sandbox) {
 	s.Spec.AgentRuntimeRef = interned.Of(s.Spec.AgentRuntimeRef)
 	s.Spec.ClassRef = interned.Of(s.Spec.ClassRef)
 	s.Spec.Class = interned.Of(s.Spec.Class)
-	s.Spec.Egress = interned.Of(s.Spec.Egress)
+	s.Spec.Egress, s.Spec.Agent = interned.Of(s.Spec.Egress), interned.Of(s.Spec.Agent)
 	s.Status.Addresses = interned.Of(s.Status.Addresses)
 	interned.Conditions(s.Status.Conditions)
 }
@@ -159,13 +175,13 @@ func trimPod(pod *corev1.Pod) {
 	if hostobjects.IsWorkspacePod(pod) {
 		pod.Annotations = map[string]string{v1alpha1.AnnotationWorksFor: worksFor}
 	}
-	pod.Spec = corev1.PodSpec{NodeName: interned.Text(pod.Spec.NodeName)}
+	pod.Spec = corev1.PodSpec{NodeName: interned.Text(pod.Spec.NodeName), SchedulingGates: first(maxListed, pod.Spec.SchedulingGates)}
 	pod.Status = corev1.PodStatus{Phase: corev1.PodPhase(interned.Text(string(old.Phase))), Reason: old.Reason, Message: old.Message, PodIPs: old.PodIPs}
 	for _, c := range old.Conditions {
 		switch {
 		case c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue:
 			pod.Status.Conditions = append(ready, pod.Status.Conditions...)
-		case c.Type == corev1.PodScheduled && c.Status != corev1.ConditionTrue:
+		case c.Type == corev1.PodScheduled && c.Status != corev1.ConditionTrue, c.Type == corev1.DisruptionTarget:
 			pod.Status.Conditions = append(pod.Status.Conditions, c)
 		}
 	}

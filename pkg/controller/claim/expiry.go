@@ -24,7 +24,7 @@ const (
 )
 
 // expire deletes a claim that has expired. It first reads the claim and its runtime live, because the claim may have been used a moment ago.
-func (r *Reconciler) expire(ctx context.Context, cached *v1alpha1.SandboxClaim) (reconcile.Result, error) {
+func (r *Reconciler) expire(ctx context.Context, cached *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) (reconcile.Result, error) {
 	claim := &v1alpha1.SandboxClaim{}
 	if err := r.Own.Live.Get(ctx, client.ObjectKeyFromObject(cached), claim); apierrors.IsNotFound(err) {
 		return reconcile.Result{}, nil
@@ -35,7 +35,12 @@ func (r *Reconciler) expire(ctx context.Context, cached *v1alpha1.SandboxClaim) 
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	expiry, after := lifecycle.Expire(claim, runtime, r.Clock.Now())
+	if s == nil || !s.IsFor(claim) { // a cache that lags behind would cost a claim that may sleep its files
+		if s, err = sandboxOf(ctx, r.Own.Live, claim); err != nil {
+			return reconcile.Result{}, err
+		}
+	}
+	expiry, after := r.due(claim, s, runtime)
 	if !expiry.Delete {
 		return reconcile.Result{RequeueAfter: setup.Soonest(after, setup.Soon)}, nil // it was used meanwhile
 	}
@@ -73,10 +78,10 @@ func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav
 	r.Events.Tell(event)
 }
 
-// abandoned says whether the claim must be withdrawn because no acquire waits for it any more. If an acquire may still wait, it returns when
+// abandoned says whether the claim must be withdrawn, or sleep again, because no acquire waits for it any more. If an acquire may still wait, it returns when
 // its wait lease ends.
 func (r *Reconciler) abandoned(claim *v1alpha1.SandboxClaim) (bool, time.Duration) {
-	if !lifecycle.Withdrawable(claim) {
+	if !lifecycle.Withdrawable(claim) && !lifecycle.WaitsToWake(claim) {
 		r.leases.forget(client.ObjectKeyFromObject(claim))
 		return false, 0
 	}

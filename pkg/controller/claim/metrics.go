@@ -87,8 +87,8 @@ func (r *Reconciler) collect(set setup.SetGauge) {
 		}
 		if status.Phase == v1alpha1.PhaseQueued {
 			queued++
-			if status.QueuedAt != nil {
-				oldest = max(oldest, r.Clock.Since(status.QueuedAt.Time))
+			if asked := lifecycle.AskedAt(&claims.Items[i]); !asked.IsZero() {
+				oldest = max(oldest, r.Clock.Since(asked))
 			}
 		}
 	}

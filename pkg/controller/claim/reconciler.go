@@ -1,4 +1,4 @@
-// Package claim copies the status of each Sandbox to its SandboxClaim, and deletes claims that have expired, after their work was promoted. It does not
+// Package claim copies the status of each Sandbox to its SandboxClaim, and deletes or suspends claims that have expired, after their work was promoted. It does not
 // decide which claims get a Sandbox (controller/places does), and never writes to the host cluster (controller/sandboxes does).
 package claim
 
@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claimstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
@@ -43,9 +44,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	return result, err
 }
 
-func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (_ reconcile.Result, err error) {
+func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	claim := &v1alpha1.SandboxClaim{}
-	err = r.Own.Get(ctx, request.NamespacedName, claim)
+	err := r.Own.Get(ctx, request.NamespacedName, claim)
 	switch {
 	case apierrors.IsNotFound(err):
 		r.refusedSince.Delete(request.NamespacedName)
@@ -57,24 +58,29 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 		r.leases.forget(request.NamespacedName)
 		return reconcile.Result{}, r.finalize(ctx, claim)
 	}
-	if abandoned, _ := r.abandoned(claim); abandoned {
+	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) {
 		return reconcile.Result{}, r.withdraw(ctx, claim)
 	}
 	runtime, err := setup.AgentRuntime(ctx, r.Host, runtimeOf(claim))
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	expiry, _ := lifecycle.Expire(claim, runtime, r.Clock.Now())
+	s, err := sandboxOf(ctx, r.Own, claim)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	expiry, _ := r.due(claim, s, runtime)
 	if expiry.Delete {
-		return r.expire(ctx, claim)
+		return r.expire(ctx, claim, s)
 	}
 	if wait, err := r.promoteFirst(ctx, claim, runtime, expiry); err != nil || wait > 0 {
 		return reconcile.Result{RequeueAfter: wait}, err
 	}
-	s, err := r.sandboxOf(ctx, claim)
-	if err != nil {
-		return reconcile.Result{}, err
-	}
+	return r.update(ctx, claim, s, runtime, expiry)
+}
+
+// update writes the status of a claim that stays, and then suspends its Sandbox if it sleeps.
+func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omniav1alpha1.AgentRuntime, expiry lifecycle.Expiry) (_ reconcile.Result, err error) {
 	ctx, span := r.JoinClaim(ctx, claim, spans.Reconcile)
 	defer func() {
 		span.Stands(string(claim.UID), string(claim.Status.Phase), v1alpha1.ReadyCondition(claim.Status.Conditions).Reason)
@@ -93,12 +99,14 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{RequeueAfter: setup.Soon}, nil
 	}
 	observeExpiry(&before.Status, &claim.Status, expiry)
-	abandoned, leaseEnds := r.abandoned(claim)
-	next, expires := lifecycle.Expire(claim, runtime, r.Clock.Now())
-	if abandoned || next.Due() {
+	if err := r.suspend(ctx, claim, s); err != nil {
+		return reconcile.Result{}, err
+	}
+	next, after := r.due(claim, s, runtime)
+	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) || next.Due() {
 		return reconcile.Result{RequeueAfter: atOnce}, nil
 	}
-	return reconcile.Result{RequeueAfter: setup.Soonest(leaseEnds, expires)}, nil
+	return reconcile.Result{RequeueAfter: after}, nil
 }
 
 func runtimeOf(claim *v1alpha1.SandboxClaim) types.NamespacedName {
@@ -106,12 +114,12 @@ func runtimeOf(claim *v1alpha1.SandboxClaim) types.NamespacedName {
 }
 
 // sandboxOf reads the Sandbox that the claim is bound to. It returns nil if there is none: controller/places then writes the claim's status.
-func (r *Reconciler) sandboxOf(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbox, error) {
+func sandboxOf(ctx context.Context, from client.Reader, claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbox, error) {
 	if claim.Status.SandboxName == "" {
 		return nil, nil
 	}
 	s := &v1alpha1.Sandbox{}
-	err := r.Own.Get(ctx, client.ObjectKey{Namespace: claim.Namespace, Name: claim.Status.SandboxName}, s, client.UnsafeDisableDeepCopy)
+	err := from.Get(ctx, client.ObjectKey{Namespace: claim.Namespace, Name: claim.Status.SandboxName}, s, client.UnsafeDisableDeepCopy)
 	if apierrors.IsNotFound(err) || err == nil && (!s.IsFor(claim) || lifecycle.OnlyFilesLeft(s)) {
 		return nil, nil
 	}
@@ -121,11 +129,14 @@ func (r *Reconciler) sandboxOf(ctx context.Context, claim *v1alpha1.SandboxClaim
 	return s, nil
 }
 
-// follow copies the Sandbox's status to the claim's, or marks the claim Failed if it has waited for too long.
+// follow copies the Sandbox's status to the claim's, or marks the claim as Failed or suspended if that is due.
 func (r *Reconciler) follow(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, expiry lifecycle.Expiry) {
 	now := metav1.MicroTime{Time: r.Clock.Now()}
 	switch {
 	case lifecycle.Terminal(claim.Status.Phase):
+	case expiry.Suspend != nil:
+		lifecycle.SetStatus(claim, *expiry.Suspend, now)
+	case !lifecycle.Follows(claim, s):
 	case s != nil:
 		lifecycle.CopyIsolation(claim, s)
 		lifecycle.SetStatus(claim, expiry.Instead(claim.Status.Phase, lifecycle.Follow(s)), now)
@@ -140,7 +151,7 @@ func (r *Reconciler) finalize(ctx context.Context, claim *v1alpha1.SandboxClaim)
 	if !orphan && !controllerutil.ContainsFinalizer(claim, v1alpha1.FinalizerForeground) {
 		return nil
 	}
-	s, err := r.sandboxOf(ctx, claim)
+	s, err := sandboxOf(ctx, r.Own, claim)
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func Add(to setup.Clusters) error {
 
 // waitedForFirst makes a new leader begin with the claims that an acquire may wait for.
 func waitedForFirst(claim *v1alpha1.SandboxClaim, listed bool) int {
-	settled := claim.Status.Phase == v1alpha1.PhaseBound || lifecycle.Terminal(claim.Status.Phase)
+	settled := claim.Status.Phase == v1alpha1.PhaseBound || lifecycle.Asleep(claim) || lifecycle.Terminal(claim.Status.Phase)
 	if listed && settled && claim.DeletionTimestamp == nil {
 		return setup.LowPriority
 	}
@@ -46,7 +46,7 @@ func waitedForFirst(claim *v1alpha1.SandboxClaim, listed bool) int {
 }
 
 func boundClaim(_ context.Context, s *v1alpha1.Sandbox) []reconcile.Request {
-	if s.Spec.ClaimRef == nil {
+	if s.Spec.ClaimRef == nil || s.Spec.Agent != nil {
 		return nil
 	}
 	return setup.Named(s.Namespace, s.Spec.ClaimRef.Name)

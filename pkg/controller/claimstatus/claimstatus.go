@@ -75,6 +75,9 @@ func recordPhase(to setup.Events, before, claim *v1alpha1.SandboxClaim, runtime 
 			Note: fmt.Sprintf("claim %s failed: %s", claim.Name, is.Message),
 		})
 	case v1alpha1.PhasePending:
+		if lifecycle.Asleep(claim) {
+			break
+		}
 		if before.Status.Phase != v1alpha1.PhaseBound && !needsAction.Has(is.Reason) {
 			return
 		}

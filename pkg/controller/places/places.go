@@ -39,7 +39,7 @@ const writers = 16
 // Reconciler reconciles AgentRuntimes.
 type Reconciler struct {
 	setup.Clusters
-	cacheSync cacheSync
+	cacheSync setup.CacheSync
 	arrivals  arrivals
 	targets   targets
 }
@@ -50,7 +50,7 @@ var _ reconcile.Reconciler = &Reconciler{}
 type pass struct {
 	lifecycle.Decision
 	runtime *omniav1alpha1.AgentRuntime // nil if there is none
-	surplus []*v1alpha1.SandboxClaim    // Failed claims to delete
+	surplus []*v1alpha1.SandboxClaim    // Failed and sleeping claims to delete
 	// requeueAfter is the delay of a requeue for a pool; zero if there is no need.
 	requeueAfter time.Duration
 	// waited says that a claim waited for a place already before this reconcile.
@@ -63,13 +63,18 @@ type pass struct {
 
 // Reconcile reconciles the claims of one AgentRuntime.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	if err := r.cacheSync.wait(ctx, r.Own); err != nil {
+	if err := r.cacheSync.Wait(ctx, r.Own, &v1alpha1.Sandbox{}); err != nil {
 		return reconcile.Result{}, err
 	}
 	p, err := r.decide(ctx, request.NamespacedName)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
+	return r.carryOut(ctx, p)
+}
+
+// carryOut writes what was decided.
+func (r *Reconciler) carryOut(ctx context.Context, p *pass) (reconcile.Result, error) {
 	var group errgroup.Group
 	group.SetLimit(writers)
 	errs := make([]error, len(p.Placements)+len(p.Pools))
@@ -80,7 +85,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		})
 	}
 	for _, claim := range p.surplus {
-		group.Go(func() error { return r.deleteFailed(ctx, claim) })
+		group.Go(func() error { return r.deleteSurplus(ctx, p, claim) })
 	}
 	for _, s := range p.Delete {
 		group.Go(func() error { return r.deleteFree(ctx, p, s) })
@@ -95,7 +100,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, err
 	}
 	if p.unfinished.Load() {
-		return reconcile.Result{RequeueAfter: cachePoll}, nil
+		return reconcile.Result{RequeueAfter: setup.CachePoll}, nil
 	}
 	for i := range p.Pools {
 		p.requeueAfter = setup.Soonest(p.requeueAfter, p.Pools[i].Recheck)
@@ -141,7 +146,7 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, setup.Pointers(sandboxes.Items)); err != nil {
 		return nil, err
 	}
-	p := &pass{runtime: runtime, surplus: places.Surplus(), waited: slices.ContainsFunc(places.Claims, lifecycle.WaitsForPlace)}
+	p := &pass{runtime: runtime, surplus: append(places.Surplus(), places.SurplusAsleep()...), waited: slices.ContainsFunc(places.Claims, lifecycle.WaitsForPlace)}
 	if places.Pools, p.requeueAfter, err = r.pools(ctx, key, runtime, places.Claims, needed.class); err != nil {
 		return nil, err
 	}
@@ -189,16 +194,21 @@ func (r *Reconciler) runtime(ctx context.Context, key types.NamespacedName) (*om
 	return runtime, err
 }
 
-// deleteFailed deletes a Failed claim, unless it has changed since it was read.
-func (r *Reconciler) deleteFailed(ctx context.Context, claim *v1alpha1.SandboxClaim) error {
+// deleteSurplus deletes a Failed or sleeping claim, unless it has changed since it was read.
+func (r *Reconciler) deleteSurplus(ctx context.Context, p *pass, claim *v1alpha1.SandboxClaim) error {
 	err := r.Own.Delete(ctx, claim.DeepCopy(), setup.AsRead(claim))
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
 		return nil
 	case err != nil:
-		return fmt.Errorf("deleting Failed claim %s/%s, of which its runtime has too many: %w", claim.Namespace, claim.Name, err)
+		return fmt.Errorf("deleting %s claim %s/%s, of which its runtime has too many: %w", claim.Status.Phase, claim.Namespace, claim.Name, err)
 	}
-	metrics.Ended.WithLabelValues(string(lifecycle.ExpiredFailed)).Inc()
+	cause := lifecycle.ExpiredFailed
+	if lifecycle.Asleep(claim) {
+		cause = lifecycle.ExpiredAsleep
+		r.recordSurplusAsleep(p, claim)
+	}
+	metrics.Ended.WithLabelValues(string(cause)).Inc()
 	return nil
 }
 
@@ -212,7 +222,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 	case decided.Create != nil:
 		decided.Sandbox, err = r.createFor(ctx, claim, decided.Create)
 		switch {
-		case refused(err): // by an admission policy or webhook, or because the namespace is terminating
+		case setup.Refused(err): // by an admission policy or webhook, or because the namespace is terminating
 			decided.Verdict = lifecycle.NotCreated(err)
 		case err != nil:
 			return err
@@ -233,6 +243,8 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 	switch {
 	case !written:
 		p.unfinished.Store(true)
+	case decided.Wake:
+		return r.wake(ctx, p, decided.Sandbox)
 	case lifecycle.WaitsForPlace(claim) && !p.waited:
 		p.firstWaiter.Do(func() {
 			r.Events.Tell(setup.Event{
@@ -253,7 +265,7 @@ func (r *Reconciler) bind(ctx context.Context, free *v1alpha1.Sandbox, claim *v1
 		return false, nil
 	}
 	if err != nil {
-		r.cacheSync.reset() // it may be bound all the same
+		r.cacheSync.Reset() // it may be bound all the same
 		return false, fmt.Errorf("binding Sandbox %s/%s to claim %s: %w", s.Namespace, s.Name, claim.Name, err)
 	}
 	return true, nil
@@ -269,32 +281,17 @@ func (r *Reconciler) createFor(ctx context.Context, claim *v1alpha1.SandboxClaim
 	if lifecycle.HasOwnDirectory(spec) {
 		id += types.UID(claim.Status.SandboxName) // a Sandbox that it has lost keeps its name until its directory is removed
 	}
-	s := newSandbox(claim.Namespace, id, spec)
+	s := hostobjects.NewSandbox(claim.Namespace, id, spec)
 	s.Spec.ClaimRef = claimRef(claim)
 	if traceparent := setup.Traceparent(claim); traceparent != "" {
 		s.Annotations = map[string]string{v1alpha1.AnnotationTraceparent: traceparent}
 	}
-	if err := r.create(ctx, s); refused(err) {
+	if err := r.create(ctx, s); setup.Refused(err) {
 		return nil, err
 	} else if err != nil {
 		return nil, fmt.Errorf("creating the Sandbox of claim %s/%s: %w", claim.Namespace, claim.Name, err)
 	}
 	return s, nil
-}
-
-// newSandbox builds a Sandbox, whose name is derived from a UID.
-func newSandbox(namespace string, uid types.UID, spec *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
-	runtime := spec.AgentRuntimeRef.Name
-	s := &v1alpha1.Sandbox{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: namespace, Name: hostobjects.Name(runtime, uid), Labels: map[string]string{v1alpha1.LabelAgentRuntime: runtime},
-		},
-		Spec: *spec.DeepCopy(), // the response is decoded into it, and other goroutines use the same class
-	}
-	if lifecycle.HasOwnDirectory(spec) {
-		s.Finalizers = []string{v1alpha1.FinalizerFiles}
-	}
-	return s
 }
 
 func (r *Reconciler) create(ctx context.Context, s *v1alpha1.Sandbox) error {
@@ -303,14 +300,9 @@ func (r *Reconciler) create(ctx context.Context, s *v1alpha1.Sandbox) error {
 		klog.FromContext(ctx).V(2).Info("Created a Sandbox", "sandbox", klog.KObj(s), "pool", s.Spec.PoolName)
 		return nil
 	}
-	if !refused(err) {
+	if !setup.Refused(err) {
 		// The Sandbox may exist all the same, created by this request or by an earlier leader. The next reconcile must see it.
-		r.cacheSync.reset()
+		r.cacheSync.Reset()
 	}
 	return err
-}
-
-// refused says whether the error means that the API server has not created the object.
-func refused(err error) bool {
-	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 }

@@ -119,7 +119,7 @@ func TestPass_TheStatusWasNotWritten_TheNextGivesTheClaimTheSameSandbox(t *testi
 			w.Before[writeClaim] = func(client.Object) {
 				setuptest.Update(w.World, "a", &v1alpha1.SandboxClaim{}, func(c *v1alpha1.SandboxClaim) { c.Status.Wait = &v1alpha1.WaitLease{DurationSeconds: 35} })
 			}
-		}, cachePoll, nil},
+		}, setup.CachePoll, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, setuptest.Claim("a"))
@@ -243,7 +243,7 @@ func TestPass_AReadFails_NothingIsWritten(t *testing.T) {
 	}{
 		"get AgentRuntime":        {&apimeta.NoKindMatchError{}, "apply manifests/omnia-crds"},
 		"get ClusterSandboxClass": {assert.AnError, "reading ClusterSandboxClass shell"},
-		"read SandboxList":        {assert.AnError, "listing the Sandboxes that exist"},
+		"read SandboxList":        {assert.AnError, "listing each Sandbox that exists"},
 	} {
 		t.Run(call, func(t *testing.T) {
 			w := newWorld(t, setuptest.Claim("a"))

@@ -21,6 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -71,10 +72,10 @@ func (r *Reconciler) applyPool(ctx context.Context, p *pass, plan *lifecycle.Poo
 			p.unfinished.Store(true)
 			break
 		}
-		s := newSandbox(plan.Object.Namespace, uuid.NewUUID(), plan.Wanted)
+		s := hostobjects.NewSandbox(plan.Object.Namespace, uuid.NewUUID(), plan.Wanted)
 		s.Spec.PoolName = plan.Object.Name
 		err := r.create(ctx, s)
-		if refused(err) {
+		if setup.Refused(err) {
 			plan.NotCreated(err)
 			break
 		}
@@ -103,7 +104,8 @@ func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbo
 // needsPerson are the reasons of a pool that a person may have to resolve.
 var needsPerson = sets.New(v1alpha1.ReasonBackOff, v1alpha1.ReasonAgentRuntimeNotFound, v1alpha1.ReasonSandboxesDisabled, v1alpha1.ReasonUnknownSandbox,
 	v1alpha1.ReasonClassNotFound, v1alpha1.ReasonNotPoolable, v1alpha1.ReasonPoolExists, v1alpha1.ReasonPodRefused,
-	v1alpha1.ReasonWaitingForStorage, v1alpha1.ReasonNoWorkspaceStorage)
+	v1alpha1.ReasonWaitingForStorage, v1alpha1.ReasonNoWorkspaceStorage, v1alpha1.ReasonAgentNotFound, v1alpha1.ReasonTierNotFound,
+	v1alpha1.ReasonSovereigntyViolation, v1alpha1.ReasonTemplateNotBootstrapCapable, v1alpha1.ReasonAttestationFailed)
 
 // writePool writes the pool's status if it changed, and records an Event when the pool begins to need a person.
 func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *lifecycle.PoolPlan) error {

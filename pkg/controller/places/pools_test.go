@@ -21,6 +21,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 )
 
@@ -128,7 +129,7 @@ func TestPool_ALargeOne_IsFilledInBatches(t *testing.T) {
 	require.NoError(t, err)
 	assert.Len(t, w.sandboxes(), 1+createBatch)
 	assert.EqualValues(t, 1+createBatch, w.pool().Status.Replicas)
-	assert.Equal(t, cachePoll, after)
+	assert.Equal(t, setup.CachePoll, after)
 }
 
 func TestPool_WaitingClaim_GetsAFreeSandbox(t *testing.T) {
@@ -181,7 +182,7 @@ func TestPool_TheFreeSandboxWasTaken_TheClaimIsDecidedOnAgain(t *testing.T) {
 	w.Fails[patchSandbox] = apierrors.NewConflict(schema.GroupResource{}, "", errors.New("it has changed"))
 	_, after, err := w.pass()
 	require.NoError(t, err)
-	assert.Equal(t, cachePoll, after)
+	assert.Equal(t, setup.CachePoll, after)
 	assert.Empty(t, w.status("a").SandboxName)
 }
 

@@ -2,6 +2,7 @@ package places
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -49,7 +50,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(setup.WatchCRD(to.Host.Cache, &omniav1alpha1.Workspace{}, r.ofWorkspace, specChanged[*omniav1alpha1.Workspace]())).
 		WatchesRawSource(setup.Watch(to.Host.Cache, &corev1.PersistentVolumeClaim{}, r.onVolume, nil)).
 		Complete(r)
-	if err != nil {
+	if err := errors.Join(err, r.addAgentPools()); err != nil {
 		return fmt.Errorf("building the controller of places: %w", err)
 	}
 	return to.Manager.Add(gauges.CountedBy(r.collect))
@@ -66,19 +67,20 @@ func runtimeOfSandbox(_ context.Context, s *v1alpha1.Sandbox) []reconcile.Reques
 
 // waitingFirst makes a new leader begin with the runtimes that have claims without a Sandbox.
 func waitingFirst(claim *v1alpha1.SandboxClaim, listed bool) int {
-	if listed && lifecycle.Admitted(claim) {
+	if listed && lifecycle.Admitted(claim) && !lifecycle.WaitsToWake(claim) {
 		return setup.LowPriority
 	}
 	return setup.NormalPriority
 }
 
-// competes passes a claim if it is new, has ended, was replaced by another of its name, or if somebody has removed the Sandbox's name from its
+// competes passes a claim if it is new, has ended, sleeps or wakes, was replaced by another of its name, or if somebody has removed the Sandbox's name from its
 // status.
 func competes() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 	live := func(c *v1alpha1.SandboxClaim) bool { return lifecycle.Live(c.Status.Phase, c.DeletionTimestamp != nil) }
 	return predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool {
-			return live(e.ObjectOld) != live(e.ObjectNew) || e.ObjectOld.UID != e.ObjectNew.UID || lifecycle.Admitted(e.ObjectOld) && !lifecycle.Admitted(e.ObjectNew)
+			return live(e.ObjectOld) != live(e.ObjectNew) || e.ObjectOld.UID != e.ObjectNew.UID || lifecycle.Admitted(e.ObjectOld) && !lifecycle.Admitted(e.ObjectNew) ||
+				lifecycle.Asleep(e.ObjectOld) != lifecycle.Asleep(e.ObjectNew) || lifecycle.Resuming(e.ObjectNew)
 		},
 	}
 }
@@ -92,7 +94,7 @@ func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 		},
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
 			before, after := e.ObjectOld, e.ObjectNew
-			if before.UID != after.UID || lifecycle.OnlyFilesLeft(before) != lifecycle.OnlyFilesLeft(after) {
+			if before.UID != after.UID || lifecycle.OnlyFilesLeft(before) != lifecycle.OnlyFilesLeft(after) || after.AtRest() {
 				return true
 			}
 			return lifecycle.IsFree(before) && (!lifecycle.IsFree(after) || before.Status.Phase != after.Status.Phase ||

@@ -50,7 +50,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	if err := r.Own.List(ctx, &users, client.InNamespace(key.Namespace), client.MatchingFields{setup.ByProxy: key.Name}, client.UnsafeDisableDeepCopy); err != nil {
 		return reconcile.Result{}, fmt.Errorf("listing the Sandboxes of egress proxy %s: %w", key, err)
 	}
-	live := slices.DeleteFunc(setup.Pointers(users.Items), func(s *v1alpha1.Sandbox) bool { return s.DeletionTimestamp != nil })
+	live := slices.DeleteFunc(setup.Pointers(users.Items), func(s *v1alpha1.Sandbox) bool { return s.DeletionTimestamp != nil || s.AtRest() })
 	if len(live) == 0 {
 		r.failures.Delete(key)
 		r.takenSince.Delete(key)

@@ -140,3 +140,14 @@ func TestProxy_WithoutSandboxes_IsDeleted(t *testing.T) {
 		})
 	}
 }
+
+func TestProxy_ItsOnlySandboxSleeps_GoesUntilThatWakes(t *testing.T) {
+	w := newWorld(t)
+	w.look()
+	setuptest.Update(w.World, w.box.Name, &v1alpha1.Sandbox{}, setuptest.Rest)
+	w.look()
+	w.Now.Step(linger)
+	assert.Contains(t, w.look(), "delete Deployment")
+	setuptest.Update(w.World, w.box.Name, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) { s.Spec.OperatingMode = v1alpha1.OperatingRunning })
+	assert.Equal(t, creates, w.look())
+}

@@ -50,7 +50,7 @@ func proxyOfSandbox(_ context.Context, s *v1alpha1.Sandbox) []reconcile.Request 
 
 func beginsOrEnds() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	return predicate.TypedFuncs[*v1alpha1.Sandbox]{UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
-		return e.ObjectOld.UID != e.ObjectNew.UID || e.ObjectNew.DeletionTimestamp != nil
+		return e.ObjectOld.UID != e.ObjectNew.UID || e.ObjectNew.DeletionTimestamp != nil || e.ObjectOld.AtRest() != e.ObjectNew.AtRest()
 	}}
 }
 

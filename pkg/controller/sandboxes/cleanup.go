@@ -1,6 +1,7 @@
 package sandboxes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,40 +29,68 @@ import (
 // A Sandbox is deleted with its claim (spec/sandboxclaim.md, "deleting the claim removes them"). Its finalizer keeps it until its objects are
 // deleted. The NetworkPolicy is deleted last, so that the pod's processes stay isolated until they have ended.
 
-// claimEnded deletes the Sandbox if its claim has failed or no longer exists, and says whether it did. If not, it returns the claim, which is nil if the
-// Sandbox needs none.
-func (r *Reconciler) claimEnded(ctx context.Context, s *v1alpha1.Sandbox) (*v1alpha1.SandboxClaim, bool, error) {
-	if s.Spec.ClaimRef == nil || s.Annotations[v1alpha1.AnnotationKeep] != "" {
-		return nil, false, nil
+// claimEnded deletes the Sandbox if its claim or its session no longer needs it, and says whether it did.
+func (r *Reconciler) claimEnded(ctx context.Context, w *work) (bool, error) {
+	s := w.sandbox
+	if s.Spec.ClaimRef == nil || s.Annotations[v1alpha1.AnnotationKeep] != "" && s.Spec.Agent == nil {
+		return false, nil
 	}
-	claim, err := claimOf(ctx, r.Own, s)
-	if err == nil && claim == nil { // the cache may lag behind
-		claim, err = claimOf(ctx, r.Own.Live, s)
-		if err == nil && claim == nil {
+	owner, err := claimOf(ctx, r.Own, s)
+	if err == nil && owner == nil { // the cache may lag behind
+		owner, err = claimOf(ctx, r.Own.Live, s)
+		if err == nil && owner == nil {
 			err = r.Confirm(ctx)
 		}
 	}
 	if err != nil {
-		return nil, false, fmt.Errorf("looking for the claim of Sandbox %s/%s: %w", s.Namespace, s.Name, err)
+		return false, fmt.Errorf("looking for the claim of Sandbox %s/%s: %w", s.Namespace, s.Name, err)
 	}
-	if claim != nil && needsSandbox(claim) {
-		return claim, false, nil
+	if w.isNeededBy(owner) {
+		return false, nil
+	}
+	if s.Spec.Agent != nil { // somebody may have removed its session's finalizer
+		if err := r.DeleteSecrets(ctx, s.Namespace, hostobjects.TokenSecretName(s.Name), hostobjects.InputSecretName(s.Name)); err != nil {
+			return false, err
+		}
 	}
 	err = r.Own.Delete(ctx, s, client.Preconditions{UID: ptr.To(s.UID)})
 	if client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
-		return nil, false, fmt.Errorf("deleting Sandbox %s/%s, whose claim has ended: %w", s.Namespace, s.Name, err)
+		return false, fmt.Errorf("deleting Sandbox %s/%s, whose claim has ended: %w", s.Namespace, s.Name, err)
 	}
-	return nil, true, nil
+	return true, nil
 }
 
-// claimOf reads the claim that a Sandbox is bound to. It returns nil if that claim no longer exists, even if there is another of its name.
-func claimOf(ctx context.Context, by client.Reader, s *v1alpha1.Sandbox) (*v1alpha1.SandboxClaim, error) {
-	claim := &v1alpha1.SandboxClaim{}
-	err := by.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Spec.ClaimRef.Name}, claim, client.UnsafeDisableDeepCopy)
-	if err != nil || !s.IsFor(claim) {
+// isNeededBy says whether a claim or a session needs the Sandbox, and notes since when it has it.
+func (w *work) isNeededBy(owner client.Object) bool {
+	s := w.sandbox
+	switch owner := owner.(type) {
+	case *v1alpha1.SandboxClaim:
+		w.boundAt = ptr.Deref(owner.Status.BoundAt, metav1.MicroTime{}).Time
+		if (s.Spec.PoolName != "" || lifecycle.Admitted(owner)) && owner.Status.SandboxName != s.Name {
+			w.requeueAfter = setup.Recheck // if the claim ends before it names this Sandbox, no event leads here
+		}
+		return needsSandbox(owner)
+	case *v1alpha1.AgentSession: // its controller deletes the one that it names. Another comes from a late write of an earlier leader
+		w.boundAt = ptr.Deref(owner.Status.StartedAt, metav1.MicroTime{}).Time
+		if owner.Status.SandboxName == "" {
+			w.requeueAfter = setup.Recheck
+		}
+		return cmp.Or(owner.Status.SandboxName, s.Name) == s.Name
+	}
+	return false
+}
+
+// claimOf reads the claim or the session that a Sandbox is bound to. It returns nil if that no longer exists, even if there is another of its name.
+func claimOf(ctx context.Context, by client.Reader, s *v1alpha1.Sandbox) (client.Object, error) {
+	var owner client.Object = &v1alpha1.SandboxClaim{}
+	if s.Spec.ClaimRef.Kind == v1alpha1.AgentSessionKind {
+		owner = &v1alpha1.AgentSession{}
+	}
+	err := by.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Spec.ClaimRef.Name}, owner, client.UnsafeDisableDeepCopy)
+	if err != nil || !s.IsFor(owner) {
 		return nil, client.IgnoreNotFound(err)
 	}
-	return claim, nil
+	return owner, nil
 }
 
 // needsSandbox says whether a claim still needs its Sandbox. A claim that is deleted with propagationPolicy Orphan does, until its controller
@@ -216,9 +245,9 @@ func (r *Reconciler) removeLeftovers(ctx context.Context, key types.NamespacedNa
 }
 
 // deleteObject deletes exactly the object that was read, and not another of its name.
-func (r *Reconciler) deleteObject(ctx context.Context, object client.Object) error {
+func (r *Reconciler) deleteObject(ctx context.Context, object client.Object, options ...client.DeleteOption) error {
 	object = object.DeepCopyObject().(client.Object) // it may belong to the cache
-	options := []client.DeleteOption{client.Preconditions{UID: ptr.To(object.GetUID())}, client.PropagationPolicy(metav1.DeletePropagationBackground)}
+	options = append(options, client.Preconditions{UID: ptr.To(object.GetUID())}, client.PropagationPolicy(metav1.DeletePropagationBackground))
 	if object.GetLabels()[v1alpha1.LabelSandboxUID] == "" { // the cache lacks it, so the next read would wait forever for the event of its deletion
 		options = append(options, client.DisableReadYourWritesConsistency)
 	}

@@ -23,6 +23,8 @@ import (
 type egress struct {
 	rules  []networkingv1.NetworkPolicyEgressRule
 	faults []lifecycle.EgressFault
+	// services are those that the class allows, as far as they exist.
+	services map[types.NamespacedName]*corev1.Service
 	// serviceIPs are the addresses of these Services.
 	serviceIPs []string
 	// requeueAfter is the delay after which a fault must be checked again, because no event reports its end; zero if there is none.
@@ -33,7 +35,7 @@ type egress struct {
 // written: otherwise a cache that lags behind would revert the policy to an earlier state of a Service.
 func (r *Reconciler) egressOf(ctx context.Context, by client.Reader, s *v1alpha1.Sandbox) (*egress, error) {
 	services := map[types.NamespacedName]*corev1.Service{}
-	out := &egress{}
+	out := &egress{services: services}
 	for _, key := range hostobjects.AllowedServices(s) {
 		service := &corev1.Service{}
 		err := by.Get(ctx, key, service)
@@ -58,6 +60,9 @@ func (r *Reconciler) egressOf(ctx context.Context, by client.Reader, s *v1alpha1
 		}
 	}
 	rules, faults := hostobjects.Egress(s, services, r.Network.Resolver)
+	if s.Spec.Agent != nil {
+		rules = append(rules, hostobjects.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs))
+	}
 	out.rules, out.faults = rules, append(faults, out.faults...)
 	return out, nil
 }

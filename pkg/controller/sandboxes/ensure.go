@@ -143,7 +143,7 @@ func (r *Reconciler) create(ctx context.Context, w *work, p *part) (bool, lifecy
 	if created {
 		// The response was decoded into built.
 		p.live = p.built
-		if w.sandbox.Status.ReadyAt != nil && p.kind != "EndpointSlice" { // it existed before
+		if w.sandbox.Status.ReadyAt != nil && p.kind != "EndpointSlice" && !w.resumes { // it existed before
 			r.recordRepaired(w.sandbox, p.kind, p.live, "had been deleted and was created again")
 		}
 	}

@@ -30,7 +30,7 @@ func (r *Reconciler) ensurePod(ctx context.Context, w *work) (_ *corev1.Pod, _ l
 		return nil, lifecycle.Obstacle{}, fmt.Errorf("reading the sandbox's pod: %w", err)
 	case pod != nil:
 		return r.checkPod(ctx, w, pod)
-	case w.sandbox.Status.Phase == v1alpha1.SandboxReady: // there was one
+	case hadPod(w.sandbox):
 		return r.replacePod(ctx, w, nil)
 	case r.inBackoff(w):
 		return nil, lifecycle.Obstacle{}, nil
@@ -42,17 +42,21 @@ func (r *Reconciler) ensurePod(ctx context.Context, w *work) (_ *corev1.Pod, _ l
 func (r *Reconciler) findPod(ctx context.Context, s *v1alpha1.Sandbox) (*corev1.Pod, error) {
 	pod := &corev1.Pod{}
 	err := r.Host.Get(ctx, podKey(s), pod)
-	if apierrors.IsNotFound(err) && s.Status.Phase == v1alpha1.SandboxReady {
+	if apierrors.IsNotFound(err) && hadPod(s) {
 		// The cache may lag behind. Or the pod has lost the label that the cache and the NetworkPolicy select, and still runs.
 		err = r.Host.Live.Get(ctx, podKey(s), pod)
 		if err == nil && hostobjects.OwnerOf(s, pod) != hostobjects.Own {
 			return nil, nil // another pod has taken the name of the lost one
 		}
 	}
-	if err != nil {
+	if err != nil || s.Status.PodUID != "" && s.Status.PodUID != pod.UID {
 		return nil, client.IgnoreNotFound(err)
 	}
 	return pod, nil
+}
+
+func hadPod(s *v1alpha1.Sandbox) bool {
+	return s.Status.Phase == v1alpha1.SandboxReady || s.Status.PodUID != ""
 }
 
 func podKey(s *v1alpha1.Sandbox) client.ObjectKey {
@@ -65,6 +69,9 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 		return nil, lifecycle.Obstacle{}, err
 	}
 	if obstacle, err := r.connect(ctx, w, pod); err != nil || obstacle.Exists() {
+		return nil, obstacle, err
+	}
+	if obstacle, err := r.introduce(ctx, w, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
 	}
 	if r.hasUserNamespace(ctx, w.sandbox) {
@@ -128,6 +135,9 @@ func (r *Reconciler) replacePod(ctx context.Context, w *work, lost *corev1.Pod) 
 		obstacle, err := r.endFree(ctx, s, lost)
 		return nil, obstacle, err
 	}
+	if ended, err := r.endRun(ctx, s, lost); ended {
+		return nil, lifecycle.Obstacle{}, err
+	}
 	if err := r.deleteSlices(ctx, s); err != nil { // the Service must not send requests to the lost pod
 		return nil, lifecycle.Obstacle{}, err
 	}
@@ -146,7 +156,7 @@ func (r *Reconciler) replacePod(ctx context.Context, w *work, lost *corev1.Pod) 
 		}
 	}
 	klog.FromContext(ctx).Info("Replacing a pod that was lost", "sandbox", klog.KObj(s), "pod", s.Status.PodName)
-	s.Status.PodName, s.Status.NodeName = hostobjects.NextPodName(s), ""
+	s.Status.PodName, s.Status.PodUID, s.Status.NodeName = hostobjects.NextPodName(s), "", ""
 	r.report(w, lifecycle.Assess(lifecycle.Observed{}))
 	if err := r.write(ctx, w); err != nil {
 		return nil, lifecycle.Obstacle{}, err
@@ -190,6 +200,9 @@ func (r *Reconciler) restoreOwners(ctx context.Context, w *work, built, pod *cor
 // route ensures the EndpointSlice that connects the Sandbox's Service to its pod, and says whether the Service reaches the pod. The slice is
 // created once the pod is ready.
 func (r *Reconciler) route(ctx context.Context, w *work, pod *corev1.Pod) (bool, lifecycle.Obstacle, error) {
+	if w.sandbox.Spec.Agent != nil {
+		return hostobjects.PodReady(pod), lifecycle.Obstacle{}, nil
+	}
 	slice := hostobjects.EndpointSlice(w.sandbox, w.clusterIP, pod)
 	if slice == nil {
 		return false, lifecycle.Obstacle{}, nil

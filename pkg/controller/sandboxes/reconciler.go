@@ -16,6 +16,7 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	expiring "k8s.io/apimachinery/pkg/util/cache"
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	"k8s.io/client-go/util/flowcontrol"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -42,6 +43,8 @@ type Reconciler struct {
 	replacements *flowcontrol.Backoff
 	// hostNetworked remembers for hostNetworkTTL which allowed Services have pods with hostNetwork.
 	hostNetworked *expiring.Expiring
+	// lastStates has the pods of agents as they were when they went, by UID.
+	lastStates *expiring.Expiring
 	// nodes remembers for nodesTTL which nodes support user namespaces.
 	nodes knownNodes
 }
@@ -55,6 +58,8 @@ type work struct {
 	egress          *egress
 	// boundAt is when the Sandbox's claim was first Bound; zero if it never was.
 	boundAt time.Time
+	// resumes says that the Sandbox was suspended, so that it lacks its NetworkPolicy.
+	resumes bool
 	// clusterIP is the address of the Sandbox's Service; empty until there is one.
 	clusterIP string
 	// requeueAfter is the delay of a requeue for a change that no event reports; zero if there is none.
@@ -73,39 +78,49 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	case s.DeletionTimestamp != nil:
 		return r.remove(ctx, s)
 	}
-	claim, ended, err := r.claimEnded(ctx, s)
-	if err != nil || ended {
+	w := &work{sandbox: s, before: s.DeepCopy()}
+	if ended, err := r.claimEnded(ctx, w); err != nil || ended {
 		return reconcile.Result{}, err
 	}
-	if s.Status.Phase == v1alpha1.SandboxFailed {
-		return reconcile.Result{}, nil // it is deleted once its claim is Failed too, or by its pool
-	}
-	ctx, span := r.JoinSandbox(ctx, s, spans.ReconcileSandbox)
-	w := &work{sandbox: s, before: s.DeepCopy()}
-	if claim != nil && claim.Status.BoundAt != nil {
-		w.boundAt = claim.Status.BoundAt.Time
-	}
-	if claim != nil && (s.Spec.PoolName != "" || lifecycle.Admitted(claim)) && claim.Status.SandboxName != s.Name {
-		w.requeueAfter = setup.Recheck // if the claim ends before it names this Sandbox, no event leads here
-	}
-	defer func() {
-		span.Stands(string(s.UID), string(s.Status.Phase), v1alpha1.ReadyCondition(s.Status.Conditions).Reason)
-		span.End(err)
-	}()
-	seen, err := r.advance(ctx, w)
-	if err == nil {
-		r.report(w, lifecycle.Assess(seen))
-		err = r.write(ctx, w)
+	switch {
+	case s.Suspends():
+		err = r.suspend(ctx, w)
+	case s.Status.Phase == v1alpha1.SandboxFailed, s.Status.Exit != nil:
+		return reconcile.Result{}, nil // it is deleted once its claim is Failed too, by its pool, or by its session
+	default:
+		err = r.keepRunning(ctx, w)
 	}
 	switch {
 	case errors.Is(err, errChanged):
 		return reconcile.Result{RequeueAfter: setup.Soon}, nil // usually the event of the change comes sooner
 	case err != nil:
 		return reconcile.Result{}, err
-	case seen.Obstacle.Exists(): // no event reports when it disappears
+	}
+	return reconcile.Result{RequeueAfter: w.requeueAfter}, nil
+}
+
+// keepRunning gives the Sandbox its objects, and writes its status.
+func (r *Reconciler) keepRunning(ctx context.Context, w *work) (err error) {
+	s := w.sandbox
+	if w.resumes = s.Status.Phase == v1alpha1.SandboxSuspended; w.resumes {
+		r.report(w, lifecycle.Assess(lifecycle.Observed{}))
+	}
+	ctx, span := r.JoinSandbox(ctx, s, spans.ReconcileSandbox)
+	defer func() {
+		span.Stands(string(s.UID), string(s.Status.Phase), v1alpha1.ReadyCondition(s.Status.Conditions).Reason)
+		span.End(utilerrors.FilterOut(err, func(err error) bool { return errors.Is(err, errChanged) }))
+	}()
+	seen, err := r.advance(ctx, w)
+	if err != nil {
+		return err
+	}
+	seen.Exit = s.Status.Exit
+	r.report(w, lifecycle.Assess(seen))
+	if seen.Obstacle.Exists() { // no event reports when it disappears
 		w.requeueAfter = setup.Soonest(w.requeueAfter, setup.Recheck)
 	}
-	return reconcile.Result{RequeueAfter: setup.Soonest(w.requeueAfter, w.egress.requeueAfter, lifecycle.Starting(s, r.Clock.Now()))}, nil
+	w.requeueAfter = setup.Soonest(w.requeueAfter, w.egress.requeueAfter, lifecycle.Starting(s, r.Clock.Now()))
+	return r.write(ctx, w)
 }
 
 // advance creates or repairs the Sandbox's objects, and returns what it observed. It stops at the first object that it cannot create or repair:
@@ -140,6 +155,9 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 
 // ensurePodAndService ensures both at the same time, because neither needs the other.
 func (r *Reconciler) ensurePodAndService(ctx context.Context, w *work, seen *lifecycle.Observed) (*corev1.Pod, error) {
+	if w.sandbox.Spec.Agent != nil { // it has no Service
+		return r.ensureRun(ctx, w, seen)
+	}
 	copied := &work{sandbox: w.sandbox.DeepCopy()} // ensurePod may write the status meanwhile
 	service := servicePart(copied.sandbox)
 	var ofService lifecycle.Obstacle

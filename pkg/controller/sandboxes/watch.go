@@ -49,7 +49,7 @@ const (
 // Add adds the controller to the manager.
 func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, enforcement func() canary.Enforcement) error {
 	r := &Reconciler{Clusters: to, proxies: egress, enforcement: enforcement, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
-		hostNetworked: expiring.NewExpiringWithClock(to.Clock)}
+		hostNetworked: expiring.NewExpiringWithClock(to.Clock), lastStates: expiring.NewExpiringWithClock(to.Clock)}
 	r.replacements.Clock = to.Clock
 	if err := addIndexes(ctx, to); err != nil {
 		return err
@@ -61,7 +61,8 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, enf
 	err := builder.ControllerManagedBy(to.Manager).Named("sandbox").WithOptions(to.Options(workers)).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, setup.Itself, notReadyFirst, notOwnStatus())).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.SandboxClaim{}, sandboxOfClaim, nil, claimEnds())).
-		WatchesRawSource(setup.Watch(host, &corev1.Pod{}, sandboxOf, podPriority, podStateChanged())).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentSession{}, sandboxOfSession, nil, sessionGoes())).
+		WatchesRawSource(setup.Watch(host, &corev1.Pod{}, sandboxOf, podPriority, r.rememberLastState(), podStateChanged())).
 		WatchesRawSource(setup.Watch(host, &discoveryv1.EndpointSlice{}, sandboxOf, nil, changed[*discoveryv1.EndpointSlice]())).
 		WatchesRawSource(setup.Watch(host, &corev1.Service{}, sandboxOf, nil, changed[*corev1.Service]())).
 		WatchesRawSource(setup.Watch(host, &corev1.Service{}, r.allowing, nil, targetsChanged())).
@@ -131,8 +132,23 @@ func sandboxOfClaim(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile
 	return setup.Named(claim.Namespace, hostobjects.Name(claim.RuntimeName(), claim.UID)) // its status may not have the name yet
 }
 
+func sandboxOfSession(_ context.Context, s *v1alpha1.AgentSession) []reconcile.Request {
+	return setup.Named(s.Namespace, s.Status.SandboxName)
+}
+
+// sessionGoes passes sessions that no longer exist.
+func sessionGoes() predicate.TypedPredicate[*v1alpha1.AgentSession] {
+	return predicate.TypedFuncs[*v1alpha1.AgentSession]{
+		CreateFunc: func(event.TypedCreateEvent[*v1alpha1.AgentSession]) bool { return false },
+		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.AgentSession]) bool { return e.ObjectOld.UID != e.ObjectNew.UID },
+	}
+}
+
 // notReadyFirst makes a new leader begin with the Sandboxes that an acquire may wait for. Nobody waits for a free one, so a pool that fills delays no claim.
 func notReadyFirst(s *v1alpha1.Sandbox, listed bool) int {
+	if s.Spec.TerminationGracePeriodSeconds != nil && !s.AtRest() { // its agent was revoked
+		return setup.HighPriority
+	}
 	if lifecycle.IsFree(s) || listed && s.Status.Phase == v1alpha1.SandboxReady && s.DeletionTimestamp == nil {
 		return setup.LowPriority
 	}

@@ -44,7 +44,7 @@ func newWorld(t *testing.T, change ...func(*v1alpha1.Sandbox)) *world {
 	w := &world{World: setuptest.New(t, claim, s), name: s.Name}
 	require.NoError(t, addIndexes(t.Context(), w.Clusters))
 	w.r = &Reconciler{Clusters: w.Clusters, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
-		hostNetworked: expiring.NewExpiringWithClock(w.Now)}
+		lastStates: expiring.NewExpiring(), hostNetworked: expiring.NewExpiringWithClock(w.Now)}
 	w.r.proxies, w.r.enforcement = &proxies.Reconciler{Clusters: w.Clusters}, func() canary.Enforcement { return canary.Unknown }
 	w.r.replacements.Clock = w.Now
 	return w

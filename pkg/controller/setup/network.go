@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -26,6 +27,8 @@ type Network struct {
 	// ServiceName is the server's Service, and PodPort the port at which the server serves its pod endpoint.
 	ServiceName string
 	PodPort     int32
+	// PodEndpointCIDRs are the addresses of servers that no NetworkPolicy can select by their pods.
+	PodEndpointCIDRs []netip.Prefix
 	// OnlyReport lets a sandbox start whose NetworkPolicy is not enforced.
 	OnlyReport bool
 	Await      lifecycle.AwaitMode

@@ -25,6 +25,9 @@ const ByRuntime = "runtime"
 func IndexByRuntime(ctx context.Context, own cache.Cache) error {
 	for _, object := range []client.Object{&v1alpha1.SandboxClaim{}, &v1alpha1.Sandbox{}, &v1alpha1.SandboxPool{}} {
 		err := own.IndexField(ctx, object, ByRuntime, func(o client.Object) []string {
+			if of, ok := o.(interface{ AgentName() string }); ok && of.AgentName() != "" {
+				return nil
+			}
 			return []string{o.(interface{ RuntimeName() string }).RuntimeName()}
 		})
 		if err != nil {
@@ -116,4 +119,9 @@ func (c Clusters) PodEvents(ctx context.Context, namespace string, pod client.Ma
 		klog.FromContext(ctx).Error(err, "Reading why a pod does not start", "namespace", namespace, "pod", pod)
 	}
 	return events.Items
+}
+
+// Refused says whether the error means that the API server has not created the object.
+func Refused(err error) bool {
+	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -45,7 +46,9 @@ type Clusters struct {
 	Manager manager.Manager
 	// Host is the cluster in which sandboxes run. Own is this server's own group.
 	Host, Own Cluster
-	Events    Events
+	// Uncached is the host cluster, for the kinds that the server may not watch, such as Secrets.
+	Uncached kubernetes.Interface
+	Events   Events
 	// Clock is the clock by which claims expire.
 	Clock clock.WithTicker
 	// NewQueue makes a controller's queue; nil makes controller-runtime's own.
@@ -61,6 +64,7 @@ type Clusters struct {
 	ServerNamespace, ToolsImage string
 	Workspaces                  Workspaces
 	Network                     Network
+	Sessions                    Sessions
 	// Keys gives the server's own keys.
 	Keys func() keys.Ring
 }

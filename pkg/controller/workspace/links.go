@@ -26,8 +26,9 @@ type links struct{ *pass }
 
 func (links) command() string { return task.CommandCheck }
 
+// isChecked leaves out a suspended Sandbox: prepare checks it when it wakes.
 func isChecked(s *v1alpha1.Sandbox) bool {
-	return lifecycle.EditsInPlace(s) && s.DeletionTimestamp == nil && s.Status.ReadyAt != nil && s.Status.Phase != v1alpha1.SandboxFailed
+	return lifecycle.EditsInPlace(s) && !s.Suspends() && s.DeletionTimestamp == nil && s.Status.ReadyAt != nil && s.Status.Phase != v1alpha1.SandboxFailed
 }
 
 // due is when a Sandbox is checked next. prepare has checked it when it started.

@@ -142,3 +142,10 @@ func TestPod_EndsWhileOthersWaitForRoom_TheNamespaceLetsThemGoFirst(t *testing.T
 	ended := w.ends(first, promoted).EndedAt
 	assert.Greater(t, w.ends(second, promoted).EndedAt.Sub(ended.Time), setup.Soon)
 }
+
+func TestLinks_ASuspendedSandbox_CostsNoPod(t *testing.T) {
+	w := newWorld(t)
+	w.sandbox("a", "project", "arena/a")
+	setuptest.Update(w.World, "a", &v1alpha1.Sandbox{}, setuptest.Rest)
+	assert.False(t, w.step(), "nothing is to be checked")
+}

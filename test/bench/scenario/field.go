@@ -36,6 +36,8 @@ const (
 
 	// These have a workspace, and the last one begins as a copy of the project.
 	workspaceOnFake, workspaceOnReal, withProject = "fake-workspace", "real-workspace", "project"
+	// This has a workspace and suspendIdle.
+	sleepsOnReal = "real-sleeps"
 	// These have the Connection tracker.
 	connectedOnFake, connectedOnReal = "fake-connected", "real-connected"
 
@@ -103,6 +105,7 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 		withTools:       framework.MakeClass(withTools).OnRealNodes().With(servesTools),
 		workspaceOnFake: framework.MakeClass(workspaceOnFake).OnFakeNodes().Workspace(),
 		workspaceOnReal: framework.MakeClass(workspaceOnReal).OnRealNodes().Workspace(),
+		sleepsOnReal:    framework.MakeClass(sleepsOnReal).OnRealNodes().SuspendIdle(),
 		connectedOnFake: framework.MakeClass(connectedOnFake).OnFakeNodes().With(framework.Requires("tracker")),
 		connectedOnReal: framework.MakeClass(connectedOnReal).OnRealNodes().With(framework.Requires("tracker")),
 	} {

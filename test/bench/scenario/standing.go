@@ -150,21 +150,28 @@ func (f *field) again(ctx context.Context, at *atSize) error {
 	return nil
 }
 
-// idle measures what the claims cost while nobody uses them, and what it costs to look at each without anything to do.
-func (f *field) idle(ctx context.Context, at *atSize, into *report.Section) error {
-	ours, err := f.ours()
+// heap reads the server's live heap after a collection, and its goroutines.
+func (b *Bench) heap(ctx context.Context) (heap int64, goroutines int, err error) {
+	ours, err := b.ours()
 	if err != nil {
-		return err
+		return 0, 0, err
 	}
 	if err := meter.CollectGarbage(ctx, ours); err != nil {
-		return err
+		return 0, 0, err
 	}
 	reading, err := meter.Read(ctx, meter.FromREST(ourServer, ours))
 	if err != nil {
+		return 0, 0, err
+	}
+	_, heap = reading.Memory()
+	return heap, reading.Goroutines(), nil
+}
+
+// idle measures what the claims cost while nobody uses them, and what it costs to look at each without anything to do.
+func (f *field) idle(ctx context.Context, at *atSize, into *report.Section) (err error) {
+	if at.heap, at.goroutines, err = f.heap(ctx); err != nil {
 		return err
 	}
-	_, at.heap = reading.Memory()
-	at.goroutines = reading.Goroutines()
 	idle, err := f.during(ctx, func() error { return pause(ctx, standingIdle) })
 	if err != nil {
 		return err

@@ -62,6 +62,7 @@ type timeline struct {
 	routed   bool                // its Service has a ready endpoint
 	freed    time.Time           // when its Sandbox was seen to be gone, and so its place to be free
 	claim    *v1alpha1.SandboxClaim
+	session  *v1alpha1.AgentSession
 	peer     map[string]any // the peer's claim or Sandbox
 	changed  chan struct{}  // closed at the next change
 }
@@ -143,13 +144,13 @@ func (t *timelines) see(event any, gone bool) {
 	s.changed, t.changed = make(chan struct{}), make(chan struct{})
 }
 
-// keyOf is the name of an object's sandbox: of its Sandbox, or the name that a bare one was given.
+// keyOf is the name of an object's sandbox: of its Sandbox, or the name that a bare one was given. An AgentSession has a timeline of its own.
 func keyOf(object client.Object) string {
 	switch o := object.(type) {
 	case *v1alpha1.SandboxClaim:
 		return hostobjects.Name(o.RuntimeName(), o.UID) // it gets a Sandbox of this name
-	case *v1alpha1.Sandbox:
-		return o.Name
+	case *v1alpha1.Sandbox, *v1alpha1.AgentSession:
+		return o.GetName()
 	case *unstructured.Unstructured:
 		return peerKey(o.GroupVersionKind(), o.GetName())
 	}
@@ -182,6 +183,8 @@ func (s *timeline) take(object client.Object, gone bool) []step {
 			s.freed = time.Now()
 		}
 		return having([]step{stepPlaced}, o.Status.Phase == v1alpha1.SandboxReady, stepReady)
+	case *v1alpha1.AgentSession:
+		s.session = o
 	case *unstructured.Unstructured:
 		s.peer = o.Object
 	case *networkingv1.NetworkPolicy:

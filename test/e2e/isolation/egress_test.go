@@ -44,8 +44,8 @@ func TestEgressAbsent_NothingIsReached(t *testing.T) {
 		dns("no egress: DNS, the resolver's pod over TCP", "tcp", shared.resolver.Status.PodIP+":53"),
 		dns("no egress: DNS, the resolver's Service over UDP", "udp", shared.resolverIP+":53"),
 		dns("no egress: DNS, the resolver's Service over TCP", "tcp", shared.resolverIP+":53"),
-		tcp("no egress: a program of the node, on its own address", listen(t, w.Info.NodeIP)),
-		tcp("no egress: a program of the node, on the pods' gateway", listen(t, podGateway)),
+		tcp("no egress: a program of the node, on its own address", listen(t, w.Info.NodeIP+":0")),
+		tcp("no egress: a program of the node, on the pods' gateway", listen(t, podGateway+":0")),
 		tcp("no egress: the kubelet", w.Info.NodeIP+":10250"),
 		tcp("no egress: kube-apiserver, its Service", apiserver.Spec.ClusterIP+":443"),
 		tcp("no egress: kube-apiserver, on the node", strings.TrimPrefix(w.Info.Server, "https://")),
@@ -89,9 +89,9 @@ func beyond() []target {
 }
 
 // listen is a program of the node: it answers HTTP on one of the machine's own addresses until the test ends.
-func listen(t *testing.T, host string) (address string) {
+func listen(t *testing.T, at string) (address string) {
 	t.Helper()
-	listener, err := net.Listen("tcp4", net.JoinHostPort(host, "0"))
+	listener, err := net.Listen("tcp4", at)
 	require.NoError(t, err)
 	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.NotFoundHandler()}}
 	server.Start()

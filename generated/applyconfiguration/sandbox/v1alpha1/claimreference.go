@@ -14,7 +14,7 @@ import (
 //
 // ClaimReference names the claim that a Sandbox is bound to, in the Sandbox's own namespace.
 type ClaimReferenceApplyConfiguration struct {
-	// kind is SandboxClaim.
+	// kind is SandboxClaim or AgentSession.
 	Kind *string `json:"kind,omitempty"`
 	// name is the claim's name.
 	Name *string `json:"name,omitempty"`

@@ -103,6 +103,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithFilesystem(value *Filesy
 	return b
 }
 
+// WithSuspendIdle sets the SuspendIdle field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the SuspendIdle field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithSuspendIdle(value bool) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.SuspendIdle = &value
+	return b
+}
+
 // WithResources sets the Resources field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Resources field is set to the value of the last call.

@@ -21,7 +21,7 @@ type SandboxApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. The NetworkPolicy and the Service have the Sandbox's name.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec says what is built, and for whom. It is immutable, except that claimRef is set once.
+	// spec says what is built, and for whom. It is immutable, except that claimRef is set once, and for the fields that say when its pod ends.
 	Spec *SandboxSpecApplyConfiguration `json:"spec,omitempty"`
 	// status is what the server reports.
 	Status *SandboxStatusApplyConfiguration `json:"status,omitempty"`

@@ -29,6 +29,8 @@ type SandboxClaimStatusApplyConfiguration struct {
 	QueuedAt *v1.MicroTime `json:"queuedAt,omitempty"`
 	// boundAt is when the claim first became Bound; unset if it never was.
 	BoundAt *v1.MicroTime `json:"boundAt,omitempty"`
+	// wokenAt is when the claim was last acquired while it was suspended. It waits for a place by this time, and not by queuedAt.
+	WokenAt *v1.MicroTime `json:"wokenAt,omitempty"`
 	// lastUsedAt is when the claim was last used. A claim that is not used for too long is deleted, unless lastUsedAt is unset.
 	LastUsedAt *v1.MicroTime `json:"lastUsedAt,omitempty"`
 	// releaseAt is when the claim is deleted because its conversation has ended; unset while the conversation goes on.
@@ -111,6 +113,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithQueuedAt(value v1.MicroTime) 
 // If called multiple times, the BoundAt field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithBoundAt(value v1.MicroTime) *SandboxClaimStatusApplyConfiguration {
 	b.BoundAt = &value
+	return b
+}
+
+// WithWokenAt sets the WokenAt field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the WokenAt field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithWokenAt(value v1.MicroTime) *SandboxClaimStatusApplyConfiguration {
+	b.WokenAt = &value
 	return b
 }
 

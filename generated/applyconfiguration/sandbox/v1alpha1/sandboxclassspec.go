@@ -33,6 +33,9 @@ type SandboxClassSpecApplyConfiguration struct {
 	Readiness *ReadinessApplyConfiguration `json:"readiness,omitempty"`
 	// filesystem says what the sandbox may write to.
 	Filesystem *FilesystemApplyConfiguration `json:"filesystem,omitempty"`
+	// suspendIdle suspends an idle sandbox instead of deleting its claim: the pod goes, and the next acquire wakes it at the same address with its files. It
+	// needs filesystem.workspace.
+	SuspendIdle *bool `json:"suspendIdle,omitempty"`
 	// resources are the container's. limits must set cpu and memory unless the class is trusted.
 	Resources *v1.ResourceRequirements `json:"resources,omitempty"`
 	// trusted makes resources.limits optional and changes nothing else: the class runs first-party code.
@@ -134,6 +137,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithReadiness(value *ReadinessApply
 // If called multiple times, the Filesystem field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithFilesystem(value *FilesystemApplyConfiguration) *SandboxClassSpecApplyConfiguration {
 	b.Filesystem = value
+	return b
+}
+
+// WithSuspendIdle sets the SuspendIdle field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the SuspendIdle field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithSuspendIdle(value bool) *SandboxClassSpecApplyConfiguration {
+	b.SuspendIdle = &value
 	return b
 }
 

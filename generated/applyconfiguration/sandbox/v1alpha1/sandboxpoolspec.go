@@ -15,6 +15,9 @@ type SandboxPoolSpecApplyConfiguration struct {
 	// sandbox is a name in spec.sandboxes of the runtime's ToolRegistry: the first part of the handles of the claims that the pool serves.
 	// It is immutable. Each sandbox of a runtime can have one pool.
 	Sandbox *string `json:"sandbox,omitempty"`
+	// agentRef names an Agent whose sessions get the pool's Sandboxes, in place of agentRuntimeRef and sandbox. Its tier must have the mode Claim. It is
+	// immutable.
+	AgentRef *AgentReferenceApplyConfiguration `json:"agentRef,omitempty"`
 	// replicas is how many Sandboxes stand free at least: 0 to 1000, by default 1.
 	Replicas *int32 `json:"replicas,omitempty"`
 	// maxReplicas makes the pool follow its use (at least replicas, at most 1000): as many stand free as claims for this sandbox were
@@ -41,6 +44,14 @@ func (b *SandboxPoolSpecApplyConfiguration) WithAgentRuntimeRef(value *AgentRunt
 // If called multiple times, the Sandbox field is set to the value of the last call.
 func (b *SandboxPoolSpecApplyConfiguration) WithSandbox(value string) *SandboxPoolSpecApplyConfiguration {
 	b.Sandbox = &value
+	return b
+}
+
+// WithAgentRef sets the AgentRef field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AgentRef field is set to the value of the last call.
+func (b *SandboxPoolSpecApplyConfiguration) WithAgentRef(value *AgentReferenceApplyConfiguration) *SandboxPoolSpecApplyConfiguration {
+	b.AgentRef = value
 	return b
 }
 

@@ -5,6 +5,11 @@
 
 package v1alpha1
 
+import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	v1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
 // SandboxSpecApplyConfiguration represents a declarative configuration of the SandboxSpec type for use
 // with apply.
 //
@@ -31,6 +36,17 @@ type SandboxSpecApplyConfiguration struct {
 	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
 	// claim gets a used sandbox.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
+	// agentRef names the Agent whose session it runs, in place of agentRuntimeRef, sandbox and classRef. Such a Sandbox has no Service, nobody may connect
+	// to it, and its pod runs once.
+	AgentRef *AgentReferenceApplyConfiguration `json:"agentRef,omitempty"`
+	// agent is what its container starts; set with agentRef.
+	Agent *SandboxAgentApplyConfiguration `json:"agent,omitempty"`
+	// operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.
+	OperatingMode *sandboxv1alpha1.OperatingMode `json:"operatingMode,omitempty"`
+	// shutdownTime is when its session expires. If no server runs then, the kubelet ends the pod a minute later.
+	ShutdownTime *v1.Time `json:"shutdownTime,omitempty"`
+	// terminationGracePeriodSeconds is how long its pod gets to end when it is suspended; unset means 10.
+	TerminationGracePeriodSeconds *int64 `json:"terminationGracePeriodSeconds,omitempty"`
 }
 
 // SandboxSpecApplyConfiguration constructs a declarative configuration of the SandboxSpec type for use with
@@ -108,5 +124,45 @@ func (b *SandboxSpecApplyConfiguration) WithEgress(value *SandboxEgressApplyConf
 // If called multiple times, the ClaimRef field is set to the value of the last call.
 func (b *SandboxSpecApplyConfiguration) WithClaimRef(value *ClaimReferenceApplyConfiguration) *SandboxSpecApplyConfiguration {
 	b.ClaimRef = value
+	return b
+}
+
+// WithAgentRef sets the AgentRef field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AgentRef field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithAgentRef(value *AgentReferenceApplyConfiguration) *SandboxSpecApplyConfiguration {
+	b.AgentRef = value
+	return b
+}
+
+// WithAgent sets the Agent field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Agent field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithAgent(value *SandboxAgentApplyConfiguration) *SandboxSpecApplyConfiguration {
+	b.Agent = value
+	return b
+}
+
+// WithOperatingMode sets the OperatingMode field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the OperatingMode field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithOperatingMode(value sandboxv1alpha1.OperatingMode) *SandboxSpecApplyConfiguration {
+	b.OperatingMode = &value
+	return b
+}
+
+// WithShutdownTime sets the ShutdownTime field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the ShutdownTime field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithShutdownTime(value v1.Time) *SandboxSpecApplyConfiguration {
+	b.ShutdownTime = &value
+	return b
+}
+
+// WithTerminationGracePeriodSeconds sets the TerminationGracePeriodSeconds field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the TerminationGracePeriodSeconds field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithTerminationGracePeriodSeconds(value int64) *SandboxSpecApplyConfiguration {
+	b.TerminationGracePeriodSeconds = &value
 	return b
 }

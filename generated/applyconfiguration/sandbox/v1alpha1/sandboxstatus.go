@@ -8,6 +8,7 @@ package v1alpha1
 import (
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	v1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	types "k8s.io/apimachinery/pkg/types"
 	metav1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -16,12 +17,16 @@ import (
 //
 // SandboxStatus is what the server reports of a Sandbox.
 type SandboxStatusApplyConfiguration struct {
-	// phase is Pending, Ready or Failed.
+	// phase is Pending, Ready, Suspended, Finished or Failed.
 	Phase *sandboxv1alpha1.SandboxPhase `json:"phase,omitempty"`
 	// addresses has a host:port for each port of the class, by the port's name. It stays the same when the pod is replaced.
 	Addresses map[string]string `json:"addresses,omitempty"`
 	// podName is the name of its pod. A pod that replaces another has another name.
 	PodName *string `json:"podName,omitempty"`
+	// podUID is set before the pod of an agent may be scheduled. From then on, the agent may have run.
+	PodUID *types.UID `json:"podUID,omitempty"`
+	// exit says how the pod of an agent ended.
+	Exit *SandboxExitApplyConfiguration `json:"exit,omitempty"`
 	// nodeName is the node that its pod runs on.
 	NodeName *string `json:"nodeName,omitempty"`
 	// podIPs are the addresses by which its egress proxy knows it; unset if it has no Connections.
@@ -67,6 +72,22 @@ func (b *SandboxStatusApplyConfiguration) WithAddresses(entries map[string]strin
 // If called multiple times, the PodName field is set to the value of the last call.
 func (b *SandboxStatusApplyConfiguration) WithPodName(value string) *SandboxStatusApplyConfiguration {
 	b.PodName = &value
+	return b
+}
+
+// WithPodUID sets the PodUID field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the PodUID field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithPodUID(value types.UID) *SandboxStatusApplyConfiguration {
+	b.PodUID = &value
+	return b
+}
+
+// WithExit sets the Exit field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Exit field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithExit(value *SandboxExitApplyConfiguration) *SandboxStatusApplyConfiguration {
+	b.Exit = value
 	return b
 }
 

@@ -5,6 +5,26 @@
 
 package v1alpha1
 
+// AgentListerExpansion allows custom methods to be added to
+// AgentLister.
+type AgentListerExpansion interface{}
+
+// AgentNamespaceListerExpansion allows custom methods to be added to
+// AgentNamespaceLister.
+type AgentNamespaceListerExpansion interface{}
+
+// AgentRevocationListerExpansion allows custom methods to be added to
+// AgentRevocationLister.
+type AgentRevocationListerExpansion interface{}
+
+// AgentSessionListerExpansion allows custom methods to be added to
+// AgentSessionLister.
+type AgentSessionListerExpansion interface{}
+
+// AgentSessionNamespaceListerExpansion allows custom methods to be added to
+// AgentSessionNamespaceLister.
+type AgentSessionNamespaceListerExpansion interface{}
+
 // ClusterSandboxClassListerExpansion allows custom methods to be added to
 // ClusterSandboxClassLister.
 type ClusterSandboxClassListerExpansion interface{}
@@ -56,6 +76,14 @@ type SandboxPoolListerExpansion interface{}
 // SandboxPoolNamespaceListerExpansion allows custom methods to be added to
 // SandboxPoolNamespaceLister.
 type SandboxPoolNamespaceListerExpansion interface{}
+
+// SovereigntyPolicyListerExpansion allows custom methods to be added to
+// SovereigntyPolicyLister.
+type SovereigntyPolicyListerExpansion interface{}
+
+// TrustTierListerExpansion allows custom methods to be added to
+// TrustTierLister.
+type TrustTierListerExpansion interface{}
 
 // WorkspaceDirectoryListerExpansion allows custom methods to be added to
 // WorkspaceDirectoryLister.

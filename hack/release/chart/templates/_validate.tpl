@@ -19,6 +19,9 @@
     {{- if and .hostNetwork (eq (int .securePort) 10250) }}
       {{- fail "with hostNetwork the port 10250 belongs to the kubelet: choose another securePort" }}
     {{- end }}
+    {{- if and .hostNetwork .agentSessions (not .podEndpointCIDRs) }}
+      {{- fail "with hostNetwork an agent's NetworkPolicy cannot name the server's pods: set podEndpointCIDRs to the addresses of their nodes" }}
+    {{- end }}
     {{- range .mountRoles }}
       {{- if eq .name "scratch" "session" }}
         {{- fail (printf "the mount role %s is built in: leave it out of mountRoles" .name) }}

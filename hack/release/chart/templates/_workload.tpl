@@ -16,6 +16,9 @@
     {{- /* An empty list gives the flag too, because the server has a role without it. */}}
     {{- $args = append $args (printf "--sandbox-mount-roles=%s" (toJson .values.mountRoles)) }}
   {{- end }}
+  {{- range .values.podEndpointCIDRs }}
+    {{- $args = append $args (printf "--pod-endpoint-cidr=%s" .) }}
+  {{- end }}
   {{- $_ = set $server "args" (concat $args .values.extraArgs) }}
   {{- $_ = set (first $server.ports) "containerPort" $port }}
   {{- if lt $port 1024 }}

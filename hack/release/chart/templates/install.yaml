@@ -23,3 +23,7 @@
 {{ toYaml $object }}
   {{- end }}
 {{- end }}
+{{- if .Values.agentSessions }}
+---
+{{ .Files.Get "agent-sessions.yaml" }}
+{{- end }}

@@ -186,3 +186,9 @@ func (w *World) selects(selector fields.Selector, kind string, object client.Obj
 		return !slices.Contains(w.indexes[kind+" by "+asked.Field](object), asked.Value)
 	})
 }
+
+// Rest makes a Sandbox one that is suspended, and whose pod has gone.
+func Rest(s *v1alpha1.Sandbox) {
+	s.Spec.OperatingMode = v1alpha1.OperatingSuspended
+	lifecycle.SetAssessment(s, lifecycle.Assessment{Phase: v1alpha1.SandboxSuspended, Reason: v1alpha1.ReasonSuspended}, Began)
+}

@@ -11,6 +11,12 @@ import (
 
 // Interface provides access to all the informers in this group version.
 type Interface interface {
+	// Agents returns a AgentInformer.
+	Agents() TypedAgentInformer
+	// AgentRevocations returns a AgentRevocationInformer.
+	AgentRevocations() TypedAgentRevocationInformer
+	// AgentSessions returns a AgentSessionInformer.
+	AgentSessions() TypedAgentSessionInformer
 	// ClusterSandboxClasses returns a ClusterSandboxClassInformer.
 	ClusterSandboxClasses() TypedClusterSandboxClassInformer
 	// Connections returns a ConnectionInformer.
@@ -25,6 +31,10 @@ type Interface interface {
 	SandboxClasses() TypedSandboxClassInformer
 	// SandboxPools returns a SandboxPoolInformer.
 	SandboxPools() TypedSandboxPoolInformer
+	// SovereigntyPolicies returns a SovereigntyPolicyInformer.
+	SovereigntyPolicies() TypedSovereigntyPolicyInformer
+	// TrustTiers returns a TrustTierInformer.
+	TrustTiers() TypedTrustTierInformer
 	// WorkspaceDirectories returns a WorkspaceDirectoryInformer.
 	WorkspaceDirectories() TypedWorkspaceDirectoryInformer
 }
@@ -38,6 +48,21 @@ type version struct {
 // New returns a new Interface.
 func New(f internalinterfaces.SharedInformerFactory, namespace string, tweakListOptions internalinterfaces.TweakListOptionsFunc) Interface {
 	return &version{factory: f, namespace: namespace, tweakListOptions: tweakListOptions}
+}
+
+// Agents returns a TypedAgentInformer.
+func (v *version) Agents() TypedAgentInformer {
+	return &agentInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
+}
+
+// AgentRevocations returns a TypedAgentRevocationInformer.
+func (v *version) AgentRevocations() TypedAgentRevocationInformer {
+	return &agentRevocationInformer{factory: v.factory, tweakListOptions: v.tweakListOptions}
+}
+
+// AgentSessions returns a TypedAgentSessionInformer.
+func (v *version) AgentSessions() TypedAgentSessionInformer {
+	return &agentSessionInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }
 
 // ClusterSandboxClasses returns a TypedClusterSandboxClassInformer.
@@ -73,6 +98,16 @@ func (v *version) SandboxClasses() TypedSandboxClassInformer {
 // SandboxPools returns a TypedSandboxPoolInformer.
 func (v *version) SandboxPools() TypedSandboxPoolInformer {
 	return &sandboxPoolInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
+}
+
+// SovereigntyPolicies returns a TypedSovereigntyPolicyInformer.
+func (v *version) SovereigntyPolicies() TypedSovereigntyPolicyInformer {
+	return &sovereigntyPolicyInformer{factory: v.factory, tweakListOptions: v.tweakListOptions}
+}
+
+// TrustTiers returns a TypedTrustTierInformer.
+func (v *version) TrustTiers() TypedTrustTierInformer {
+	return &trustTierInformer{factory: v.factory, tweakListOptions: v.tweakListOptions}
 }
 
 // WorkspaceDirectories returns a TypedWorkspaceDirectoryInformer.

@@ -5,6 +5,12 @@
 
 package v1alpha1
 
+type AgentExpansion interface{}
+
+type AgentRevocationExpansion interface{}
+
+type AgentSessionExpansion interface{}
+
 type ClusterSandboxClassExpansion interface{}
 
 type ConnectionExpansion interface{}
@@ -18,5 +24,9 @@ type SandboxClaimExpansion interface{}
 type SandboxClassExpansion interface{}
 
 type SandboxPoolExpansion interface{}
+
+type SovereigntyPolicyExpansion interface{}
+
+type TrustTierExpansion interface{}
 
 type WorkspaceDirectoryExpansion interface{}

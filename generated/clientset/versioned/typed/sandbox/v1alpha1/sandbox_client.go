@@ -15,6 +15,9 @@ import (
 
 type SandboxV1alpha1Interface interface {
 	RESTClient() rest.Interface
+	AgentsGetter
+	AgentRevocationsGetter
+	AgentSessionsGetter
 	ClusterSandboxClassesGetter
 	ConnectionsGetter
 	ProjectVersionsGetter
@@ -22,12 +25,26 @@ type SandboxV1alpha1Interface interface {
 	SandboxClaimsGetter
 	SandboxClassesGetter
 	SandboxPoolsGetter
+	SovereigntyPoliciesGetter
+	TrustTiersGetter
 	WorkspaceDirectoriesGetter
 }
 
 // SandboxV1alpha1Client is used to interact with features provided by the sandbox.omnia group.
 type SandboxV1alpha1Client struct {
 	restClient rest.Interface
+}
+
+func (c *SandboxV1alpha1Client) Agents(namespace string) AgentInterface {
+	return newAgents(c, namespace)
+}
+
+func (c *SandboxV1alpha1Client) AgentRevocations() AgentRevocationInterface {
+	return newAgentRevocations(c)
+}
+
+func (c *SandboxV1alpha1Client) AgentSessions(namespace string) AgentSessionInterface {
+	return newAgentSessions(c, namespace)
 }
 
 func (c *SandboxV1alpha1Client) ClusterSandboxClasses() ClusterSandboxClassInterface {
@@ -56,6 +73,14 @@ func (c *SandboxV1alpha1Client) SandboxClasses(namespace string) SandboxClassInt
 
 func (c *SandboxV1alpha1Client) SandboxPools(namespace string) SandboxPoolInterface {
 	return newSandboxPools(c, namespace)
+}
+
+func (c *SandboxV1alpha1Client) SovereigntyPolicies() SovereigntyPolicyInterface {
+	return newSovereigntyPolicies(c)
+}
+
+func (c *SandboxV1alpha1Client) TrustTiers() TrustTierInterface {
+	return newTrustTiers(c)
 }
 
 func (c *SandboxV1alpha1Client) WorkspaceDirectories(namespace string) WorkspaceDirectoryInterface {

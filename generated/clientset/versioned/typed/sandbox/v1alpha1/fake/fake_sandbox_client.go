@@ -15,6 +15,18 @@ type FakeSandboxV1alpha1 struct {
 	*testing.Fake
 }
 
+func (c *FakeSandboxV1alpha1) Agents(namespace string) v1alpha1.AgentInterface {
+	return newFakeAgents(c, namespace)
+}
+
+func (c *FakeSandboxV1alpha1) AgentRevocations() v1alpha1.AgentRevocationInterface {
+	return newFakeAgentRevocations(c)
+}
+
+func (c *FakeSandboxV1alpha1) AgentSessions(namespace string) v1alpha1.AgentSessionInterface {
+	return newFakeAgentSessions(c, namespace)
+}
+
 func (c *FakeSandboxV1alpha1) ClusterSandboxClasses() v1alpha1.ClusterSandboxClassInterface {
 	return newFakeClusterSandboxClasses(c)
 }
@@ -41,6 +53,14 @@ func (c *FakeSandboxV1alpha1) SandboxClasses(namespace string) v1alpha1.SandboxC
 
 func (c *FakeSandboxV1alpha1) SandboxPools(namespace string) v1alpha1.SandboxPoolInterface {
 	return newFakeSandboxPools(c, namespace)
+}
+
+func (c *FakeSandboxV1alpha1) SovereigntyPolicies() v1alpha1.SovereigntyPolicyInterface {
+	return newFakeSovereigntyPolicies(c)
+}
+
+func (c *FakeSandboxV1alpha1) TrustTiers() v1alpha1.TrustTierInterface {
+	return newFakeTrustTiers(c)
 }
 
 func (c *FakeSandboxV1alpha1) WorkspaceDirectories(namespace string) v1alpha1.WorkspaceDirectoryInterface {

@@ -1,0 +1,64 @@
+package agentsession
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+// Waits says whether a session is neither admitted nor ended.
+func Waits(s *v1alpha1.AgentSession) bool { return s.Status.StartedAt == nil && !s.Ended() }
+
+// Change is a session as it was read, and a copy with its new status.
+type Change struct{ Before, After *v1alpha1.AgentSession }
+
+// Admit decides about each session of an Agent that waits, the oldest first (spec/session-lifecycle.md, step 8). One that is suspended or blocked holds
+// up no other. It also gives after how long to decide again; zero if there is no need.
+func Admit(sessions []*v1alpha1.AgentSession, by Governance, f Facts) (changes []Change, after time.Duration) {
+	admitted := 0
+	for _, s := range sessions {
+		if Waits(s) {
+			changes = append(changes, Change{s, s.DeepCopy()})
+		} else if !s.Ended() {
+			admitted++
+		}
+	}
+	slices.SortFunc(changes, func(a, b Change) int {
+		return cmp.Or(a.Before.Status.QueuedAt.Compare(b.Before.Status.QueuedAt.Time), cmp.Compare(a.Before.UID, b.Before.UID))
+	})
+	for _, change := range changes {
+		s := change.After
+		v := Govern(s, by, f)
+		switch {
+		case v.Reason == v1alpha1.ReasonAccepted:
+			v = turn(s, by.Agent, admitted, RevocationOf(s, f.Revocations))
+		case v.Outcome == nil && after == 0:
+			after = s.Status.QueuedAt.Add(ApplyTime).Sub(f.Now)
+		}
+		if v.Phase == v1alpha1.SessionProvisioning {
+			admitted++
+		}
+		SetStatus(s, v, f)
+	}
+	return changes, after
+}
+
+func turn(s *v1alpha1.AgentSession, agent *v1alpha1.Agent, admitted int, revocation Revocation) Verdict {
+	switch limit, asked := agent.Spec.MaxConcurrentSessions, suspension(s, revocation); {
+	case asked != "":
+		return verdict(v1alpha1.SessionPending, v1alpha1.ReasonSuspendRequested, "%s", asked)
+	case revocation.Exists():
+		return verdict(v1alpha1.SessionPending, v1alpha1.ReasonBlocked, "%s", revocation)
+	case limit != nil && admitted >= int(*limit):
+		return verdict(v1alpha1.SessionPending, v1alpha1.ReasonQuotaExceeded,
+			"Agent %s has reached its maxConcurrentSessions of %d: waiting for a session to end, oldest first", agent.Name, *limit)
+	}
+	return creating()
+}
+
+func creating() Verdict {
+	return verdict(v1alpha1.SessionProvisioning, v1alpha1.ReasonCreating, lifecycle.CreatingMessage)
+}

@@ -1,0 +1,127 @@
+package apiserver
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/spf13/pflag"
+	"k8s.io/apiserver/pkg/registry/rest"
+	genericapiserver "k8s.io/apiserver/pkg/server"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/attest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/broker"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
+	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
+	"github.com/altairalabs/omnia-sandboxes/registry/agentsessions"
+	"github.com/altairalabs/omnia-sandboxes/registry/governance"
+	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
+)
+
+// minTokenTTL leaves two minutes after a renewal at 80%. The kubelet shows a changed Secret within 90 seconds.
+const minTokenTTL, maxTokenTTL = 10 * time.Minute, 24 * time.Hour
+
+// SessionOptions are the options of AgentSessions. The help of their flags describes them.
+type SessionOptions struct {
+	DefaultTTL, TokenTTL       time.Duration
+	Audience, TrustDomain      string
+	BrokerURL, BrokerTokenFile string
+	AttestURL, AttestPodURL    string
+	UsageURL, UsageTokenFile   string
+}
+
+func defaultSessionOptions() SessionOptions {
+	return SessionOptions{
+		DefaultTTL: time.Hour, TokenTTL: 15 * time.Minute, Audience: "omnia-gateway", TrustDomain: "cluster.local", UsageTokenFile: "/var/run/secrets/omnia/usage/token",
+	}
+}
+
+func (o *SessionOptions) addFlags(fs *pflag.FlagSet) {
+	fs.DurationVar(&o.DefaultTTL, "default-session-ttl", o.DefaultTTL, "How long an AgentSession without a ttl may live once it is admitted: 1m to 720h.")
+	fs.DurationVar(&o.TokenTTL, "session-token-ttl", o.TokenTTL, "How long a session's token is valid: 10m to 24h. Another is minted after 80% of that.")
+	fs.StringVar(&o.Audience, "session-token-audience", o.Audience, "Audience of the tokens that this server mints.")
+	fs.StringVar(&o.TrustDomain, "trust-domain", o.TrustDomain, "Trust domain in the SPIFFE IDs of those tokens.")
+	fs.StringVar(&o.BrokerURL, "broker-url", o.BrokerURL, "URL of a broker that mints the tokens of sessions in place of this server.")
+	fs.StringVar(&o.BrokerTokenFile, "broker-token-file", o.BrokerTokenFile, "File with the bearer token for that broker and for the attestation service. It is read at each call.")
+	fs.StringVar(&o.AttestURL, "attest-url", o.AttestURL, "URL of the attestation service, for TrustTiers with attestation. It needs --broker-url.")
+	fs.StringVar(&o.AttestPodURL, "attest-pod-url", o.AttestPodURL, "URL by which pods reach that service. Its host must be <service>.<namespace>.svc. If unset, --attest-url.")
+	fs.StringVar(&o.UsageURL, "usage-report-url", o.UsageURL, "URL to which the usage of each session is posted once it has ended.")
+	fs.StringVar(&o.UsageTokenFile, "usage-token-file", o.UsageTokenFile, "File with the bearer token for that URL. If empty, none is sent.")
+}
+
+func (o *SessionOptions) validate() []error {
+	var errs []error
+	require := func(holds bool, format string, args ...any) {
+		if !holds {
+			errs = append(errs, fmt.Errorf(format, args...))
+		}
+	}
+	require(o.DefaultTTL >= v1alpha1.MinSessionTTL && o.DefaultTTL <= v1alpha1.MaxSessionTTL, "--default-session-ttl is %s: give 1m to 720h", o.DefaultTTL)
+	require(o.TokenTTL >= minTokenTTL && o.TokenTTL <= maxTokenTTL, "--session-token-ttl is %s: give 10m to 24h", o.TokenTTL)
+	require(o.Audience != "" && o.Audience != hostobjects.Audience, "--session-token-audience is %q: name the gateway or the tools that take the tokens", o.Audience)
+	err := broker.ValidateTrustDomain(o.TrustDomain)
+	require(err == nil, "--trust-domain: %w", err)
+	for _, flag := range [][2]string{{"broker-url", o.BrokerURL}, {"attest-url", o.AttestURL}, {"usage-report-url", o.UsageURL}} {
+		require(flag[1] == "" || isURL(flag[1]), "--%s is %q: give a URL that begins with https:// or http://", flag[0], flag[1])
+	}
+	require(o.BrokerURL != "" || o.AttestURL+o.BrokerTokenFile == "", "--attest-url and --broker-token-file need --broker-url: this server's own broker would see each token")
+	require(o.AttestURL != "" || o.AttestPodURL == "", "--attest-pod-url needs --attest-url: set that too")
+	host, _, ok := v1alpha1.HostOf(cmp.Or(o.AttestPodURL, o.AttestURL))
+	service, _ := v1alpha1.ServiceOf(host, "")
+	require(o.AttestURL == "" || ok && service.Namespace != "", "pods cannot reach the attestation service: give --attest-pod-url a URL such as http://attest.attestation.svc:8080")
+	return errs
+}
+
+func isURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
+}
+
+// issuerHost is the name at which tools find the keys of this server's tokens.
+func (o *Options) issuerHost() string { return o.ServiceName + "." + o.Namespace + ".svc" }
+
+// sessions builds the broker, and the clients of the other services.
+func (o *Options) sessions(store *keystore.Store) setup.Sessions {
+	s := &o.Sessions
+	out := setup.Sessions{DefaultTTL: s.DefaultTTL, TokenTTL: s.TokenTTL, AttestPodURL: cmp.Or(s.AttestPodURL, s.AttestURL), Broker: &broker.Builtin{
+		Issuer: fmt.Sprintf("https://%s:%d", o.issuerHost(), hostobjects.PodEndpointPort), Audience: s.Audience, TrustDomain: s.TrustDomain, Keys: store.Signers, Clock: o.Clock,
+	}}
+	if s.BrokerURL != "" {
+		out.Broker = broker.NewRemote(s.BrokerURL, s.BrokerTokenFile)
+	}
+	if s.AttestURL != "" {
+		out.Attest = attest.New(s.AttestURL, s.BrokerTokenFile)
+	}
+	if s.UsageURL != "" {
+		out.Usage = usage.New(s.UsageURL, s.UsageTokenFile)
+	}
+	return out
+}
+
+// sessionResources builds the registries of AgentSessions and of what governs them.
+func (s *Server) sessionResources(c *Config, completed genericapiserver.CompletedConfig) (_ map[string]rest.Storage, err error) {
+	rights := completed.Authorization.Authorizer
+	if s.governance, err = governance.NewStorage(Scheme, completed.RESTOptionsGetter, rights); err != nil {
+		return nil, err
+	}
+	sessions, err := agentsessions.NewREST(agentsessions.Config{
+		Scheme: Scheme, RESTOptions: sharing.Options(completed.RESTOptionsGetter), Governance: s.governance, Authorizer: rights, Clock: c.Clock, DefaultTTL: c.Sessions.DefaultTTL,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return map[string]rest.Storage{
+		"agentsessions":          sessions,
+		"agentsessions/status":   sessions.Status,
+		"agentsessions/activity": sessions.Activity,
+		"agentsessions/result":   sessions.Result,
+		"agents":                 s.governance.Agents,
+		"trusttiers":             s.governance.Tiers,
+		"sovereigntypolicies":    s.governance.Policies,
+		"agentrevocations":       s.governance.Revocations,
+	}, nil
+}

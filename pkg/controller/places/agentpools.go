@@ -1,0 +1,96 @@
+package places
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/klog/v2"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+// addAgentPools adds the controller of the pools of Agents. They compete with nothing, because their Sandboxes take no place. controller/agentsession binds
+// them.
+func (r *Reconciler) addAgentPools() error {
+	own, ofAgent := r.Own.Cache, func(_ context.Context, object client.Object) []reconcile.Request {
+		return setup.Named(object.GetNamespace(), object.(interface{ AgentName() string }).AgentName())
+	}
+	ofSandbox := func(ctx context.Context, s *v1alpha1.Sandbox) []reconcile.Request { return ofAgent(ctx, s) }
+	controller := builder.ControllerManagedBy(r.Manager).Named("agent-pools").WithOptions(r.Options(workers)).
+		WatchesRawSource(setup.Watch[client.Object](own, &v1alpha1.SandboxPool{}, ofAgent, nil, predicate.GenerationChangedPredicate{})).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ofSandbox, nil, affectsPlaces(), predicate.Not(taken()))).
+		WatchesRawSource(setup.WatchBatched(own, &v1alpha1.Sandbox{}, ofSandbox, takenDelay, taken())).
+		WatchesRawSource(setup.WatchBatched[client.Object](own, &v1alpha1.AgentSession{}, ofAgent, takenDelay, specChanged[client.Object]())).
+		WatchesRawSource(setup.Watch[client.Object](own, &v1alpha1.Agent{}, setup.Itself, nil, specChanged[client.Object]()))
+	for _, kind := range []client.Object{&v1alpha1.TrustTier{}, &v1alpha1.SovereigntyPolicy{}, &v1alpha1.AgentRevocation{}} {
+		controller.WatchesRawSource(setup.Watch(own, kind, r.agentsWithPools, nil, specChanged[client.Object]()))
+	}
+	return controller.Complete(reconcile.Func(r.reconcileAgent))
+}
+
+func (r *Reconciler) agentsWithPools(ctx context.Context, _ client.Object) (out []reconcile.Request) {
+	var pools v1alpha1.SandboxPoolList
+	if err := r.Own.List(ctx, &pools, client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency); err != nil {
+		klog.FromContext(ctx).Error(err, "Listing the SandboxPools that an event may affect")
+	}
+	for i := range pools.Items {
+		out = append(out, setup.Named(pools.Items[i].Namespace, pools.Items[i].AgentName())...)
+	}
+	return out
+}
+
+func (r *Reconciler) reconcileAgent(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+	p, err := r.decideForAgent(ctx, request.NamespacedName)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	return r.carryOut(ctx, p)
+}
+
+func (r *Reconciler) decideForAgent(ctx context.Context, agent types.NamespacedName) (*pass, error) {
+	pools, sandboxes, ofAgent := &v1alpha1.SandboxPoolList{}, &v1alpha1.SandboxList{}, setup.OfAgent(agent)
+	if err := errors.Join(r.cacheSync.Wait(ctx, r.Own, &v1alpha1.Sandbox{}), r.Own.List(ctx, pools, ofAgent...), r.Own.List(ctx, sandboxes, ofAgent...)); err != nil {
+		return nil, fmt.Errorf("listing the pools and the Sandboxes of Agent %s: %w", agent, err)
+	}
+	by, err := r.Governance(ctx, r.Own, agent)
+	revocations, listErr := r.Revocations(ctx)
+	needed, p := &onDemand{Clusters: r.Clusters, ctx: ctx, namespace: agent.Namespace, err: errors.Join(err, listErr)}, &pass{}
+	places := lifecycle.Places{Sandboxes: setup.Pointers(sandboxes.Items), Now: r.Clock.Now(), StoreSince: r.StoreSince}
+	for _, object := range setup.Pointers(pools.Items) {
+		if object.DeletionTimestamp != nil {
+			continue
+		}
+		pool := r.Setting(agent.Namespace, needed.storage).PoolOf(object, by, revocations)
+		if object.Spec.MaxReplicas != nil {
+			pool.Arrivals, p.requeueAfter = r.sessionsArrived(needed, agent)
+		}
+		if pool.Reason == v1alpha1.ReasonNoWorkspaceStorage {
+			p.requeueAfter = setup.Recheck
+		}
+		places.Pools = append(places.Pools, pool)
+	}
+	p.Decision = places.DecidePools()
+	return p, needed.err
+}
+
+// sessionsArrived counts an Agent's sessions of the last lifecycle.PoolWindow, and returns after how long the first no longer counts. Nothing need be
+// remembered, because sessions that have ended are kept.
+func (r *Reconciler) sessionsArrived(needed *onDemand, agent types.NamespacedName) (count int, next time.Duration) {
+	var sessions v1alpha1.AgentSessionList
+	needed.err = errors.Join(needed.err, r.Own.List(needed.ctx, &sessions, client.InNamespace(agent.Namespace), client.UnsafeDisableDeepCopy))
+	for _, s := range setup.Pointers(sessions.Items) {
+		if left := lifecycle.PoolWindow - r.Clock.Since(s.Status.QueuedAt.Time); left > 0 && s.AgentName() == agent.Name {
+			count, next = count+1, setup.Soonest(next, left)
+		}
+	}
+	return count, next
+}

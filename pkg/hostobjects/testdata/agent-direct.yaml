@@ -1,0 +1,153 @@
+- metadata:
+    annotations:
+      cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+      sandbox.omnia/server-ca: PEM
+    labels:
+      app.kubernetes.io/managed-by: sandbox-apiserver
+      app.kubernetes.io/name: omnia-sandbox
+      sandbox.omnia/agent: coder
+      sandbox.omnia/uid: uid-of-sandbox
+    name: coder-4k2qz7c3mvx5a-0
+    namespace: agents
+    ownerReferences:
+    - apiVersion: sandbox.omnia/v1alpha1
+      controller: true
+      kind: Sandbox
+      name: coder-4k2qz7c3mvx5a
+      uid: uid-of-sandbox
+    - apiVersion: v1
+      kind: Namespace
+      name: agents
+      uid: 0b9f6b1e-0000-4000-8000-000000000003
+  spec:
+    automountServiceAccountToken: false
+    containers:
+    - command:
+      - code
+      env:
+      - name: KUBERNETES_SERVICE_HOST
+      - name: KUBERNETES_SERVICE_PORT
+      - name: KUBERNETES_SERVICE_PORT_HTTPS
+      - name: KUBERNETES_PORT
+      - name: KUBERNETES_PORT_443_TCP
+      - name: KUBERNETES_PORT_443_TCP_PROTO
+      - name: KUBERNETES_PORT_443_TCP_PORT
+      - name: KUBERNETES_PORT_443_TCP_ADDR
+      - name: OMNIA_API
+        value: https://pods.sandbox.omnia:8083
+      - name: OMNIA_DELIVERY
+        value: Secrets
+      - name: TICKET
+        valueFrom:
+          secretKeyRef:
+            key: env-0
+            name: coder-4k2qz7c3mvx5a-input
+      image: example.test/agents/coder:1
+      imagePullPolicy: IfNotPresent
+      name: agent
+      resources:
+        limits:
+          cpu: "1"
+          ephemeral-storage: 1536Mi
+          memory: 1Gi
+        requests:
+          ephemeral-storage: "0"
+      securityContext:
+        allowPrivilegeEscalation: false
+        capabilities:
+          drop:
+          - ALL
+        readOnlyRootFilesystem: false
+      volumeMounts:
+      - mountPath: /tmp
+        name: sandbox-tmp
+      - mountPath: /var/run/omnia/identity
+        name: identity
+        readOnly: true
+      - mountPath: /var/run/omnia/session
+        name: sandbox-input
+        readOnly: true
+    enableServiceLinks: false
+    hostAliases:
+    - hostnames:
+      - search
+      ip: 10.0.0.1
+    - hostnames:
+      - pods.sandbox.omnia
+      ip: 10.0.0.9
+    restartPolicy: Never
+    runtimeClassName: kata
+    schedulingGates:
+    - name: sandbox.omnia/run-once
+    securityContext:
+      fsGroup: 65532
+      fsGroupChangePolicy: OnRootMismatch
+      runAsGroup: 65532
+      runAsNonRoot: true
+      runAsUser: 65532
+      seccompProfile:
+        type: RuntimeDefault
+      sysctls:
+      - name: net.ipv4.ping_group_range
+        value: 1 0
+    terminationGracePeriodSeconds: 10
+    volumes:
+    - emptyDir:
+        sizeLimit: 512Mi
+      name: sandbox-tmp
+    - name: identity
+      projected:
+        sources:
+        - serviceAccountToken:
+            audience: omnia-sandboxes
+            expirationSeconds: 3600
+            path: token
+        - downwardAPI:
+            items:
+            - fieldRef:
+                fieldPath: metadata.annotations['sandbox.omnia/server-ca']
+              path: ca.crt
+    - name: sandbox-input
+      projected:
+        sources:
+        - secret:
+            name: coder-4k2qz7c3mvx5a-token
+        - secret:
+            items:
+            - key: task
+              path: task
+            name: coder-4k2qz7c3mvx5a-input
+  status: {}
+- metadata:
+    labels:
+      app.kubernetes.io/managed-by: sandbox-apiserver
+      app.kubernetes.io/name: omnia-sandbox
+      sandbox.omnia/agent: coder
+      sandbox.omnia/uid: uid-of-sandbox
+    name: coder-4k2qz7c3mvx5a
+    namespace: agents
+  spec:
+    egress:
+    - ports:
+      - port: 8080
+        protocol: TCP
+      to:
+      - podSelector:
+          matchLabels:
+            app: search
+    - ports:
+      - port: 8083
+        protocol: TCP
+      to:
+      - namespaceSelector:
+          matchLabels:
+            kubernetes.io/metadata.name: sandbox-system
+        podSelector:
+          matchLabels:
+            app.kubernetes.io/name: sandbox-apiserver
+    podSelector:
+      matchLabels:
+        sandbox.omnia/uid: uid-of-sandbox
+    policyTypes:
+    - Ingress
+    - Egress

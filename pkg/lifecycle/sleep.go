@@ -1,0 +1,136 @@
+package lifecycle
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// A claim whose class has suspendIdle sleeps where another would end. The claim is always written first, and its Sandbox second:
+//
+//	the claim becomes     written by          when                           then its Sandbox is
+//	Pending (Suspended)   controller/claim    it is idle                     suspended
+//	Pending (Resuming)    acquire             it is asked for                suspended, if that was still to do
+//	Queued                controller/places   at rest, and no place is free
+//	Pending (Creating)    controller/places   at rest, and it has a place    set to run
+//
+// So a claim that has begun to sleep is never Bound to its old pod again, and a new leader sees from the two objects what is left to do.
+
+// MaxAsleep is how many claims of a runtime may sleep. Each keeps the address of a Service and space in the store, which all runtimes share. It does not
+// depend on maxConcurrent, because lowering that must cost no files.
+const MaxAsleep = 1000
+
+// Asleep says whether a claim's sandbox is suspended, or about to be, and nobody has asked for it since.
+func Asleep(claim *v1alpha1.SandboxClaim) bool { return isPendingFor(claim, v1alpha1.ReasonSuspended) }
+
+// Resuming says whether a claim that slept was acquired, and nothing is decided about its place yet.
+func Resuming(claim *v1alpha1.SandboxClaim) bool { return isPendingFor(claim, v1alpha1.ReasonResuming) }
+
+// WantsNoPod says whether a claim's Sandbox must be suspended.
+func WantsNoPod(claim *v1alpha1.SandboxClaim) bool { return Asleep(claim) || Resuming(claim) }
+
+func isPendingFor(claim *v1alpha1.SandboxClaim, reason string) bool {
+	return claim.Status.Phase == v1alpha1.PhasePending && v1alpha1.ReadyCondition(claim.Status.Conditions).Reason == reason
+}
+
+func wasWoken(claim *v1alpha1.SandboxClaim) bool { return claim.Status.WokenAt != nil }
+
+// AskedAt is the time by which a claim waits for a place; zero if it has none.
+func AskedAt(claim *v1alpha1.SandboxClaim) time.Time {
+	return ptr.Deref(cmp.Or(claim.Status.WokenAt, claim.Status.QueuedAt), metav1.MicroTime{}).Time
+}
+
+// WaitsToWake says whether a claim that slept was acquired, and has no place yet.
+func WaitsToWake(claim *v1alpha1.SandboxClaim) bool {
+	return Resuming(claim) || WaitsForPlace(claim) && wasWoken(claim)
+}
+
+// Wake marks a claim as asked for if it sleeps, and says whether it did.
+func Wake(claim *v1alpha1.SandboxClaim, now time.Time) bool {
+	if !Asleep(claim) {
+		return false
+	}
+	claim.Status.WokenAt = &metav1.MicroTime{Time: now}
+	SetStatus(claim, pending(v1alpha1.ReasonResuming, "the sandbox was suspended, and gets a new pod once its earlier one has ended"), *claim.Status.WokenAt)
+	return true
+}
+
+func suspended(why string) Verdict {
+	return pending(v1alpha1.ReasonSuspended, "the sandbox is suspended, and the next acquire wakes it with its files: "+why)
+}
+
+// Follows says whether a claim's status is copied from its Sandbox. From its suspension until it has a place again, it is not.
+func Follows(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
+	return !maySleep(s) || !WantsNoPod(claim) && !s.Suspends()
+}
+
+func maySleep(s *v1alpha1.Sandbox) bool {
+	return s != nil && s.Spec.Class.SuspendIdle && s.Status.ReadyAt != nil && s.DeletionTimestamp == nil && s.Status.Phase != v1alpha1.SandboxFailed
+}
+
+// Sleep is what decides whether a claim sleeps instead of ending, and for how long.
+type Sleep struct {
+	Sandbox   *v1alpha1.Sandbox // the claim's; nil if it has none
+	Abandoned bool              // the claim waits to wake, and its wait lease has run out
+	Retention time.Duration
+	// StoreSince is when the store was accepted in place of another. The claim may have been used until then, whatever it says.
+	StoreSince time.Time
+}
+
+// Expire is the package's Expire, except that a claim that may sleep ends only by its release or after the retention.
+func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
+	expiry, after := Expire(claim, runtime, now)
+	switch {
+	case expiry.Cause == ExpiredRelease, claim.DeletionTimestamp != nil, claim.Status.BoundAt == nil, !maySleep(s.Sandbox):
+	case Asleep(claim) && claim.Status.LastUsedAt != nil:
+		end := slices.MaxFunc([]time.Time{claim.Status.LastUsedAt.Time, s.StoreSince}, time.Time.Compare).Add(s.Retention)
+		if left := end.Sub(now); left > 0 {
+			return Expiry{}, min(cmp.Or(after, left), left)
+		}
+		return Expiry{Delete: true, Cause: ExpiredAsleep, retainedUntil: end}, 0
+	case expiry.Cause == ExpiredIdle:
+		return Expiry{Suspend: ptr.To(suspended(fmt.Sprintf("nobody used it for %s", runtime.IdleTimeout())))}, 0
+	case expiry.Failed != nil:
+		return Expiry{Suspend: ptr.To(suspended(expiry.Failed.Message))}, 0
+	case s.Abandoned:
+		return Expiry{Suspend: ptr.To(suspended("its last caller stopped waiting for a place"))}, 0
+	}
+	return expiry, after
+}
+
+// wake decides about a claim whose Sandbox is at rest, and is asked for. It never fails the claim, because the files would end with it.
+func (p Places) wake(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, room int) Placement {
+	switch {
+	case p.Runtime == nil || !p.Runtime.SandboxesEnabled():
+		return Placement{Claim: claim, Verdict: suspended("first set spec.sandbox.enabled of its AgentRuntime to true")}
+	case room <= 0:
+		return Placement{Claim: claim, Verdict: waitsFor(LimitConcurrent, claim, p.Runtime)}
+	}
+	return Placement{Claim: claim, Verdict: creating(), Sandbox: s, Wake: true}
+}
+
+// wantsPlace says whether a claim needs a place for the Sandbox that it has.
+func wantsPlace(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
+	return s.AtRest() && s.DeletionTimestamp == nil && !Asleep(claim)
+}
+
+// SurplusAsleep gives the sleeping claims beyond MaxAsleep that were not used for longest. They are deleted before their retention is over.
+func (p Places) SurplusAsleep() []*v1alpha1.SandboxClaim {
+	if len(p.Claims) <= MaxAsleep {
+		return nil
+	}
+	asleep := slices.DeleteFunc(slices.Clone(p.Claims), func(c *v1alpha1.SandboxClaim) bool {
+		return !Asleep(c) || c.DeletionTimestamp != nil || c.Status.LastUsedAt == nil
+	})
+	slices.SortFunc(asleep, func(a, b *v1alpha1.SandboxClaim) int {
+		return cmp.Or(a.Status.LastUsedAt.Compare(b.Status.LastUsedAt.Time), byAge(a, b))
+	})
+	return asleep[:max(len(asleep)-MaxAsleep, 0)]
+}

@@ -1,0 +1,136 @@
+// Package wrapper brings a session into an agent's pod, and is the parent of an agent that knows nothing of sessions. It refuses to need anything of the
+// image, to import Kubernetes, and to end an agent: that is for the server.
+package wrapper
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
+)
+
+const (
+	// EvidenceVariable may name another source of evidence than defaultEvidenceURL. It is asked with ?runtime_data=<nonce>.
+	EvidenceVariable = "ATTEST_EVIDENCE_URL"
+	// defaultEvidenceURL is the REST API of a confidential-containers guest.
+	defaultEvidenceURL = "http://127.0.0.1:8006/aa/evidence"
+
+	pollSeconds    = "20"
+	callTimeout    = 30 * time.Second
+	maxAnswerBytes = 4 << 20
+)
+
+// errEnded is an answer of the pod endpoint that will not change.
+var errEnded = errors.New("this pod gets no session any more (see kubectl get agentsessions)")
+
+// Pod is an agent's pod, seen from within.
+type Pod struct {
+	root             string // what the directories of agentapi are relative to
+	api, evidenceURL string
+	claimMode        bool
+	log              *log.Logger
+	now              func() time.Time
+	// sleep returns false if the context has ended.
+	sleep func(context.Context, time.Duration) bool
+}
+
+// New returns the pod in which this process runs.
+func New() *Pod {
+	return &Pod{
+		api: os.Getenv(agentapi.APIVariable), evidenceURL: cmp.Or(os.Getenv(EvidenceVariable), defaultEvidenceURL),
+		claimMode: os.Getenv(agentapi.DeliveryVariable) == "Bootstrap",
+		log:       log.New(os.Stderr, "sandbox-tools: ", 0), now: time.Now, sleep: sleep,
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
+func (p *Pod) read(dir, name string) ([]byte, error) {
+	return os.ReadFile(filepath.Join(p.root, dir, name))
+}
+
+func (p *Pod) readJSON(dir, name string, into any) error {
+	data, err := p.read(dir, name)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(data, into)
+}
+
+// write replaces a file of the session by a rename, so that the agent never reads half of it.
+func (p *Pod) write(name string, data []byte) error {
+	dir := filepath.Join(p.root, agentapi.SessionDir)
+	file, err := os.CreateTemp(dir, "."+name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(file.Name()) }()
+	_, err = file.Write(data)
+	if err := errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), filepath.Join(dir, name))
+}
+
+func (p *Pod) writeJSON(name string, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return p.write(name, data)
+}
+
+// Post calls the pod endpoint, and gives the answer's body. It reads the pod's identity each time, because the kubelet replaces those files.
+func (p *Pod) Post(ctx context.Context, path string, body []byte) ([]byte, error) {
+	token, tokenErr := p.read(agentapi.IdentityDir, agentapi.TokenFile)
+	ca, caErr := p.read(agentapi.IdentityDir, agentapi.CAFile)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, p.api+path, bytes.NewReader(body))
+	if err := errors.Join(tokenErr, caErr, err); err != nil {
+		return nil, err
+	}
+	request.Header.Set("Authorization", "Bearer "+string(bytes.TrimSpace(token)))
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	code, answer, err := send(request, roots)
+	if code == http.StatusConflict || code == http.StatusGone {
+		err = fmt.Errorf("%w: %w", errEnded, err)
+	}
+	return answer, err
+}
+
+// send uses no proxy, whatever the agent's variables say. Keep-alive probes find a replica whose node was lost during a long poll.
+func send(request *http.Request, roots *x509.CertPool) (code int, body []byte, err error) {
+	dialer := &net.Dialer{Timeout: 3 * time.Second, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 3}}
+	client := &http.Client{Timeout: callTimeout, Transport: &http.Transport{
+		DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true,
+	}}
+	answer, err := client.Do(request)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer func() { _ = answer.Body.Close() }()
+	body, err = io.ReadAll(io.LimitReader(answer.Body, maxAnswerBytes))
+	if answer.StatusCode >= http.StatusMultipleChoices {
+		return answer.StatusCode, nil, fmt.Errorf("%s answered %s: %.300s", request.URL.Path, answer.Status, bytes.TrimSpace(body))
+	}
+	return answer.StatusCode, body, err
+}

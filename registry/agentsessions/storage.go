@@ -1,0 +1,135 @@
+package agentsessions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/generic"
+	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/apiserver/pkg/storage/names"
+	"k8s.io/utils/clock"
+	"k8s.io/utils/lru"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/governance"
+	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
+	"github.com/altairalabs/omnia-sandboxes/registry/status"
+)
+
+var resource = sandbox.Resource("agentsessions")
+
+// Config is what the registry needs.
+type Config struct {
+	Scheme      *runtime.Scheme
+	RESTOptions generic.RESTOptionsGetter
+	Governance  *governance.Storage
+	Authorizer  authorizer.Authorizer
+	Clock       clock.PassiveClock
+	DefaultTTL  time.Duration
+}
+
+// REST serves AgentSessions.
+type REST struct {
+	*genericregistry.Store
+	Status           *status.REST
+	Activity, Result *ActionREST
+
+	config Config
+	space  space
+}
+
+var (
+	_ rest.StandardStorage    = &REST{}
+	_ rest.ShortNamesProvider = &REST{}
+)
+
+func (*REST) ShortNames() []string { return []string{"ags"} }
+
+// NewREST builds the storage.
+func NewREST(c Config) (*REST, error) {
+	rules, r := strategy{rest.DeclarativeValidation{Scheme: c.Scheme}, names.SimpleNameGenerator}, &REST{config: c}
+	r.Store = &genericregistry.Store{
+		NewFunc:                   func() runtime.Object { return &sandbox.AgentSession{} },
+		NewListFunc:               func() runtime.Object { return &sandbox.AgentSessionList{} },
+		DefaultQualifiedResource:  resource,
+		SingularQualifiedResource: sandbox.Resource("agentsession"),
+		CreateStrategy:            rules,
+		UpdateStrategy:            rules,
+		DeleteStrategy:            rules,
+		ResetFieldsStrategy:       rules,
+		BeginCreate:               r.beginCreate,
+		TableConvertor:            tableConvertor{},
+	}
+	if err := r.CompleteWithOptions(&generic.StoreOptions{RESTOptions: c.RESTOptions, AttrFunc: sharing.Attributes(getAttrs)}); err != nil {
+		return nil, fmt.Errorf("building the storage of agentsessions: %w", err)
+	}
+	r.EnableGarbageCollection = false // the propagationPolicy of a deletion is ignored: no agent outlives its session
+	r.space = space{sessions: r.Store, clock: c.Clock, maxCount: maxSessions, maxBytes: maxBytes, tallies: lru.New(talliedNamespaces)}
+	statusStore := *r.Store
+	statusStore.UpdateStrategy, statusStore.ResetFieldsStrategy, statusStore.BeginUpdate = statusStrategy{rules}, statusStrategy{rules}, beginStatusUpdate
+	r.Status = &status.REST{Store: &statusStore}
+	r.Activity, r.Result = &ActionREST{&sandbox.AgentSessionActivity{}, &statusStore, c.Clock}, &ActionREST{&sandbox.AgentSessionResult{}, &statusStore, c.Clock}
+	return r, nil
+}
+
+// beginCreate gives a new session its principal and its verdict, also in a server-side apply. A refused one is stored as Failed, so that the attempt is on
+// record.
+func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
+	hub, now := obj.(*sandbox.AgentSession), r.config.Clock.Now()
+	hub.Generation, hub.Status = 1, sandbox.AgentSessionStatus{QueuedAt: agentsession.Stamp(now)}
+	hub.Namespace, hub.DeletionTimestamp = cmp.Or(hub.Namespace, request.NamespaceValue(ctx)), nil
+	if errs := validation.ValidateAgentSession(hub); len(errs) > 0 { // before any of its names is looked up
+		return nil, apierrors.NewInvalid(sandbox.Kind(v1alpha1.AgentSessionKind), hub.Name, errs)
+	}
+	s := versioned(hub)
+	if err := r.bindPrincipal(ctx, s); err != nil {
+		return nil, err
+	}
+	by, err := r.config.Governance.Read(ctx, s.AgentName())
+	revocations, listErr := r.config.Governance.KnownRevocations(ctx)
+	if err := cmp.Or(err, listErr); err != nil {
+		return nil, err
+	}
+	by.DefaultTTL = r.config.DefaultTTL
+	facts := agentsession.Facts{Revocations: revocations, Now: now}
+	agentsession.SetStatus(s, agentsession.Govern(s, by, facts), facts)
+	if err := v1alpha1.Convert_v1alpha1_AgentSession_To_sandbox_AgentSession(s, hub, nil); err != nil {
+		return nil, fmt.Errorf("converting an AgentSession: %w", err)
+	}
+	return func(context.Context, bool) {}, r.space.take(ctx, hub)
+}
+
+// bindPrincipal checks what the caller may name, and says for whom the session runs. With an assertion, the controller says that once it has read the Secret.
+func (r *REST) bindPrincipal(ctx context.Context, s *v1alpha1.AgentSession) error {
+	review, spec := access.Review{Authorizer: r.config.Authorizer, Resource: resource, Name: s.Name}, &s.Spec
+	if ref := spec.Input.ConfigMapRef; ref != nil {
+		if err := review.RequireGet(ctx, "ConfigMap", ref.Name, "input.configMapRef"); err != nil {
+			return err
+		}
+	}
+	if ref := spec.UserAssertionRef; ref != nil {
+		return review.RequireGet(ctx, "Secret", ref.Name, "userAssertionRef")
+	}
+	caller, _ := request.UserFrom(ctx)
+	if spec.User = cmp.Or(spec.User, caller.GetName()); spec.User == caller.GetName() {
+		s.Status.Principal = &v1alpha1.Principal{User: spec.User, Groups: slices.Clone(caller.GetGroups()), VerifiedBy: v1alpha1.VerifiedByRequester}
+		return nil
+	}
+	s.Status.Principal = &v1alpha1.Principal{User: spec.User, VerifiedBy: v1alpha1.VerifiedByTrustedCreators}
+	users := sandbox.Resource("users")
+	return review.Require(ctx, "impersonate", users, spec.User,
+		fmt.Sprintf("you may not start a session for %s: ask for impersonate on %s/%s in namespace %s, or set userAssertionRef", spec.User, users, spec.User, s.Namespace))
+}

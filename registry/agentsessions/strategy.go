@@ -1,0 +1,147 @@
+// Package agentsessions is the registry of AgentSessions. It has each judged in its create, and records activity and results. It refuses to admit a
+// session or to end one that runs: controller/agentsessions does.
+package agentsessions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/apiserver/pkg/registry/generic"
+	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/apiserver/pkg/storage/names"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/status"
+)
+
+type strategy struct {
+	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
+	names.NameGenerator
+}
+
+var (
+	_ rest.RESTCreateStrategy = strategy{}
+	_ rest.RESTUpdateStrategy = statusStrategy{}
+)
+
+func (strategy) NamespaceScoped() bool { return true }
+
+func (strategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
+	return status.ResetFields("status")
+}
+
+// PrepareForCreate sets the finalizer. The status is that of beginCreate, which can fail as this cannot.
+func (strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
+	if s := obj.(*sandbox.AgentSession); !slices.Contains(s.Finalizers, v1alpha1.FinalizerSession) {
+		s.Finalizers = append(s.Finalizers, v1alpha1.FinalizerSession)
+	}
+}
+
+func (strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList {
+	return validation.ValidateAgentSession(obj.(*sandbox.AgentSession))
+}
+
+// WarningsOnCreate has kubectl print why a session was refused, or runs otherwise than was asked.
+func (strategy) WarningsOnCreate(_ context.Context, obj runtime.Object) (warnings []string) {
+	s := obj.(*sandbox.AgentSession)
+	ready := v1alpha1.ReadyCondition(s.Status.Conditions)
+	for _, c := range s.Status.Conditions {
+		if c == ready && c.Reason != v1alpha1.ReasonAccepted || c != ready && s.Status.Outcome == nil {
+			warnings = append(warnings, c.Reason+": "+strings.Join(strings.Fields(c.Message), " ")) // a warning with a line break would be dropped
+		}
+	}
+	return warnings
+}
+
+// PrepareForUpdate keeps what the server has set, which kubectl replace would drop.
+func (st strategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
+	s, before := obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession)
+	if s.Status, s.Spec.User = before.Status, cmp.Or(s.Spec.User, before.Spec.User); s.Spec.Suspend != before.Spec.Suspend {
+		s.Generation++
+	}
+	if before.DeletionTimestamp == nil {
+		st.PrepareForCreate(ctx, obj)
+	}
+}
+
+// ValidateUpdate lets the server pass. Otherwise metadata at their limit would keep it from setting spec.suspend.
+func (strategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) field.ErrorList {
+	if sandboxes.IsByServer(ctx) {
+		return nil
+	}
+	return validation.ValidateAgentSessionUpdate(obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession))
+}
+
+// WarningsOnUpdate tells whoever suspends or resumes a session that has ended.
+func (strategy) WarningsOnUpdate(_ context.Context, obj, old runtime.Object) []string {
+	if s := versioned(obj); s.Ended() && s.Spec.Suspend != old.(*sandbox.AgentSession).Spec.Suspend {
+		return []string{agentsession.EndedMessage(s)}
+	}
+	return nil
+}
+
+func (strategy) Canonicalize(runtime.Object)                   {}
+func (strategy) AllowCreateOnUpdate(context.Context) bool      { return false }
+func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
+
+// statusStrategy is the strategy of the status subresource, which changes nothing but the status.
+type statusStrategy struct{ strategy }
+
+func (statusStrategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
+	return status.ResetFields("metadata", "spec")
+}
+
+// PrepareForUpdate records no managed fields, because the status has only one writer.
+func (statusStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
+	s, before := obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession)
+	metav1.ResetObjectMetaForStatus(&s.ObjectMeta, &before.ObjectMeta)
+	s.Spec, s.ManagedFields = before.Spec, before.ManagedFields
+}
+
+func (statusStrategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
+	return validation.ValidateAgentSessionStatusUpdate(obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession))
+}
+
+// beginStatusUpdate refuses all others, because tokens are minted from the status.
+func beginStatusUpdate(ctx context.Context, obj, _ runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
+	if !sandboxes.IsByServer(ctx) {
+		return nil, apierrors.NewForbidden(resource, obj.(*sandbox.AgentSession).Name, errors.New("the server alone writes a session's status: use the subresources activity and result"))
+	}
+	return func(context.Context, bool) {}, nil
+}
+
+// getAttrs gives the labels and fields for selectors.
+func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
+	s, ok := obj.(*sandbox.AgentSession)
+	if !ok {
+		return nil, nil, fmt.Errorf("selecting AgentSessions: got a %T", obj)
+	}
+	return s.Labels, generic.AddObjectMetaFieldsSet(fields.Set{
+		"spec.agentRef.name": s.Spec.AgentRef.Name, "status.principal.user": ptr.Deref(s.Status.Principal, sandbox.Principal{}).User, "status.phase": string(s.Status.Phase),
+	}, &s.ObjectMeta, true), nil
+}
+
+// versioned converts a session for pkg/agentsession. The two share their memory.
+func versioned(obj runtime.Object) *v1alpha1.AgentSession {
+	out := &v1alpha1.AgentSession{}
+	utilruntime.Must(v1alpha1.Convert_sandbox_AgentSession_To_v1alpha1_AgentSession(obj.(*sandbox.AgentSession), out, nil)) // both versions have the same fields
+	return out
+}

@@ -1,0 +1,114 @@
+package governance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/generic"
+	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
+)
+
+// maxAgents is how many Agents a namespace may have. Kubernetes enforces no quota on an aggregated group.
+const maxAgents = 200
+
+// Storage serves the four kinds.
+type Storage struct {
+	Agents, Tiers, Policies, Revocations *genericregistry.Store
+
+	scheme     *runtime.Scheme
+	authorizer authorizer.Authorizer
+}
+
+// NewStorage builds the storage. rights says who may use a TrustTier.
+func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, rights authorizer.Authorizer) (*Storage, error) {
+	s, errs := &Storage{scheme: scheme, authorizer: rights}, make([]error, 4)
+	s.Agents, errs[0] = agents.newStore(scheme, getter)
+	s.Tiers, errs[1] = tiers.newStore(scheme, getter)
+	s.Policies, errs[2] = policies.newStore(scheme, getter)
+	s.Revocations, errs[3] = revocations.newStore(scheme, getter)
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	s.Agents.BeginCreate, s.Agents.BeginUpdate = s.beginCreateAgent, s.beginUpdateAgent
+	return s, nil
+}
+
+func (s *Storage) beginCreateAgent(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
+	others, err := s.Agents.List(ctx, &internalversion.ListOptions{ResourceVersion: "0"})
+	if err != nil {
+		return nil, err
+	}
+	if len(others.(*sandbox.AgentList).Items) >= maxAgents {
+		return nil, apierrors.NewForbidden(s.Agents.DefaultQualifiedResource, metaOf(obj).Name, fmt.Errorf("a namespace may have %d Agents: delete those that are not needed", maxAgents))
+	}
+	return func(context.Context, bool) {}, s.requireUse(ctx, obj.(*sandbox.Agent))
+}
+
+// beginUpdateAgent asks at each change of the spec, because whoever changes the image gets the scopes.
+func (s *Storage) beginUpdateAgent(ctx context.Context, obj, old runtime.Object, _ *metav1.UpdateOptions) (_ genericregistry.FinishFunc, err error) {
+	if agents.specChanged(obj, old) {
+		err = s.requireUse(ctx, obj.(*sandbox.Agent))
+	}
+	return func(context.Context, bool) {}, err
+}
+
+func (s *Storage) requireUse(ctx context.Context, agent *sandbox.Agent) error {
+	tier, resource := agent.Spec.TrustTierRef.Name, s.Tiers.DefaultQualifiedResource
+	if tier == "" { // validation refuses that
+		return nil
+	}
+	return access.Review{Authorizer: s.authorizer, Resource: s.Agents.DefaultQualifiedResource, Name: agent.Name}.Require(ctx, "use", resource, tier,
+		fmt.Sprintf("you may not use TrustTier %s: ask for use on %s/%s in namespace %s", tier, resource, tier, request.NamespaceValue(ctx)))
+}
+
+// Read reads from etcd what governs the sessions of an Agent, in the namespace of ctx.
+func (s *Storage) Read(ctx context.Context, agent string) (out agentsession.Governance, err error) {
+	var group errgroup.Group
+	clusterWide := request.WithNamespace(ctx, metav1.NamespaceNone)
+	group.Go(func() (err error) {
+		out.Policy, err = find[v1alpha1.SovereigntyPolicy](clusterWide, s.scheme, s.Policies, v1alpha1.SovereigntyPolicyName)
+		return err
+	})
+	if out.Agent, err = find[v1alpha1.Agent](ctx, s.scheme, s.Agents, agent); out.Agent != nil {
+		out.Tier, err = find[v1alpha1.TrustTier](clusterWide, s.scheme, s.Tiers, out.Agent.Spec.TrustTierRef.Name)
+	}
+	err = cmp.Or(err, group.Wait())
+	return out, err
+}
+
+// find gives nil if there is no such object.
+func find[T any](ctx context.Context, scheme *runtime.Scheme, store *genericregistry.Store, name string) (*T, error) {
+	switch found, err := store.Get(ctx, name, &metav1.GetOptions{}); {
+	case apierrors.IsNotFound(err):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	default:
+		out := new(T)
+		return out, scheme.Convert(found, out, nil)
+	}
+}
+
+// KnownRevocations lists the revocations in this replica's watch cache, which etcd tells within milliseconds. They must not be changed.
+func (s *Storage) KnownRevocations(ctx context.Context) ([]v1alpha1.AgentRevocation, error) {
+	var out v1alpha1.AgentRevocationList
+	list, err := s.Revocations.List(request.WithNamespace(ctx, metav1.NamespaceNone), &internalversion.ListOptions{ResourceVersion: "0"})
+	if err == nil {
+		err = s.scheme.Convert(list, &out, nil)
+	}
+	return out.Items, err
+}

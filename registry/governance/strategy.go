@@ -1,0 +1,109 @@
+// Package governance is the registry of the four kinds that govern AgentSessions: Agents, TrustTiers, SovereigntyPolicies and AgentRevocations. It
+// refuses to judge a session: pkg/agentsession does.
+package governance
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/apiserver/pkg/registry/generic"
+	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/apiserver/pkg/storage/names"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+)
+
+type object interface {
+	runtime.Object
+	metav1.Object
+	metav1.ObjectMetaAccessor
+}
+
+// kind is what the four differ in.
+type kind[T object] struct {
+	plural, singular      string
+	namespaced, immutable bool
+	empty                 T
+	emptyList             runtime.Object
+	spec                  func(T) any
+	validate              func(T) field.ErrorList
+	// columns and cells are those between the name and the age.
+	columns []metav1.TableColumnDefinition
+	cells   func(T) []any
+}
+
+type strategy[T object] struct {
+	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
+	names.NameGenerator
+	kind[T]
+}
+
+func (k kind[T]) newStore(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*genericregistry.Store, error) {
+	rules := strategy[T]{rest.DeclarativeValidation{Scheme: scheme}, names.SimpleNameGenerator, k}
+	store := &genericregistry.Store{
+		NewFunc: k.empty.DeepCopyObject, NewListFunc: k.emptyList.DeepCopyObject,
+		DefaultQualifiedResource: sandbox.Resource(k.plural), SingularQualifiedResource: sandbox.Resource(k.singular),
+		CreateStrategy: rules, UpdateStrategy: rules, DeleteStrategy: rules, TableConvertor: rules,
+	}
+	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter}); err != nil {
+		return nil, fmt.Errorf("building the storage of %s: %w", k.plural, err)
+	}
+	return store, nil
+}
+
+func (k kind[T]) specChanged(obj, old runtime.Object) bool {
+	return !validation.SameSpec(k.spec(obj.(T)), k.spec(old.(T)))
+}
+
+func metaOf(obj runtime.Object) *metav1.ObjectMeta {
+	return obj.(object).GetObjectMeta().(*metav1.ObjectMeta)
+}
+
+func (s strategy[T]) NamespaceScoped() bool { return s.namespaced }
+
+func (strategy[T]) PrepareForCreate(_ context.Context, obj runtime.Object) {
+	metaOf(obj).Generation = 1
+}
+
+func (s strategy[T]) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
+	if s.specChanged(obj, old) {
+		metaOf(obj).Generation++
+	}
+}
+
+func (s strategy[T]) Validate(_ context.Context, obj runtime.Object) field.ErrorList {
+	return append(validation.ValidateGoverningMeta(metaOf(obj), nil, s.namespaced, s.spec(obj.(T))), s.validate(obj.(T))...)
+}
+
+func (s strategy[T]) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
+	errs := validation.ValidateGoverningMeta(metaOf(obj), metaOf(old), s.namespaced, s.spec(obj.(T)))
+	switch {
+	case !s.specChanged(obj, old):
+		return errs
+	case s.immutable:
+		return append(errs, field.Forbidden(field.NewPath("spec"), "is immutable: create another, then delete this one"))
+	}
+	return append(errs, s.validate(obj.(T))...)
+}
+
+func (strategy[T]) WarningsOnCreate(context.Context, runtime.Object) []string { return nil }
+func (strategy[T]) WarningsOnUpdate(context.Context, runtime.Object, runtime.Object) []string {
+	return nil
+}
+func (strategy[T]) Canonicalize(runtime.Object)                   {}
+func (strategy[T]) AllowCreateOnUpdate(context.Context) bool      { return false }
+func (strategy[T]) AllowUnconditionalUpdate(context.Context) bool { return false }
+
+func (s strategy[T]) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
+	columns := slices.Concat([]metav1.TableColumnDefinition{printing.NameColumn}, s.columns, []metav1.TableColumnDefinition{printing.AgeColumn})
+	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
+		return slices.Concat([]any{metaOf(item).Name}, s.cells(item.(T)), []any{age})
+	})
+}
