@@ -71,9 +71,16 @@ func Reason(s *v1alpha1.AgentSession) string {
 	return v1alpha1.ReadyCondition(s.Status.Conditions).Reason
 }
 
+// maxViolationsLength is the longest message that Kubernetes allows a condition.
+const maxViolationsLength = 32 << 10
+
 // SetCondition sets one of the session's conditions.
 func SetCondition(s *v1alpha1.AgentSession, kind string, holds bool, reason, message string, now time.Time) {
-	condition := metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Reason: reason, Message: lifecycle.Clip(message, maxMessageLength),
+	longest := maxMessageLength
+	if kind == v1alpha1.ConditionSovereigntyViolation { // it names each violation
+		longest = maxViolationsLength
+	}
+	condition := metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Reason: reason, Message: lifecycle.Clip(message, longest),
 		ObservedGeneration: s.Generation, LastTransitionTime: metav1.Time{Time: now}}
 	if holds {
 		condition.Status = metav1.ConditionTrue

@@ -79,7 +79,7 @@ type Sandbox struct {
 	// Created is true if Acquire created the claim. It is false if the claim existed, or if the answer of the call that created it was lost.
 	Created bool `json:"created"`
 	// WokenAt is when the sandbox was last woken from a suspension, which ended its processes; zero if it never was.
-	WokenAt time.Time
+	WokenAt time.Time `json:"wokenAt,omitzero"`
 	// Mount is what the sandbox mounts. It is nil for scratch.
 	Mount *v1alpha1.SandboxMount `json:"mount,omitempty"`
 

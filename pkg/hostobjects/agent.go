@@ -31,9 +31,10 @@ const (
 
 var sessionLimit = resource.MustParse("1Mi")
 
-// TokenSecretName and InputSecretName name the Secrets of a session in direct mode, by its Sandbox.
-func TokenSecretName(sandbox string) string { return sandbox + "-token" }
-func InputSecretName(sandbox string) string { return sandbox + "-input" }
+// TokenSecretName and InputSecretName name the Secrets of a session in direct mode, by its Sandbox. The admission policy lets the server mount Secrets
+// with such names, so they must not end as those of others do.
+func TokenSecretName(sandbox string) string { return sandbox + "-omnia-token" }
+func InputSecretName(sandbox string) string { return sandbox + "-omnia-input" }
 
 // envKey is the key of a variable in the input Secret, by its place in spec.agent.env.
 func envKey(i int) string { return "env-" + strconv.Itoa(i) }
@@ -85,6 +86,8 @@ func Introduce(pod *corev1.Pod, s *v1alpha1.Sandbox, server PodEndpoint, service
 		}
 		if ip := services[key].Spec.ClusterIP; net.ParseIP(ip) != nil {
 			hosts[ip] = append(hosts[ip], host)
+		} else if ip == corev1.ClusterIPNone && !ptr.Deref(s.Spec.Class.Egress, v1alpha1.Egress{}).DNS {
+			return lifecycle.ServiceHeadless(key.String())
 		}
 	}
 	for _, ip := range slices.Sorted(maps.Keys(hosts)) {

@@ -18,15 +18,17 @@ import (
 // IsGate says whether a scheduling gate is RunOnceGate.
 func IsGate(gate corev1.PodSchedulingGate) bool { return gate.Name == RunOnceGate }
 
-// agentState is the state of the agent's container; empty if the kubelet has reported none.
-func agentState(pod *corev1.Pod) corev1.ContainerState {
+// agentStatus is the status of the agent's container; empty if the kubelet has reported none.
+func agentStatus(pod *corev1.Pod) corev1.ContainerStatus {
 	for _, c := range pod.Status.ContainerStatuses {
 		if c.Name == v1alpha1.AgentContainer {
-			return c.State
+			return c
 		}
 	}
-	return corev1.ContainerState{}
+	return corev1.ContainerStatus{}
 }
+
+func agentState(pod *corev1.Pod) corev1.ContainerState { return agentStatus(pod).State }
 
 // AgentEnded says whether the agent's container has ended, and when. Its pod says a moment later whether it was evicted.
 func AgentEnded(pod *corev1.Pod) (time.Time, bool) {
@@ -47,7 +49,9 @@ func NeverBegins(pod *corev1.Pod) bool {
 		return c.Name == v1alpha1.PrepareContainer && exit != nil && exit.ExitCode != 0 && exit.Reason != statusUnknown
 	})
 	neverScheduled := pod.Spec.NodeName == "" && pod.DeletionTimestamp != nil && !AgentBegan(pod)
-	return notPrepared || neverScheduled || PodEnded(pod) && agentState(pod).Waiting != nil && disruption(pod).Reason != "DeletionByPodGC"
+	// A container that the kubelet has removed while it ran, as in an eviction, is reported as waiting too, with a last state.
+	stillWaits := agentState(pod).Waiting != nil && agentStatus(pod).LastTerminationState.Terminated == nil
+	return notPrepared || neverScheduled || PodEnded(pod) && stillWaits && disruption(pod).Reason != "DeletionByPodGC"
 }
 
 // statusUnknown is the reason of an end that the kubelet assumes, because it does not find the container.

@@ -43,6 +43,11 @@ func ServiceMissing(service string) Obstacle {
 	return Obstacle{v1alpha1.ReasonServiceNotFound, fmt.Sprintf("the agent needs the address of Service %s, which does not exist: create it", service)}
 }
 
+// ServiceHeadless means that such a Service has no address that could stand in the pod's hosts file.
+func ServiceHeadless(service string) Obstacle {
+	return Obstacle{v1alpha1.ReasonServiceNotFound, fmt.Sprintf("the agent needs the address of Service %s, which is headless: give it a cluster IP, or set the Agent's egress.dns", service)}
+}
+
 // PodLost means that a free Sandbox has lost its pod, and gets no other.
 func PodLost(pod PodObserved) Obstacle {
 	return Obstacle{v1alpha1.ReasonPodNotReady, fmt.Sprintf("pod %s is lost: %s", pod.Name, cmp.Or(pod.LastExit, "it was deleted, or its labels were changed"))}

@@ -72,7 +72,7 @@ func TestBootstrap(t *testing.T) {
 		"another Sandbox": {func(w *agentWorld) { w.session.Status.SandboxName = "other" }, "409"},
 		"direct mode":     {func(w *agentWorld) { w.session.Status.Run.Mode = v1alpha1.ModeDirect }, "409"},
 		"ended":           {ended, "410"},
-		"suspended":       {func(w *agentWorld) { w.box.Spec.OperatingMode = v1alpha1.OperatingSuspended }, "410"},
+		"suspended":       {func(w *agentWorld) { w.box.Spec.OperatingMode = v1alpha1.OperatingSuspended }, "204"},
 		"a namesake":      {func(w *agentWorld) { w.session.UID = "later" }, "410"},
 		"no broker":       {func(w *agentWorld) { w.down = assert.AnError }, "503"},
 		"attested": {func(w *agentWorld) {

@@ -28,7 +28,7 @@ var (
 	errNoSession = refusal{http.StatusServiceUnavailable, "the pod has no session yet: ask again"}
 	errNoAgent   = refusal{http.StatusForbidden, "this call is for the pods of AgentSessions"}
 	errOtherPod  = refusal{http.StatusConflict, "already_bootstrapped: the session belongs to another pod"}
-	errEnded     = refusal{http.StatusGone, "the session has ended or is suspended, and this pod ends too"}
+	errEnded     = refusal{http.StatusGone, "the session has ended, and this pod ends too"}
 )
 
 // forAgent answers what serve gives, or 204 if that is nil.
@@ -64,7 +64,7 @@ func (e *Endpoint) sessionOf(ctx context.Context, pod caller) (*v1alpha1.AgentSe
 		return nil, err
 	case box.Spec.Agent == nil:
 		return nil, errNoAgent
-	case box.Suspends(), box.DeletionTimestamp != nil:
+	case box.DeletionTimestamp != nil:
 		return nil, errEnded
 	case box.Status.PodUID == "" && box.Status.PodName == pod.name: // a webhook has removed its scheduling gate
 		return nil, errNoSession
@@ -79,6 +79,8 @@ func (e *Endpoint) sessionOf(ctx context.Context, pod caller) (*v1alpha1.AgentSe
 		return nil, err
 	case !box.IsFor(s), s.Ended():
 		return nil, errEnded
+	case box.Suspends(): // after 410 the agent would exit, which would count as the end of its run
+		return nil, errNoSession
 	case s.Status.SandboxName == "" && agentsession.InClaimMode(s):
 		return nil, errNoSession
 	case s.Status.SandboxName != "" && s.Status.SandboxName != box.Name:

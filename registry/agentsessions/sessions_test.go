@@ -32,6 +32,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 )
 
 var server *etcd.Server
@@ -181,6 +182,25 @@ func TestUpdate_OnlySuspendChanges(t *testing.T) {
 	assert.ErrorContains(t, err, "the server alone writes")
 	require.NoError(t, w.put("AgentRevocation", "a", "action: Terminate, match: {user: eve}"))
 	assert.ErrorContains(t, w.put("AgentRevocation", "a", "action: Block, match: {user: eve}"), "is immutable")
+}
+
+func TestUpdate_OfADeletedSession_KeepsItsFinalizerUntilItsUsageIsReported(t *testing.T) {
+	for name, tt := range map[string]struct {
+		status sandbox.AgentSessionStatus
+		kept   bool
+	}{
+		"it never ran": {sandbox.AgentSessionStatus{}, false},
+		"it runs":      {sandbox.AgentSessionStatus{ReadyAt: &metav1.MicroTime{}}, true},
+		"unreported":   {sandbox.AgentSessionStatus{ReadyAt: &metav1.MicroTime{}, Outcome: &sandbox.SessionOutcome{UsageReport: "Pending"}}, true},
+		"reported":     {sandbox.AgentSessionStatus{ReadyAt: &metav1.MicroTime{}, Outcome: &sandbox.SessionOutcome{UsageReport: "Recorded"}}, false},
+	} {
+		deleted := &sandbox.AgentSession{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: &metav1.Time{}}, Status: tt.status}
+		byUser, byServer := deleted.DeepCopy(), deleted.DeepCopy()
+		strategy{}.PrepareForUpdate(t.Context(), byUser, deleted)
+		strategy{}.PrepareForUpdate(sandboxes.ByServer(t.Context()), byServer, deleted)
+		assert.Equal(t, tt.kept, len(byUser.Finalizers) > 0, name)
+		assert.Empty(t, byServer.Finalizers, name)
+	}
 }
 
 func TestActions(t *testing.T) {

@@ -77,9 +77,15 @@ func (st strategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object
 	if s.Status, s.Spec.User = before.Status, cmp.Or(s.Spec.User, before.Spec.User); s.Spec.Suspend != before.Spec.Suspend {
 		s.Generation++
 	}
-	if before.DeletionTimestamp == nil {
+	if before.DeletionTimestamp == nil || owesUsage(before) && !sandboxes.IsByServer(ctx) {
 		st.PrepareForCreate(ctx, obj)
 	}
+}
+
+// owesUsage says whether a session may have run for a time that is not reported yet. Whoever could remove its finalizer then would run for free.
+func owesUsage(s *sandbox.AgentSession) bool {
+	outcome := versioned(s).Status.Outcome
+	return s.Status.ReadyAt != nil && outcome == nil || outcome != nil && outcome.UsageReport == v1alpha1.UsagePending
 }
 
 // ValidateUpdate lets the server pass. Otherwise metadata at their limit would keep it from setting spec.suspend.

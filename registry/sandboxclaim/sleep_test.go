@@ -93,8 +93,10 @@ func TestAcquire_TooManyWaitToWake_IsRefused(t *testing.T) {
 
 func TestSleeper_IsNotWokenByTouchSyncOrDryRun(t *testing.T) {
 	w := sleepingWorld(t)
+	before := w.get(projectClaim)
 	_, err := w.touch(w.agent(), projectClaim, "")
 	refused{409, "Conflict", "suspended: acquire again"}.require(t, err)
+	assert.Equal(t, before, w.get(projectClaim), "a refused touch does not prolong its retention")
 	_, err = w.sync(w.agent(), projectClaim, sandbox.SandboxSyncSpec{})
 	require.NoError(t, err, "a promotion needs only its files")
 	_, err = w.Acquire.Create(w.agent(), anyClaim, acquireOf("s", "project/default", 0), nil, &metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})

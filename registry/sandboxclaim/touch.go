@@ -59,7 +59,7 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 	if err != nil {
 		return nil, err
 	}
-	if !dryrun.IsDryRun(options.DryRun) {
+	if !dryrun.IsDryRun(options.DryRun) && !lifecycle.Asleep(versionedClaim(claim)) {
 		if claim, err = r.claims.touch(ctx, claim, owner.IdleTimeout(), body.Spec.KeepRelease); err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -41,9 +42,10 @@ func TestSessions(t *testing.T) {
 	require.NoError(t, os.WriteFile(tokenFile, []byte(w.kubectl(serverToken+forUsage)), 0o600))
 	w.restartServer("--usage-report-url="+receiver, "--usage-token-file="+tokenFile)
 	together(t, map[string]func(*testing.T){
-		"suspended, forked and resumed: the files are there": suspendsAndForks,
-		"idle: sleeps, and wakes on activity":                sleepsAndWakes,
-		"Wrapper from a pool: signals and exit code":         wrapsAnyImage,
+		"suspended, forked and resumed: the files are there":   suspendsAndForks,
+		"idle: sleeps, and wakes on activity":                  sleepsAndWakes,
+		"evicted by the kubelet: Disrupted, and not run again": isEvicted,
+		"Wrapper from a pool: signals and exit code":           wrapsAnyImage,
 		"tokens": func(t *testing.T) { // in turn, because the second replaces the keys
 			t.Run("the sample: verified, Succeeded and recorded", runsTheSample)
 			t.Run("renewed after new keys, inactive after Terminate", renewsAndTerminates)
@@ -129,6 +131,18 @@ func suspendsAndForks(t *testing.T) {
 	pod, log = w.running("source")
 	assert.Equal(t, "source main\nsource main\nwaiting\n", log)
 	assert.Regexp(t, `"resumed": ?true`, w.shell(pod, "cat "+agentapi.SessionDir+"/"+agentapi.SessionFile))
+}
+
+func isEvicted(t *testing.T) {
+	w := newSessionWorld(t)
+	w.busybox(directMode, "head -c 2000000 /dev/zero >/small/file; "+untilStopped, func(s *v1alpha1.AgentSpec) {
+		s.Filesystem = &v1alpha1.Filesystem{Scratch: []v1alpha1.ScratchVolume{{Name: "small", MountPath: "/small", SizeLimit: resource.MustParse("1Mi")}}}
+	})
+	w.start("run")
+	s := w.await("run", framework.Ended)
+	assert.Equal(t, v1alpha1.ReasonDisrupted, s.Status.Outcome.Reason)
+	assert.Contains(t, s.Status.Outcome.Message, "its pod was evicted")
+	assert.NotContains(t, w.kubectl("get events -n "+w.namespace), s.Status.SandboxName+"-1")
 }
 
 func sleepsAndWakes(t *testing.T) {

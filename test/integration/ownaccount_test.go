@@ -183,7 +183,7 @@ func TestServersOwnAccount_WritesOnlyTheSecretsOfSessions(t *testing.T) {
 	session.UID = "uid"
 	secret := hostobjects.InputSecret(session, "namespace", "task", nil)
 	const notOurs = "this is no agent session's Secret"
-	theirs := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "their-aaaaaaaaaaaaa-token"}}
+	theirs := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "their-aaaaaaaaaaaaa-omnia-token"}}
 	w.Create(t, theirs)
 	framework.Eventually(t, framework.Shortly, "the policy refuses to delete another's Secret", func(ctx context.Context) (string, error) {
 		return fmt.Sprint(server.Delete(ctx, theirs)), nil
@@ -194,7 +194,7 @@ func TestServersOwnAccount_WritesOnlyTheSecretsOfSessions(t *testing.T) {
 
 	require.NoError(t, server.Create(ctx, secret.DeepCopy()), "as the server builds it")
 	for name, change := range map[string]func(*corev1.Secret){
-		"another name":   func(s *corev1.Secret) { s.Name = "database-token" },
+		"another name":   func(s *corev1.Secret) { s.Name = "argocd-notifications-token" },
 		"in kube-system": func(s *corev1.Secret) { s.Namespace = metav1.NamespaceSystem },
 		"a ServiceAccount's token": func(s *corev1.Secret) {
 			s.Type, s.Annotations = corev1.SecretTypeServiceAccountToken, map[string]string{corev1.ServiceAccountNameKey: "default"}

@@ -26,7 +26,6 @@ func TestValidateSandbox(t *testing.T) {
 		"a free one: good": {func(*sandbox.Sandbox) {}, nil},
 		"a class as it was then, which would be refused now: good": {func(s *sandbox.Sandbox) { s.Spec.Class.Args = make([]string, 65) }, nil},
 		"a name that no Service can have":                          {func(s *sandbox.Sandbox) { s.Name = "1-agent" }, []string{"metadata.name"}},
-		"an unknown kind of class":                                 {func(s *sandbox.Sandbox) { s.Spec.ClassRef.Kind = "Class" }, []string{"spec.classRef.kind"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := goodSandbox()

@@ -61,7 +61,7 @@ spec:
     # Kubernetes would fill a Secret of another type with a ServiceAccount's token.
     - expression: >-
         !variables.secret || request.namespace == 'sandbox-system'
-        || request.namespace != 'kube-system' && variables.name.matches('-[a-z2-7]{13}-(token|input)$') && variables.before.type == 'Opaque'
+        || request.namespace != 'kube-system' && variables.name.matches('-[a-z2-7]{13}-omnia-(token|input)$') && variables.before.type == 'Opaque'
         && (variables.before.metadata.?labels[?'app.kubernetes.io/managed-by'].orValue('') == 'sandbox-apiserver'
           || variables.before.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'AgentSession' && o.apiVersion.startsWith('sandbox.omnia/')))
       message: this is no agent session's Secret
@@ -123,9 +123,9 @@ spec:
     - expression: >-
         !variables.agent
         || variables.spec.?volumes.orValue([]).all(v, !has(v.projected) || v.projected.sources.all(s, has(s.downwardAPI)
-          || s.?secret.name.orValue('') in [variables.sandbox + '-token', variables.sandbox + '-input']
+          || s.?secret.name.orValue('') in [variables.sandbox + '-omnia-token', variables.sandbox + '-omnia-input']
           || s.?serviceAccountToken.audience.orValue('') == 'omnia-sandboxes'))
-        && variables.containers.all(c, c.?env.orValue([]).all(e, !has(e.valueFrom) || e.valueFrom.?secretKeyRef.name.orValue('') == variables.sandbox + '-input'))
+        && variables.containers.all(c, c.?env.orValue([]).all(e, !has(e.valueFrom) || e.valueFrom.?secretKeyRef.name.orValue('') == variables.sandbox + '-omnia-input'))
       message: an agent's pod may have only the two Secrets of its own session, and a token that the Kubernetes API refuses
       reason: Forbidden
     - expression: >-

@@ -35,7 +35,8 @@ func (p *pass) cleanUp(ctx context.Context) error {
 	if !s.Ended() {
 		return p.write(ctx)
 	}
-	if err := errors.Join(p.deleteSecrets(ctx), p.reportUsage(ctx), p.write(ctx), p.deleteSandbox(ctx)); err != nil || s.Status.Outcome.UsageReport == v1alpha1.UsagePending {
+	p.reportUsage(ctx)
+	if err := errors.Join(p.deleteSecrets(ctx), p.write(ctx), p.deleteSandbox(ctx)); err != nil || s.Status.Outcome.UsageReport == v1alpha1.UsagePending {
 		return err
 	}
 	return p.deleteRecord(ctx)
@@ -76,10 +77,10 @@ func (p *pass) deleteSandbox(ctx context.Context) error {
 }
 
 // reportUsage tries once more even after its deadline, because no server may have run until then.
-func (p *pass) reportUsage(ctx context.Context) error {
+func (p *pass) reportUsage(ctx context.Context) {
 	s, outcome := p.session, p.session.Status.Outcome
 	if outcome.UsageReport != v1alpha1.UsagePending {
-		return nil
+		return
 	}
 	err := p.usageCalls.do(func() error {
 		if p.Sessions.Usage == nil {
@@ -92,21 +93,20 @@ func (p *pass) reportUsage(ctx context.Context) error {
 	})
 	if err == nil {
 		outcome.UsageReport = v1alpha1.UsageRecorded
-		return nil
+		return
 	}
 	p.polls = true
 	switch ending := p.namespaceDeleted(ctx); {
 	case errors.Is(err, errBusy) && (ending == nil || p.Now.Before(agentsession.UsageDeadline(s, ending))):
 		p.poll(outcome.FinishedAt.Time)
-		return nil
+		return
 	case p.Now.Before(agentsession.UsageDeadline(s, ending)):
 		klog.FromContext(ctx).Error(err, "Reporting a session's usage")
 		p.requeueIn(min(agentsession.UsageDeadline(s, ending).Sub(p.Now), agentsession.UsageRetry))
-		return nil
+		return
 	}
 	outcome.UsageReport = v1alpha1.UsageLost
 	p.event(corev1.EventTypeWarning, reasonUsageReportFailed, "the usage report is lost: "+err.Error())
-	return nil
 }
 
 // namespaceDeleted is when the session's namespace was deleted; nil if it is not known to be.

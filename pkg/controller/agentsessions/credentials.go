@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -50,20 +51,12 @@ func (p *pass) secretNames() []string {
 // checkCredentials finds out what has become of those that the session was given. If it cannot, the session goes on as it is.
 func (p *pass) checkCredentials(ctx context.Context) {
 	s, ready := p.session, agentsession.TokenReady(p.session)
-	if ready.Status != metav1.ConditionTrue || p.Sandbox == nil || agentsession.RevocationOf(s, p.Facts.Revocations).Exists() {
+	if ready.Status != metav1.ConditionTrue || p.Sandbox == nil || agentsession.RevocationOf(s, p.Revocations).Exists() {
 		return
 	}
 	p.KeyLost = p.keyLost(s)
-	if release := s.Status.Release; release != nil && !release.Released && p.Sessions.Attest != nil {
-		err := p.brokerCalls.do(func() (err error) {
-			release.Released, err = p.Sessions.Attest.Released(ctx, release.ID)
-			return err
-		})
-		if p.poll(ready.LastTransitionTime.Time); isRefusal(err) {
-			p.Refusal = err
-		} else if err != nil {
-			klog.FromContext(ctx).Error(err, "Asking how an attestation went")
-		}
+	if s.Status.Release != nil && p.Sessions.Attest != nil {
+		p.checkRelease(ctx, s.Status.Release, ready.LastTransitionTime.Time)
 	}
 	if agentsession.InClaimMode(s) || s.Status.Phase == v1alpha1.SessionRunning || v1alpha1.ReadyCondition(p.Sandbox.Status.Conditions).Reason != v1alpha1.ReasonPodNotReady {
 		return
@@ -73,6 +66,26 @@ func (p *pass) checkCredentials(ctx context.Context) {
 		if _, err := p.secrets().Get(ctx, name, metav1.GetOptions{}); apierrors.IsNotFound(err) {
 			agentsession.SetNoToken(s, v1alpha1.ReasonTokenPending, fmt.Sprintf("Secret %s was deleted", name), p.Now)
 		}
+	}
+}
+
+// renewalPoll is how often the attestation service is asked about a release that it has granted. It may refuse the evidence of each renewal.
+const renewalPoll = 3 * time.Minute
+
+// checkRelease asks how the pod's attestation went.
+func (p *pass) checkRelease(ctx context.Context, release *v1alpha1.SessionRelease, since time.Time) {
+	err := p.brokerCalls.do(func() error {
+		released, err := p.Sessions.Attest.Released(ctx, release.ID)
+		release.Released = release.Released || released
+		return err
+	})
+	if p.requeueIn(renewalPoll); !release.Released {
+		p.poll(since)
+	}
+	if isRefusal(err) {
+		p.Refusal = err
+	} else if err != nil {
+		klog.FromContext(ctx).Error(err, "Asking how an attestation went")
 	}
 }
 

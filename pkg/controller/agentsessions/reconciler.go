@@ -185,7 +185,7 @@ func (p *pass) advance(ctx context.Context) error {
 		return err
 	}
 	agentsession.SetStatus(s, verdict, p.Facts)
-	switch revocation := agentsession.RevocationOf(s, p.Facts.Revocations); {
+	switch revocation := agentsession.RevocationOf(s, p.Revocations); {
 	case agentsession.Stops(s):
 		agentsession.SetNoToken(s, v1alpha1.ReasonWithdrawn, "the agent does not run", p.Now)
 	case revocation.Exists():

@@ -33,7 +33,7 @@ func TestLife_FromItsAdmissionUntilItsRecordGoes(t *testing.T) {
 	w := newWorld(t)
 	readySeconds.Reset()
 	w.Before["create Sandbox"] = func(client.Object) { assert.Len(t, w.files(), 4, "its Secrets come first") }
-	w.run("a")
+	w.run()
 	w.exit("a")
 	assert.Equal(t, 10*time.Minute, w.expect("a", "Completed Finished"))
 	assert.Equal(t, "Accepted TokenMinted SandboxCreated Running Completed", w.events())
@@ -68,7 +68,7 @@ func TestAdmit_TellsOfViolationsAndOfTheQuota(t *testing.T) {
 
 func TestToken_IsRenewed(t *testing.T) {
 	w := newWorld(t)
-	w.run("a")
+	w.run()
 	assert.Equal(t, 12*time.Minute, w.expect("a", "Running"))
 	w.Now.Step(12 * time.Minute)
 	w.brokerDown = true
@@ -96,7 +96,7 @@ func TestSecrets_DeletedBeforeThePodStarts_AreWrittenAgain(t *testing.T) {
 	w := newWorld(t)
 	w.admit("a")
 	w.expect("a", "Provisioning")
-	require.NoError(t, w.DeleteSecrets(t.Context(), setuptest.Namespace, w.box("a").Name+"-input"))
+	require.NoError(t, w.DeleteSecrets(t.Context(), setuptest.Namespace, w.box("a").Name+"-omnia-input"))
 	w.assess("a", lifecycle.Assess(lifecycle.Observed{Pod: lifecycle.PodObserved{Name: "pod"}}))
 	w.expect("a", "Provisioning PodNotReady")
 	assert.Equal(t, "fix it", w.files()["task"])
@@ -151,7 +151,7 @@ func TestStart_Obstacles(t *testing.T) {
 			w.Delete(setuptest.Volume().Name, setuptest.Volume())
 		}, []sessiontest.Change{sessiontest.Workspace}},
 		"Provisioning TokenPending: .* does not belong to this session": {arrange: func(w *world, s *v1alpha1.AgentSession) {
-			require.NoError(w, w.host.Tracker().Add(&corev1.Secret{ObjectMeta: named(ownSandboxName(s) + "-token")}))
+			require.NoError(w, w.host.Tracker().Add(&corev1.Secret{ObjectMeta: named(ownSandboxName(s) + "-omnia-token")}))
 		}},
 		"Failed Revoked": {arrange: func(w *world, s *v1alpha1.AgentSession) { // its user is known only now
 			assertion("", "eve")(w, s)
@@ -176,10 +176,10 @@ func TestStart_Obstacles(t *testing.T) {
 
 func TestRevocation_SuspendOutlastsItself_AndTerminateGivesOneSecond(t *testing.T) {
 	w := newWorld(t)
-	w.run("a")
+	w.run()
 	lift := w.revoke(v1alpha1.RevocationSuspend)
 	w.expect("a", "Suspended SuspendRequested: AgentRevocation suspend")
-	w.suspend("a", false)
+	w.suspend(false)
 	w.expect("a", "Suspended SuspendRequested")
 	lift()
 	w.expect("a", "Suspended SuspendRequested: spec.suspend")
@@ -192,9 +192,9 @@ func TestRevocation_SuspendOutlastsItself_AndTerminateGivesOneSecond(t *testing.
 
 func TestRevocation_IsNotHeldOffByOtherWrites(t *testing.T) {
 	w := newWorld(t)
-	w.run("a")
+	w.run()
 	w.Fails["patch AgentSession"] = apierrors.NewBadRequest("a policy says no")
-	w.Before["patch status AgentSession"] = func(client.Object) { w.suspend("a", false) }
+	w.Before["patch status AgentSession"] = func(client.Object) { w.suspend(false) }
 	w.revoke(v1alpha1.RevocationSuspend)
 	_, _, err := w.Reconcile(w.r, "a")
 	require.NoError(t, err)
@@ -203,24 +203,24 @@ func TestRevocation_IsNotHeldOffByOtherWrites(t *testing.T) {
 
 func TestSuspend_HidesNoPodThatWasLostDuringAnOutage(t *testing.T) {
 	w := newWorld(t)
-	w.run("a")
+	w.run()
 	w.change("a", func(box *v1alpha1.Sandbox) { box.Status.PodUID = "gone" })
-	w.suspend("a", true)
+	w.suspend(true)
 	w.expect("a", "Completed Disrupted")
 }
 
 func TestFork_WaitsForItsSource_WhichWaitsForTheCopy(t *testing.T) {
 	w := newWorld(t, sessiontest.Workspace)
-	w.run("a")
+	w.run()
 	w.admit("b", func(s *v1alpha1.AgentSession) { s.Spec.Fork = &v1alpha1.SessionFork{SessionName: "a"} })
-	w.suspend("a", true)
+	w.suspend(true)
 	w.expect("a", "Suspended")
 	w.expect("b", "Provisioning WaitingForSnapshot")
 	w.rest("a")
 	assert.Len(t, w.r.ofSandbox(t.Context(), w.box("a")), 2)
 	w.expect("b", "Provisioning Creating")
 	assert.True(t, lifecycle.Files{Sandboxes: []*v1alpha1.Sandbox{w.box("b")}}.Needed().Has("sandboxes/"+w.box("a").Name))
-	w.suspend("a", false)
+	w.suspend(false)
 	w.expect("a", "Suspended BeingForked")
 	w.exit("b")
 	w.ready("b")
@@ -280,6 +280,19 @@ func TestAttestation(t *testing.T) {
 	assert.Zero(t, w.minted)
 }
 
+func TestAttestation_RefusedAtARenewal_FailsTheSession(t *testing.T) {
+	w := newWorld(t, sessiontest.Attested)
+	w.r.Sessions.Attest, w.r.Sessions.AttestPodURL = attest.New(w.serve(), ""), sessiontest.Setting().AttestURL
+	w.answer("POST /v1/releases", `{"id":"r"}`)
+	w.answer("GET /v1/releases/r", `{"state":"Released"}`)
+	w.admit("a")
+	w.expect("a", "Provisioning")
+	w.ready("a")
+	assert.Equal(t, renewalPoll, w.expect("a", "Running"))
+	w.answer("GET /v1/releases/r", `{"state":"Refused","message":"debug mode"}`)
+	w.expect("a", "Failed AttestationFailed: .*debug mode")
+}
+
 func TestUsage(t *testing.T) {
 	for name, tt := range map[string]struct {
 		then func(*world)
@@ -297,7 +310,7 @@ func TestUsage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			w.r.Sessions.Usage = usage.New(w.serve(), "")
-			w.run("a")
+			w.run()
 			w.Now.Step(time.Minute)
 			w.Delete("a", &v1alpha1.AgentSession{})
 			w.expect("a", "Running Deleted")

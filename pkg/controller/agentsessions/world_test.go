@@ -97,13 +97,13 @@ func (w *world) admit(name string, changes ...func(*v1alpha1.AgentSession)) {
 	w.Settle(reconcile.Func(w.r.admit), "coder")
 }
 
-// run makes a session Running.
-func (w *world) run(name string) {
+// run makes session a Running.
+func (w *world) run() {
 	w.Helper()
-	w.admit(name)
-	w.expect(name, "Provisioning Creating")
-	w.ready(name)
-	w.expect(name, "Running")
+	w.admit("a")
+	w.expect("a", "Provisioning Creating")
+	w.ready("a")
+	w.expect("a", "Running")
 }
 
 // expect reconciles a session, checks its phase, reason and message, and returns the delay of the requeue.
@@ -123,9 +123,9 @@ func (w *world) session(name string) *v1alpha1.AgentSession {
 	return s
 }
 
-func (w *world) suspend(name string, suspend bool) {
+func (w *world) suspend(suspend bool) {
 	w.Helper()
-	setuptest.Update(w.World, name, &v1alpha1.AgentSession{}, func(s *v1alpha1.AgentSession) { s.Spec.Suspend = suspend })
+	setuptest.Update(w.World, "a", &v1alpha1.AgentSession{}, func(s *v1alpha1.AgentSession) { s.Spec.Suspend = suspend })
 }
 
 func (w *world) change(name string, change func(*v1alpha1.Sandbox)) *v1alpha1.Sandbox {

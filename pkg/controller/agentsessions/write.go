@@ -16,7 +16,7 @@ import (
 
 // write writes the status if it has changed, and tells of the change.
 func (p *pass) write(ctx context.Context) error {
-	s, revocation := p.session, agentsession.RevocationOf(p.session, p.Facts.Revocations)
+	s, revocation := p.session, agentsession.RevocationOf(p.session, p.Revocations)
 	if revocation.Action == v1alpha1.RevocationSuspend && !s.Spec.Suspend && !s.Ended() {
 		p.setSuspend(ctx)
 	}

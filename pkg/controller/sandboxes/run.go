@@ -78,7 +78,7 @@ func (r *Reconciler) endRun(ctx context.Context, s *v1alpha1.Sandbox, lost *core
 		last = remembered.(*corev1.Pod)
 	}
 	switch {
-	case s.Status.PodUID == "", last != nil && hostobjects.NeverBegins(last):
+	case s.Status.PodUID == "", last != nil && hostobjects.NeverBegins(last) && s.Status.Phase != v1alpha1.SandboxReady:
 		return false, nil
 	case lost == nil, hostobjects.PodEnded(lost):
 	case lost.DeletionTimestamp == nil: // it has lost a label, and may run without a NetworkPolicy
@@ -133,13 +133,28 @@ func (r *Reconciler) suspend(ctx context.Context, w *work) error {
 		if err := r.removePolicy(ctx, key); err != nil {
 			return err
 		}
-		if s.Status.Phase != v1alpha1.SandboxSuspended {
-			s.Status.PodName, s.Status.PodUID, s.Status.NodeName = hostobjects.NextPodName(s), "", ""
-			s.Status.EgressAddress = "" // its proxy may go meanwhile, and need not come back at this address
-		}
 	}
-	r.report(w, lifecycle.Suspension(len(pods.Items) == 0))
+	gone := !slices.ContainsFunc(pods.Items, func(pod corev1.Pod) bool { return r.awaitsEnd(w, &pod) })
+	if gone && s.Status.Phase != v1alpha1.SandboxSuspended {
+		s.Status.PodName, s.Status.PodUID, s.Status.NodeName = hostobjects.NextPodName(s), "", ""
+		s.Status.EgressAddress = "" // its proxy may go meanwhile, and need not come back at this address
+	}
+	r.report(w, lifecycle.Suspension(gone))
 	return r.write(ctx, w)
+}
+
+// lostNodeWait is how long after its grace period a pod is taken to be on a lost node.
+const lostNodeWait = time.Minute
+
+// awaitsEnd says whether a Sandbox that is being suspended still waits for this pod. That of a claim does not wait for a lost node, as it does not when it
+// replaces a pod. That of an agent does, because the agent must never run twice at once.
+func (r *Reconciler) awaitsEnd(w *work, pod *corev1.Pod) bool {
+	if w.sandbox.Spec.Agent != nil || pod.DeletionTimestamp == nil {
+		return true
+	}
+	left := lostNodeWait - r.Clock.Since(pod.DeletionTimestamp.Time)
+	w.requeueAfter = setup.Soonest(w.requeueAfter, left)
+	return left > 0
 }
 
 // stopPod deletes a pod, or shortens its grace. If its agent has just ended by itself, that is recorded first: it must not be started again as resumed.

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	hostfake "k8s.io/client-go/kubernetes/fake"
 	"sigs.k8s.io/controller-runtime/pkg/event"
@@ -86,6 +87,10 @@ func TestRun_NeverStartsTwice(t *testing.T) {
 		"evicted while it was prepared": {changed(evicted, func(pod *corev1.Pod) {
 			pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "agent", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{}}}}
 		}), ""},
+		"evicted, and its container was removed": {changed(evicted, func(pod *corev1.Pod) {
+			pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "agent", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{}},
+				LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Reason: "ContainerStatusUnknown"}}}}
+		}), "Disrupted: its pod was evicted (the node was low on memory)"},
 		"deleted before it had a node": {func(w *world) {
 			deleted(w)
 			w.r.rememberLastState().Delete(event.TypedDeleteEvent[*corev1.Pod]{Object: w.pod("-0", func(*corev1.Pod) {})})
@@ -121,6 +126,25 @@ func TestSuspend_ThePodGoesBeforeItsPolicy_AndTheAddressStays(t *testing.T) {
 	assert.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
 	assert.Equal(t, addresses, w.status().Addresses)
 	assert.Empty(t, w.Told(), "nothing was repaired")
+}
+
+func TestSuspend_APodStaysOnALostNode_OnlyAClaimsSandboxComesToRest(t *testing.T) {
+	for rests, w := range map[bool]*world{true: readyWorld(t), false: agentWorld(t)} {
+		w.settle()
+		w.operate(v1alpha1.OperatingSuspended)
+		w.Now.SetTime(w.pod("-0", func(*corev1.Pod) {}).DeletionTimestamp.Add(lostNodeWait))
+		w.settle()
+		assert.Equal(t, rests, w.sandbox().AtRest())
+		assert.True(t, w.Read(w.name, &networkingv1.NetworkPolicy{}), "the pod may still run")
+	}
+}
+
+func TestRun_AToolBehindAHeadlessService_ItsPodWaits(t *testing.T) {
+	w := agentWorld(t, sessiontest.Tools)
+	w.Create(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: setuptest.Namespace, Name: "search"}, Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone}})
+	w.settle()
+	assert.Contains(t, w.ready().Message, "is headless")
+	w.assertExist(false, false, false, true)
 }
 
 func TestSuspend_AnAgentThatHasJustExited_IsNotResumed(t *testing.T) {

@@ -44,7 +44,7 @@
         valueFrom:
           secretKeyRef:
             key: env-0
-            name: coder-4k2qz7c3mvx5a-input
+            name: coder-4k2qz7c3mvx5a-omnia-input
       image: example.test/agents/coder:1
       imagePullPolicy: IfNotPresent
       name: agent
@@ -149,12 +149,12 @@
       projected:
         sources:
         - secret:
-            name: coder-4k2qz7c3mvx5a-token
+            name: coder-4k2qz7c3mvx5a-omnia-token
         - secret:
             items:
             - key: task
               path: task
-            name: coder-4k2qz7c3mvx5a-input
+            name: coder-4k2qz7c3mvx5a-omnia-input
   status: {}
 - metadata:
     labels:
