@@ -38,6 +38,10 @@ build: ## Build the server into bin/
 release: ## Write images, manifests, chart and plugin into dist/ (VERSION=v0.2.0; REGISTRY=host/path; PLATFORMS=linux/amd64,...; DIST=folder)
 	GOWORK=off go -C hack/release run . -root="$(CURDIR)" -version="$(VERSION)" -registry="$(REGISTRY)" -platforms="$(PLATFORMS)" -dist="$(DIST)"
 
+.PHONY: browser-image
+browser-image: ## Write the image of browser sandboxes and enrolments into bin/, from this machine's Debian packages (IMAGE=host/path:tag)
+	go run ./hack/browserimage -image=$(or $(IMAGE),sandbox.omnia/sandbox-browser:dev) -file=bin/sandbox-browser.tar
+
 .PHONY: cluster-up
 cluster-up: ## Bring up the local cluster (FAKE=n: that many fake nodes, REAL=false: no real one)
 	go run ./hack/cluster up --fake-nodes=$(or $(FAKE),0) --real-node=$(or $(REAL),true)
@@ -53,7 +57,7 @@ generate: ## Generate all that is made from the types
 
 .PHONY: test
 test: ABUSE_DURATION = 20s
-test: verify unit test-clients integration property e2e test-isolation test-abuse test-chaos ## Pass every test
+test: verify unit test-clients test-browser integration property e2e test-isolation test-abuse test-chaos ## Pass every test
 
 .PHONY: unit
 unit: ## Test the packages, each for itself
@@ -63,6 +67,10 @@ unit: ## Test the packages, each for itself
 .PHONY: test-clients
 test-clients: ## Test the Python and TypeScript packages against the tool server
 	clients/test/run.sh
+
+.PHONY: test-browser
+test-browser: ## Test an enrolment's page and the browser's tools in real browsers, without a cluster (SCREENSHOTS=folder keeps a picture of each step)
+	go test -count=1 ./test/browser -screenshots=$(abspath $(SCREENSHOTS))
 
 FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxSync FuzzValidateSandboxClass FuzzValidateSandboxClaim
 .PHONY: fuzz

@@ -31,12 +31,13 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&WorkspaceDirectory{}, &WorkspaceDirectoryList{},
 		&ProjectVersion{}, &ProjectVersionList{},
 		&Connection{}, &ConnectionList{},
+		&ConnectionSession{}, &ConnectionSessionList{},
 		&AgentSession{}, &AgentSessionList{}, &AgentSessionActivity{}, &AgentSessionResult{},
 		&Agent{}, &AgentList{},
 		&TrustTier{}, &TrustTierList{},
 		&SovereigntyPolicy{}, &SovereigntyPolicyList{},
 		&AgentRevocation{}, &AgentRevocationList{},
-		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxProxyOptions{},
+		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxEnrol{}, &SandboxProxyOptions{},
 	)
 	return nil
 }

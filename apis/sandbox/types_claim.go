@@ -73,6 +73,7 @@ type RequestedBy struct {
 type ConnectionBinding struct {
 	Role       string
 	Connection string
+	Subject    string
 }
 
 type Enrolment struct {

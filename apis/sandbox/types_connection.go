@@ -24,9 +24,16 @@ type ConnectionList struct {
 
 type ConnectionSpec struct {
 	ConnectionAccess
-	Credentials []Credential
-	Env         []EnvVar
-	CABundle    string
+	Credentials    []Credential
+	Env            []EnvVar
+	CABundle       string
+	BrowserSession *BrowserSession
+	PerUser        bool
+}
+
+type BrowserSession struct {
+	SignInURL     string
+	SignedOutURLs []string
 }
 
 type ConnectionAccess struct {
@@ -79,6 +86,8 @@ type SandboxEgress struct {
 	CAFingerprint string
 	Connections   []BoundConnection
 	Env           []EnvVar
+	Sessions      []BoundSession
+	Args          []string
 }
 
 type BoundConnection struct {

@@ -34,6 +34,7 @@ type SandboxSpec struct {
 	ClaimRef                      *ClaimReference
 	AgentRef                      *AgentReference
 	Agent                         *SandboxAgent
+	Enrolment                     *SandboxEnrolment
 	OperatingMode                 OperatingMode
 	ShutdownTime                  *metav1.Time
 	TerminationGracePeriodSeconds *int64
@@ -58,6 +59,7 @@ type SandboxStatus struct {
 	Addresses     map[string]string
 	PodName       string
 	PodUID        types.UID
+	StartedAt     *metav1.Time
 	Exit          *SandboxExit
 	NodeName      string
 	PodIPs        []string

@@ -1,6 +1,7 @@
 // Command sandbox-tools gives any image commands and files over MCP: `prepare` copies it into a pod, and `serve` runs there.
 // It also does all work on a workspace volume, with `prepare`, `check`, `remove` and `promote`.
 // `prepare` also holds a sandbox back until its NetworkPolicy is enforced, and `probe` finds out whether that is needed.
+// It fetches a sandbox's browser sessions too, and an enrolment's grant.
 // In an agent's pod, `run` fetches the session and is the agent's parent, and `attest` only fetches it.
 // It refuses to need anything of the image, or to know Kubernetes.
 package main
@@ -23,6 +24,7 @@ import (
 const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR]
        sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]
                              [--canary=ADDRESS [--only-report] [--proxy=ADDRESS --ca-fingerprint=BASE64 --bundle=DIR]]
+                             [--server=URL [--grant=DIR] [--session=CONNECTION=FILE]...]
        sandbox-tools probe --canary=ADDRESS --control=ADDRESS
        sandbox-tools check|remove|promote --volume=DIR --task=JSON
        sandbox-tools run -- COMMAND [ARG...]

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
@@ -30,7 +31,9 @@ func taskCommand(flags *flag.FlagSet) func() error {
 	taskJSON := flags.String("task", "", "what to do on the volume, as JSON")
 	log := flags.String("termination-log", "/dev/termination-log", "file to write the answer to")
 	var install string
+	var sessions browserSessions
 	if flags.Name() == task.CommandPrepare {
+		sessions.addFlags(flags)
 		flags.StringVar(&install, "install", "", "folder to copy this program to")
 	}
 	var wait network
@@ -54,8 +57,13 @@ func taskCommand(flags *flag.FlagSet) func() error {
 		if *volume != "" {
 			answer, details = runTask(flags.Name(), *volume, *taskJSON)
 		}
-		if wait.canary != "" && answer.Reason == "" { // last, because the network plugin works meanwhile
+		if wait.canary != "" && answer.Reason == "" { // after the files, because the network plugin works meanwhile
 			answer = wait.prepare()
+		}
+		if sessions.server != "" && answer.Reason == "" { // a pod that is not isolated gets no session
+			if failure := sessions.prepare(agentapi.IdentityDir); failure.Reason != "" {
+				answer = failure
+			}
 		}
 		return report(answer, details, *log)
 	}

@@ -47,6 +47,10 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.AllowedServiceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("BoundConnection"):
 		return &sandboxv1alpha1.BoundConnectionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("BoundSession"):
+		return &sandboxv1alpha1.BoundSessionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("BrowserSession"):
+		return &sandboxv1alpha1.BrowserSessionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClaimReference"):
 		return &sandboxv1alpha1.ClaimReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassConnection"):
@@ -71,6 +75,10 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ConnectionAccessApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionBinding"):
 		return &sandboxv1alpha1.ConnectionBindingApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionSession"):
+		return &sandboxv1alpha1.ConnectionSessionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionSessionSpec"):
+		return &sandboxv1alpha1.ConnectionSessionSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionSpec"):
 		return &sandboxv1alpha1.ConnectionSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ConnectionStatus"):
@@ -129,6 +137,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxClassSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxEgress"):
 		return &sandboxv1alpha1.SandboxEgressApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxEnrolment"):
+		return &sandboxv1alpha1.SandboxEnrolmentApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxExit"):
 		return &sandboxv1alpha1.SandboxExitApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxMount"):

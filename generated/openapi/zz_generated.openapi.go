@@ -41,6 +41,8 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.AgentTool{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref),
 		v1alpha1.AllowedService{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref),
 		v1alpha1.BoundConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref),
+		v1alpha1.BoundSession{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundSession(ref),
+		v1alpha1.BrowserSession{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_BrowserSession(ref),
 		v1alpha1.ClaimReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref),
 		v1alpha1.ClassConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassConnection(ref),
 		v1alpha1.ClassEnrolment{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassEnrolment(ref),
@@ -55,6 +57,9 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ConnectionAccess{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref),
 		v1alpha1.ConnectionBinding{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionBinding(ref),
 		v1alpha1.ConnectionList{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionList(ref),
+		v1alpha1.ConnectionSession{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSession(ref),
+		v1alpha1.ConnectionSessionList{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSessionList(ref),
+		v1alpha1.ConnectionSessionSpec{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSessionSpec(ref),
 		v1alpha1.ConnectionSpec{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref),
 		v1alpha1.ConnectionStatus{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref),
 		v1alpha1.Credential{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref),
@@ -93,6 +98,10 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxClassList{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassList(ref),
 		v1alpha1.SandboxClassSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref),
 		v1alpha1.SandboxEgress{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref),
+		v1alpha1.SandboxEnrol{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrol(ref),
+		v1alpha1.SandboxEnrolSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolSpec(ref),
+		v1alpha1.SandboxEnrolStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolStatus(ref),
+		v1alpha1.SandboxEnrolment{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolment(ref),
 		v1alpha1.SandboxExit{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref),
 		v1alpha1.SandboxList{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxList(ref),
 		v1alpha1.SandboxMount{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxMount(ref),
@@ -1518,7 +1527,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 					},
 					"tls": {
 						SchemaProps: spec.SchemaProps{
-							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials.",
+							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1543,7 +1552,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough.",
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1554,6 +1563,88 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 		},
 		Dependencies: []string{
 			v1alpha1.RequestRule{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundSession(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BoundSession is the browser session with which a Sandbox starts.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"connection": {
+						SchemaProps: spec.SchemaProps{
+							Description: "connection is the Connection's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"subject": {
+						SchemaProps: spec.SchemaProps{
+							Description: "subject is the user of a perUser Connection; empty for a shared one.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claimUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimUID is that of the enrolment that stored the session; empty if the Sandbox starts signed out.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"stateFile": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stateFile is where the init container writes the session; empty if it fetches none.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"connection"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BrowserSession(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BrowserSession says where a person signs in. At least one of its fields is set. Each URL begins with https:// and one of the Connection's hosts.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"signInURL": {
+						SchemaProps: spec.SchemaProps{
+							Description: "signInURL is the page at which an enrolment begins (at most 2048 characters); by default the first of signedOutURLs.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"signedOutURLs": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "signedOutURLs are the beginnings of the URLs to which the site leads a browser whose session has ended (at most 16).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -2210,7 +2301,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 					},
 					"tls": {
 						SchemaProps: spec.SchemaProps{
-							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials.",
+							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2235,7 +2326,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough.",
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2268,6 +2359,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionBinding(ref common.R
 						SchemaProps: spec.SchemaProps{
 							Description: "connection is the Connection's name (at most 253 characters).",
 							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"subject": {
+						SchemaProps: spec.SchemaProps{
+							Description: "subject is the verified user of a perUser Connection (at most 256 characters); empty for any other.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2329,6 +2427,182 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionList(ref common.Refe
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSession(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ConnectionSession is the browser session that a person has stored for a Connection. The server alone writes it, and a new sign-in replaces it. Deleting it signs out the sandboxes that start later.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. Its owner is the Connection.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the session, and whose it is.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ConnectionSessionSpec{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ConnectionSessionSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSessionList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ConnectionSessionList is a list of ConnectionSessions.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the ConnectionSessions.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ConnectionSession{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ConnectionSession{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSessionSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ConnectionSessionSpec is a stored browser session.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"connection": {
+						SchemaProps: spec.SchemaProps{
+							Description: "connection is the Connection's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"connectionUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "connectionUID distinguishes it from a later one of the same name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"subject": {
+						SchemaProps: spec.SchemaProps{
+							Description: "subject is the user of a perUser Connection; empty for a shared one.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"storedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "storedBy is the pseudonym of the person who signed in.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claimUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimUID is that of the enrolment that stored it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"storedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "storedAt is when that was.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is when its last cookie expires, and the server deletes it; unset if something in it never expires.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"keyID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keyID says which of the server's keys has sealed it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sealed": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sealed has the cookies and the local storage. It is encrypted, and opens only for this namespace, Connection and subject.",
+							Type:        []string{"string"},
+							Format:      "byte",
+						},
+					},
+				},
+				Required: []string{"connection", "connectionUID", "storedBy", "claimUID", "storedAt", "keyID", "sealed"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -2364,7 +2638,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					},
 					"tls": {
 						SchemaProps: spec.SchemaProps{
-							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials.",
+							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2389,7 +2663,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough.",
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2440,12 +2714,25 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 							Format:      "",
 						},
 					},
+					"browserSession": {
+						SchemaProps: spec.SchemaProps{
+							Description: "browserSession says that a person signs in, by an enrolment, and that sandboxes get the session. It takes the place of credentials.",
+							Ref:         ref(v1alpha1.BrowserSession{}.OpenAPIModelName()),
+						},
+					},
+					"perUser": {
+						SchemaProps: spec.SchemaProps{
+							Description: "perUser gives each user a session of their own, in place of one for all. It needs browserSession.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"hosts"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Credential{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.RequestRule{}.OpenAPIModelName()},
+			v1alpha1.BrowserSession{}.OpenAPIModelName(), v1alpha1.Credential{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.RequestRule{}.OpenAPIModelName()},
 	}
 }
 
@@ -2468,7 +2755,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets.",
+							Description: "conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets. With browserSession it says whether somebody has signed in.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4704,6 +4991,43 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref common.Refer
 							},
 						},
 					},
+					"sessions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "sessions has an entry for each role to which a Connection with browserSession is bound.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.BoundSession{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"args": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "args are the session arguments of these roles, rendered.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 					"env": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -4727,7 +5051,217 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref common.Refer
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.BoundConnection{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName()},
+			v1alpha1.BoundConnection{}.OpenAPIModelName(), v1alpha1.BoundSession{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrol(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxEnrol starts a browser in which the caller signs in to a Connection, or says how that enrolment stands. It is the body and the answer of sandboxclaims/-/enrol. With the claim's name in place of -, it never starts one.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is what is asked for.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxEnrolSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the answer.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxEnrolStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxEnrolSpec{}.OpenAPIModelName(), v1alpha1.SandboxEnrolStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxEnrolSpec says where the caller signs in. It names no user: a person enrols nobody else.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"connection": {
+						SchemaProps: spec.SchemaProps{
+							Description: "connection names a Connection with browserSession.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"maxDuration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxDuration is how long the sign-in may take once its browser runs: 1m to 20m, by default 15m.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"classRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "classRef names a class with enrolment; by default the ClusterSandboxClass of the server's --enrolment-class.",
+							Ref:         ref(v1alpha1.ClassReference{}.OpenAPIModelName()),
+						},
+					},
+					"cancel": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cancel deletes the caller's enrolment. A session that it has stored stays.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"waitSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "waitSeconds is how long this call may wait while the enrolment is Pending: at most and by default 25.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"connection"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ClassReference{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxEnrolStatus says how an enrolment stands. It is empty after cancel.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"claimName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimName names the enrolment's claim.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claimUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimUID distinguishes it from a later one of the same name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"created": {
+						SchemaProps: spec.SchemaProps{
+							Description: "created says that this call has started the enrolment.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is the claim's: Pending, Bound while the person can sign in, then Completed or Failed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"viewPath": {
+						SchemaProps: spec.SchemaProps{
+							Description: "viewPath is the path, at the Kubernetes API server, of the page on which the person signs in; set while the phase is Bound.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is when the enrolment ends if its session was not stored.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is that of the claim's Ready condition.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message is that condition's too.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"retryAfterSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "retryAfterSeconds is when to ask again; set while the enrolment is Pending.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolment(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxEnrolment makes a Sandbox that of an enrolment.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"args": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "args are the class's enrolment.args, rendered.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -4735,7 +5269,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxExit says how the pod of an agent ended.",
+				Description: "SandboxExit says how a pod that runs once has ended.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"code": {
@@ -5335,6 +5869,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 							Ref:         ref(v1alpha1.SandboxAgent{}.OpenAPIModelName()),
 						},
 					},
+					"enrolment": {
+						SchemaProps: spec.SchemaProps{
+							Description: "enrolment is set if a person signs in to its Connection in it. Such a Sandbox has no AgentRuntime and no Service, the server alone may connect to it, and its pod runs once.",
+							Ref:         ref(v1alpha1.SandboxEnrolment{}.OpenAPIModelName()),
+						},
+					},
 					"operatingMode": {
 						SchemaProps: spec.SchemaProps{
 							Description: "operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.",
@@ -5344,7 +5884,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 					},
 					"shutdownTime": {
 						SchemaProps: spec.SchemaProps{
-							Description: "shutdownTime is when its session expires. If no server runs then, the kubelet ends the pod a minute later.",
+							Description: "shutdownTime is when its session or its enrolment expires. If no server runs then, the kubelet ends the pod a minute later.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
@@ -5360,7 +5900,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentReference{}.OpenAPIModelName(), v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxAgent{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxEgress{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.AgentReference{}.OpenAPIModelName(), v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxAgent{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxEgress{}.OpenAPIModelName(), v1alpha1.SandboxEnrolment{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -5407,9 +5947,15 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							Format:      "",
 						},
 					},
+					"startedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "startedAt is when the browser of an enrolment began.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
 					"exit": {
 						SchemaProps: spec.SchemaProps{
-							Description: "exit says how the pod of an agent ended.",
+							Description: "exit says how the pod of an agent or an enrolment ended.",
 							Ref:         ref(v1alpha1.SandboxExit{}.OpenAPIModelName()),
 						},
 					},
@@ -5479,7 +6025,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.SandboxExit{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.SandboxExit{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 

@@ -24,3 +24,10 @@ spec:
       # The Connection for the class's role, unless an AgentRuntime binds another. It stands in connection.yaml.
       connections:
         - {role: tickets, connection: tracker}
+    - name: browser
+      classRef:
+        kind: ClusterSandboxClass
+        name: browser
+      # It stands in forum.yaml. A person signs in to it first.
+      connections:
+        - {role: site, connection: forum}

@@ -50,7 +50,7 @@ var watches = genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch"
 // bounded by --max-waiters. Promotions and requests to a sandbox have limits of their own too.
 func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
 	return watches(r, info) || isProxied(info) ||
-		isOf(info, "sandboxclaims", "projectversions") && info.Verb == "create" && slices.Contains([]string{"acquire", "sync", "undo", "retry"}, info.Subresource)
+		isOf(info, "sandboxclaims", "projectversions") && info.Verb == "create" && slices.Contains([]string{"acquire", "enrol", "sync", "undo", "retry"}, info.Subresource)
 }
 
 // isProxied says whether a request is forwarded to a sandbox. Its body is streamed, and never decoded.

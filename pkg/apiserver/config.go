@@ -24,11 +24,13 @@ type Config struct {
 	Generic    *genericapiserver.RecommendedConfig
 	Clock      clock.WithTicker
 	MaxWaiters int
-	Workspaces WorkspaceOptions
-	Etcd       *txn.Client
-	Host       kubernetes.Interface // for the subresource proxy and the pod endpoint
-	Keys       *keystore.Store
-	Sessions   setup.Sessions
+	// EnrolmentClass is the ClusterSandboxClass of an enrolment that names none.
+	EnrolmentClass string
+	Workspaces     WorkspaceOptions
+	Etcd           *txn.Client
+	Host           kubernetes.Interface // for the subresource proxy and the pod endpoint
+	Keys           *keystore.Store
+	Sessions       setup.Sessions
 	// IssuerHost is the name at which tools find the keys of session tokens.
 	IssuerHost string
 	// StoreSince is when the store was accepted in place of another; the zero time if it was not.
@@ -71,5 +73,5 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
 	generic.Authentication.Authenticator = withCallerToken(generic.Authentication.Authenticator, callertoken.NewReviewer(client.AuthenticationV1().TokenReviews()))
-	return &Config{Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, Workspaces: o.Workspaces}, nil
+	return &Config{Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/distribution/reference"
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
@@ -37,12 +38,13 @@ type EgressOptions struct {
 	Isolation, Await    string
 	PodPort, CanaryPort int
 	PodEndpointCIDRs    []netip.Prefix
+	EnrolmentClass      string
 }
 
 func defaultEgressOptions() EgressOptions {
 	return EgressOptions{
 		Image: "sandbox.omnia/sandbox-egress:" + version.Version, Isolation: isolationRequire, Await: string(lifecycle.AwaitAuto),
-		PodPort: hostobjects.PodEndpointPort, CanaryPort: hostobjects.ServerCanaryPort,
+		PodPort: hostobjects.PodEndpointPort, CanaryPort: hostobjects.ServerCanaryPort, EnrolmentClass: "browser-enrol",
 	}
 }
 
@@ -53,6 +55,7 @@ func (o *EgressOptions) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What becomes of a sandbox that has waited 30 seconds for its NetworkPolicy to be enforced. Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
 	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: Always, Never, or Auto, with which they wait unless a daily probe finds that the cluster enforces it from a pod's start.")
 	fs.Func("insecure-egress-test-hosts", "For tests only: `NAME=ADDRESS` makes egress proxies find a host at this address, and allows the address. Repeat the flag for each host.", o.addTestHost)
+	fs.StringVar(&o.EnrolmentClass, "enrolment-class", o.EnrolmentClass, "ClusterSandboxClass of the browser in which a person signs in to a Connection, unless the enrolment names a class.")
 	fs.IntVar(&o.PodPort, "pod-endpoint-port", o.PodPort, "Port at which egress proxies ask for their rules, and agents for their sessions. The server's Service must lead its port 8083 there.")
 	fs.Func("pod-endpoint-cidr", "Addresses, as a `CIDR`, at which agents may reach that port besides the server's pods. A server with hostNetwork needs those of its nodes. Repeat the flag for each range.", rules.AppendRange(&o.PodEndpointCIDRs))
 	fs.IntVar(&o.CanaryPort, "canary-port", o.CanaryPort, "Port by which sandboxes find out whether their NetworkPolicy is enforced. The server's Service must lead its port 8084 there.")
@@ -80,6 +83,9 @@ func (o *EgressOptions) validate() []error {
 	}
 	if err := o.Ranges.Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("--egress-allowed-cidr: %w", err))
+	}
+	if len(validation.IsDNS1123Subdomain(o.EnrolmentClass)) > 0 {
+		errs = append(errs, fmt.Errorf("--enrolment-class is %q: give the name of a ClusterSandboxClass", o.EnrolmentClass))
 	}
 	if o.Isolation != isolationRequire && o.Isolation != isolationReport {
 		errs = append(errs, fmt.Errorf("--egress-isolation is %q: write Require or Report", o.Isolation))

@@ -26,6 +26,7 @@ func TestValidate(t *testing.T) {
 		"an embedded etcd: valid":                    {[]string{"--embedded-etcd-dir=/data"}, ""},
 		"two storages":                               {[]string{"--etcd-servers=https://etcd:2379", "--embedded-etcd-dir=/data"}, "give one of the two"},
 		"an empty list of etcd servers":              {[]string{"--etcd-servers="}, "--etcd-servers is empty"},
+		"no class's name":                            {[]string{"--enrolment-class=A B"}, "give the name of a ClusterSandboxClass"},
 		"no image's name":                            {[]string{"--tools-image="}, "name the image sandbox-tools"},
 		"a negative number of waiters":               {[]string{"--embedded-etcd-dir=/data", "--max-waiters=-1"}, "--max-waiters is -1"},
 		"no quota":                                   {[]string{"--embedded-etcd-dir=/data", "--embedded-etcd-quota-bytes=0"}, "--embedded-etcd-quota-bytes is 0"},

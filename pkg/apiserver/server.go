@@ -107,11 +107,16 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
+	sessions, err := records.NewSessions(Scheme, completed.RESTOptionsGetter)
+	if err != nil {
+		return nil, err
+	}
 	claims, err := sandboxclaim.NewStorage(sandboxclaim.Config{
 		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
 		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()}.Find,
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Host.CoreV1()), Connections: connections.Find, Keys: c.Keys.Ring,
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
+		Sessions: sessions.Find, EnrolmentClass: c.EnrolmentClass,
 	})
 	if err != nil {
 		return nil, err
@@ -121,6 +126,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"sandboxclaims":         claims.Claims,
 		"sandboxclaims/status":  claims.Status,
 		"sandboxclaims/acquire": claims.Acquire,
+		"sandboxclaims/enrol":   claims.Enrol,
 		"sandboxclaims/touch":   claims.Touch,
 		"sandboxclaims/release": claims.Release,
 		"sandboxclaims/sync":    claims.Sync,
@@ -135,6 +141,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"clustersandboxclasses": clusterClasses,
 		"connections":           connections,
 		"connections/status":    connections.Status,
+		"connectionsessions":    sessions,
 		"workspacedirectories":  workspaces.Directories,
 		"projectversions":       workspaces.Versions,
 		"projectversions/undo":  workspaces.Versions.Undo(),

@@ -15,7 +15,7 @@ import (
 )
 
 // Declare returns what a new sandbox mounts, and a fresh delegation token of the user for whom it does. A person who declares in their own name
-// needs no token.
+// needs no token. For a perUser Connection alone, the declaration is empty.
 type Declare func(ctx context.Context) (declaration v1alpha1.Declaration, token string, err error)
 
 // Handle is one sandbox of one conversation, however often it ends and is created again. It remembers the mount, so that the conversation never

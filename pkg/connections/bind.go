@@ -1,4 +1,4 @@
-// Package connections decides which Connections a sandbox gets (bind.go), and what they allow it now (rules.go). It is pure: it refuses to read the
+// Package connections decides which Connections a sandbox gets (bind.go), which browser sessions (sessions.go, enrolment.go), and what they allow it now (rules.go). It is pure: it refuses to read the
 // cluster, and never sees a credential.
 package connections
 
@@ -33,10 +33,11 @@ func refuse(reason metav1.StatusReason, format string, args ...any) *Refusal {
 	return &Refusal{reason, fmt.Sprintf(format, args...)}
 }
 
-// IsRefusal says whether Bind refuses with this reason.
+// IsRefusal says whether Bind or Sessions.Add refuses with this reason.
 func IsRefusal(reason string) bool {
 	return slices.Contains([]metav1.StatusReason{v1alpha1.StatusReasonConnectionNotFound, v1alpha1.StatusReasonConnectionRequired,
-		v1alpha1.StatusReasonConnectionsConflict, v1alpha1.StatusReasonConnectionVariableReserved}, metav1.StatusReason(reason))
+		v1alpha1.StatusReasonConnectionsConflict, v1alpha1.StatusReasonConnectionVariableReserved, v1alpha1.StatusReasonConnectionKindNotAccepted,
+		v1alpha1.StatusReasonNotEnrolled, v1alpha1.StatusReasonUserNotVerified, v1alpha1.StatusReasonInvalidClass}, metav1.StatusReason(reason))
 }
 
 // Resolve gives the binding of each role of a class: the AgentRuntime's, else the ToolRegistry sandbox's (spec/sandboxclaim.md, "connections"). Bindings of
@@ -46,7 +47,7 @@ func Resolve(class *v1alpha1.SandboxClassSpec, runtime *omniav1alpha1.AgentRunti
 	var out []v1alpha1.ConnectionBinding
 	for _, offered := range class.Connections {
 		if i := slices.IndexFunc(all, func(b omniav1alpha1.ConnectionBinding) bool { return b.Role == offered.Role }); i >= 0 {
-			out = append(out, v1alpha1.ConnectionBinding(all[i]))
+			out = append(out, v1alpha1.ConnectionBinding{Role: offered.Role, Connection: all[i].Connection})
 		}
 	}
 	return out

@@ -36,6 +36,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/agentsessions"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/browsersessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/cachetrim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/enforcement"
@@ -199,6 +200,9 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 		return err
 	}
 	if err := workspace.Add(ctx, to); err != nil {
+		return err
+	}
+	if err := browsersessions.Add(ctx, to); err != nil {
 		return err
 	}
 	if err := issuer.Add(to); err != nil {

@@ -1,4 +1,4 @@
-// Package delegation finds the user for whom a mount is declared, and checks that this user may declare it. With an issuer, a delegation
+// Package delegation finds the user for whom a mount is declared or a browser session is used, and checks that this user may declare the mount. With an issuer, a delegation
 // token names the user; without one, the calling person is the user. It issues no tokens, and never puts one into a log or an error.
 package delegation
 

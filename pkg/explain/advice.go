@@ -47,6 +47,8 @@ var remedies = map[string]string{
 	v1alpha1.ReasonVolumeFull:            "Delete files from the workspace volume, or enlarge it: kubectl edit {volume}",
 	v1alpha1.ReasonTooLarge:              "Move large directories out of the project, or raise the server's --project-max-files and --project-max-bytes.",
 
+	v1alpha1.ReasonNotEnrolled:           "Have somebody sign in, by the command that is named above.",
+	v1alpha1.ReasonEnrolmentExpired:      "Sign in sooner, or give --max-duration.",
 	v1alpha1.ReasonWaitingForEgressProxy: "Wait: the first sandbox with these Connections starts their proxy. If this lasts, fix the cause that is named above.",
 	v1alpha1.ReasonEgressNotIsolated:     "Do what is said above: the pod tries again by itself. kubectl sandbox version says whether the cluster enforces NetworkPolicy.",
 }
@@ -69,6 +71,8 @@ func (f Facts) advice() string {
 	}
 	switch {
 	case claim.Status.Phase != v1alpha1.PhaseFailed:
+	case claim.Spec.Enrolment != nil:
+		advice += "\nTo try again: kubectl sandbox enrol " + claim.Spec.Enrolment.Connection + in
 	case v1alpha1.WrittenByAcquire(claim.Status.Conditions):
 		advice += "\nTo try again: kubectl sandbox retry {claim}"
 	default:
@@ -79,7 +83,7 @@ func (f Facts) advice() string {
 		role = v1alpha1.MountRoleScratch
 	}
 	replace := ""
-	if claim.Status.SandboxName != "" {
+	if claim.Status.SandboxName != "" && claim.Spec.Enrolment == nil {
 		replace = "\nA changed class only reaches a new sandbox. To get one: kubectl delete sbx " + claim.Status.SandboxName + in
 	}
 	return strings.NewReplacer("{claim}", claim.Name+in, "{class}", f.class(), "{runtime}", "AgentRuntime "+claim.RuntimeName(), " {replace}", replace,

@@ -96,7 +96,11 @@ func (f Facts) details() (out []Detail) {
 		out = append(out, Detail{topic, fmt.Sprintf(format, args...)})
 	}
 	spec, status := &f.Claim.Spec, &f.Claim.Status
-	add("For", "AgentRuntime %s, session %s, handle %s", f.Claim.RuntimeName(), spec.SessionID, cmp.Or(spec.Handle, "<none>"))
+	if spec.Enrolment != nil {
+		add("For", "the person with the pseudonym %s, who signs in to Connection %s", spec.RequestedBy.Subject, spec.Enrolment.Connection)
+	} else {
+		add("For", "AgentRuntime %s, session %s, handle %s", f.Claim.RuntimeName(), spec.SessionID, cmp.Or(spec.Handle, "<none>"))
+	}
 	add("Class", "%s", f.class())
 	if f.Class != nil {
 		add("Image", "%s", f.Class.Image)

@@ -60,6 +60,7 @@ func TestRoutes_BecomeAcquiresAndReleases(t *testing.T) {
 		{"POST", conversation + "?mountRole=project&mountId=wiki&replacesSession=old", declared, nil},
 		{"POST", conversation, declared, []string{"Omnia-Mount-Role", "project", "Omnia-Mount-Id", "wiki", "Omnia-Replaces-Session", "old"}},
 		{"POST", conversation + "?mountRole=session", "acquire user ", []string{v1alpha1.DelegationHeader, "user"}},
+		{"POST", conversation, "acquire user ", []string{v1alpha1.DelegationHeader, "user"}},
 		{"DELETE", conversation, `{"agentRuntime":"agent","sessionID":"s"}`, nil},
 		{"DELETE", conversation + "/shell", `"sessionID":"s","handle":"shell/default"}`, nil},
 	} {

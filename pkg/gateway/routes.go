@@ -104,9 +104,9 @@ func (r Route) port(addresses map[string]string) (string, error) {
 	return "", refuse(v1alpha1.StatusReasonUnknownPort, "the sandbox has the ports %s: give as port the one that speaks MCP", strings.Join(names, ", "))
 }
 
-// declare is nil if the route declares nothing.
+// declare is nil if the route declares nothing, and names no user. A perUser Connection needs one without a mount.
 func (r Route) declare() sandboxclient.Declare {
-	if r.MountRole == "" && r.ReplacesSession == "" {
+	if r.MountRole == "" && r.ReplacesSession == "" && r.Delegation == "" {
 		return nil
 	}
 	declaration := v1alpha1.Declaration{ReplacesSession: r.ReplacesSession}

@@ -67,19 +67,19 @@ func runAgent(pod *corev1.PodSpec, s *v1alpha1.Sandbox) {
 			{Secret: &corev1.SecretProjection{LocalObjectReference: input, Items: []corev1.KeyToPath{{Key: agentapi.TaskFile, Path: agentapi.TaskFile}}}},
 		}), secretsAt, true)
 	}
-	main.Env = append(main.Env, corev1.EnvVar{Name: agentapi.APIVariable, Value: "https://" + hostPort(keys.PodEndpointHost, PodEndpointPort)},
+	main.Env = append(main.Env, corev1.EnvVar{Name: agentapi.APIVariable, Value: keys.PodEndpointURL},
 		corev1.EnvVar{Name: agentapi.DeliveryVariable, Value: string(agent.Delivery)})
 	for i, name := range agent.Env {
 		main.Env = append(main.Env, corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{LocalObjectReference: input, Key: envKey(i)}}})
 	}
 }
 
-// Introduce gives the pod of an agent the addresses of the server and of its Services. They cannot be changed later, so there is an obstacle while a
+// Introduce gives a pod that calls the server its address, and that of an agent the addresses of its Services too. They cannot be changed later, so there is an obstacle while a
 // Service does not exist.
 func Introduce(pod *corev1.Pod, s *v1alpha1.Sandbox, server PodEndpoint, services map[types.NamespacedName]*corev1.Service) lifecycle.Obstacle {
 	pod.Annotations[annotationServerCA] = server.CA
 	hosts := map[string][]string{server.IP: {keys.PodEndpointHost}}
-	for _, host := range s.Spec.Agent.ServiceNames {
+	for _, host := range ptr.Deref(s.Spec.Agent, v1alpha1.SandboxAgent{}).ServiceNames {
 		key, _ := v1alpha1.ServiceOf(host, s.Namespace)
 		if services[key] == nil {
 			return lifecycle.ServiceMissing(key.String())
@@ -103,7 +103,7 @@ func SetDeadline(pod *corev1.Pod, s *v1alpha1.Sandbox, began time.Time) {
 	}
 }
 
-// ToPodEndpoint lets an agent reach the pod endpoint at the server's pods and at these addresses. At any address, the port would be a way out of the cluster.
+// ToPodEndpoint lets a sandbox reach the pod endpoint at the server's pods and at these addresses. At any address, the port would be a way out of the cluster.
 func ToPodEndpoint(serverNamespace string, port int32, addresses []netip.Prefix) networkingv1.NetworkPolicyEgressRule {
 	rule := networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{podsNamed(serverName, serverNamespace)}, Ports: tcpPorts(port)}
 	for _, block := range addresses {

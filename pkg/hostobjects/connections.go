@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
 // Network is what a new pod needs to know of the cluster as it is now.
@@ -74,6 +75,9 @@ func proxyVariables(s *v1alpha1.Sandbox, network Network) []v1alpha1.EnvVar {
 // directHosts are loopback, and the names of the Services that the class allows.
 func directHosts(s *v1alpha1.Sandbox) []string {
 	out, proxied := []string{"localhost", "127.0.0.1", "::1"}, connections.Hosts(s.Spec.Egress)
+	if s.Spec.Enrolment != nil {
+		out = append(out, keys.PodEndpointHost)
+	}
 	for _, key := range AllowedServices(s) {
 		name := key.Name + "." + key.Namespace
 		if key.Namespace == s.Namespace {

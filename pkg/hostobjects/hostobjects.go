@@ -30,9 +30,9 @@ const (
 )
 
 // Name is the name of a Sandbox, and of its Service and NetworkPolicy. It has a hash of a UID: the claim's, so that two Sandboxes are never created for
-// one claim, or a random one if the Sandbox is created for a pool. It begins with the runtime's name for people to recognise.
+// one claim, or a random one if the Sandbox is created for a pool. It begins with the runtime's name for people to recognise. An enrolment has none.
 func Name(runtime string, uid types.UID) string {
-	return lifecycle.NamePart(runtime, maxNameLength-nameDigits-1) + "-" + lifecycle.NameDigits(nameDigits, string(uid))
+	return lifecycle.NamePart(cmp.Or(runtime, v1alpha1.EnrolmentPrefix), maxNameLength-nameDigits-1) + "-" + lifecycle.NameDigits(nameDigits, string(uid))
 }
 
 // NewSandbox builds a Sandbox, whose name is derived from a UID.
@@ -46,6 +46,9 @@ func NewSandbox(namespace string, uid types.UID, spec *v1alpha1.SandboxSpec) *v1
 }
 
 func ownerLabel(s *v1alpha1.Sandbox) map[string]string {
+	if s.Spec.Enrolment != nil {
+		return map[string]string{v1alpha1.LabelEnrolment: s.Spec.ClaimRef.Name}
+	}
 	if s.Spec.AgentRef != nil {
 		return map[string]string{v1alpha1.LabelAgent: s.AgentName()}
 	}

@@ -1,6 +1,8 @@
 package hostobjects
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -16,6 +18,13 @@ import (
 func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []networkingv1.NetworkPolicyEgressRule) *networkingv1.NetworkPolicy {
 	out := denyAll(meta(s, s.Name))
 	if out.Spec.Egress = egress; len(s.Spec.Class.Ports) == 0 { // a rule without ports would allow all
+		return out
+	}
+	if s.Spec.Enrolment != nil { // the server alone reaches its view, and nobody its other ports
+		view := slices.IndexFunc(s.Spec.Class.Ports, func(p v1alpha1.ClassPort) bool { return p.Name == s.Spec.Class.View.Port })
+		out.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{{
+			From: []networkingv1.NetworkPolicyPeer{podsNamed(serverName, serverNamespace)}, Ports: tcpPorts(s.Spec.Class.Ports[view].Port),
+		}}
 		return out
 	}
 	agents := networkingv1.NetworkPolicyPeer{PodSelector: &metav1.LabelSelector{MatchLabels: v1alpha1.AgentLabels(s.RuntimeName())}}

@@ -58,6 +58,12 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Agent != nil {
 		runAgent(&pod.Spec, s)
 	}
+	if s.Spec.Enrolment != nil {
+		runEnrolment(&pod.Spec, s)
+	}
+	if s.Spec.Egress != nil {
+		signIn(&pod.Spec, s)
+	}
 	if s.Spec.Workspace != nil {
 		mountWorkspace(pod, s)
 	}

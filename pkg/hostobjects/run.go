@@ -18,27 +18,27 @@ import (
 // IsGate says whether a scheduling gate is RunOnceGate.
 func IsGate(gate corev1.PodSchedulingGate) bool { return gate.Name == RunOnceGate }
 
-// agentStatus is the status of the agent's container; empty if the kubelet has reported none.
-func agentStatus(pod *corev1.Pod) corev1.ContainerStatus {
+// mainStatus is the status of the container of an agent or an enrolment; empty if the kubelet has reported none.
+func mainStatus(pod *corev1.Pod) corev1.ContainerStatus {
 	for _, c := range pod.Status.ContainerStatuses {
-		if c.Name == v1alpha1.AgentContainer {
+		if c.Name == v1alpha1.AgentContainer || c.Name == v1alpha1.SandboxContainer && pod.Labels[v1alpha1.LabelEnrolment] != "" {
 			return c
 		}
 	}
 	return corev1.ContainerStatus{}
 }
 
-func agentState(pod *corev1.Pod) corev1.ContainerState { return agentStatus(pod).State }
+func mainState(pod *corev1.Pod) corev1.ContainerState { return mainStatus(pod).State }
 
 // AgentEnded says whether the agent's container has ended, and when. Its pod says a moment later whether it was evicted.
 func AgentEnded(pod *corev1.Pod) (time.Time, bool) {
-	exit := agentState(pod).Terminated
+	exit := mainState(pod).Terminated
 	return ptr.Deref(exit, corev1.ContainerStateTerminated{}).FinishedAt.Time, exit != nil
 }
 
 // AgentBegan says whether the agent's container is known to have begun.
 func AgentBegan(pod *corev1.Pod) bool {
-	return pod.Status.Phase == corev1.PodRunning || pod.Status.Phase == corev1.PodSucceeded || agentState(pod).Running != nil || agentState(pod).Terminated != nil
+	return pod.Status.Phase == corev1.PodRunning || pod.Status.Phase == corev1.PodSucceeded || mainState(pod).Running != nil || mainState(pod).Terminated != nil
 }
 
 // NeverBegins says whether the agent's container is known not to have begun, and never to. The status of a pod on a lost node proves nothing.
@@ -50,7 +50,7 @@ func NeverBegins(pod *corev1.Pod) bool {
 	})
 	neverScheduled := pod.Spec.NodeName == "" && pod.DeletionTimestamp != nil && !AgentBegan(pod)
 	// A container that the kubelet has removed while it ran, as in an eviction, is reported as waiting too, with a last state.
-	stillWaits := agentState(pod).Waiting != nil && agentStatus(pod).LastTerminationState.Terminated == nil
+	stillWaits := mainState(pod).Waiting != nil && mainStatus(pod).LastTerminationState.Terminated == nil
 	return notPrepared || neverScheduled || PodEnded(pod) && stillWaits && disruption(pod).Reason != "DeletionByPodGC"
 }
 
@@ -67,6 +67,15 @@ func disruption(pod *corev1.Pod) corev1.PodCondition {
 	return corev1.PodCondition{}
 }
 
+// evictedFor says why Kubernetes has ended a pod; empty if it has not.
+func evictedFor(pod *corev1.Pod) string {
+	why := disruption(pod)
+	if why.Reason == "" && pod.Status.Reason == "" {
+		return ""
+	}
+	return lifecycle.Clip(fmt.Sprintf("its pod was evicted (%s)", strings.TrimSpace(cmp.Or(pod.Status.Message, why.Message, pod.Status.Reason, why.Reason))), 1024)
+}
+
 // ExitOf says how the run of a Sandbox ended, from its lost pod; that is nil if nothing is known of it. The exit code of a pod that somebody else has ended
 // does not count, because an agent may answer SIGTERM with 0.
 func ExitOf(s *v1alpha1.Sandbox, pod *corev1.Pod, now time.Time) *v1alpha1.SandboxExit {
@@ -77,16 +86,16 @@ func ExitOf(s *v1alpha1.Sandbox, pod *corev1.Pod, now time.Time) *v1alpha1.Sandb
 	if pod == nil {
 		return out
 	}
-	exit := agentState(pod).Terminated.DeepCopy()
+	exit := mainState(pod).Terminated.DeepCopy()
 	if exit != nil && exit.FinishedAt.Unix() > 0 {
 		out.At = exit.FinishedAt
 	}
 	if exit != nil && exit.StartedAt.Unix() > 0 { // a container that could not be started has the year 1970
 		out.StartedAt = &exit.StartedAt
 	}
-	switch why := disruption(pod); {
-	case why.Reason != "" || pod.Status.Reason != "":
-		out.Message = lifecycle.Clip(fmt.Sprintf("its pod was evicted (%s)", strings.TrimSpace(cmp.Or(pod.Status.Message, why.Message, pod.Status.Reason, why.Reason))), 1024)
+	switch why := evictedFor(pod); {
+	case why != "":
+		out.Message = why
 	case pod.DeletionTimestamp != nil:
 	case exit == nil && !PodEnded(pod):
 		out.Message = "its pod has lost a label, and was deleted"

@@ -1,5 +1,5 @@
 // Package keys derives the server's certificate authorities from its own keys, so that every replica has the same, and none is stored in a tenant's
-// namespace. It also says which key signs session tokens when. It reads nothing: keystore has the Secret.
+// namespace. It also seals browser sessions, and says which key signs session tokens when. It reads nothing: keystore has the Secret.
 package keys
 
 import (
@@ -44,6 +44,9 @@ func (s Seal) IssuerAuthority(host string) *Authority {
 
 // PodEndpointHost is the name in the pod endpoint's certificate. Pods dial its address, so the name need not resolve.
 const PodEndpointHost = "pods.sandbox.omnia"
+
+// PodEndpointURL is the pod endpoint for a pod that has that name in its hosts file.
+const PodEndpointURL = "https://" + PodEndpointHost + ":8083"
 
 func (s Seal) key(purpose string) *ecdsa.PrivateKey {
 	for ; ; purpose += "." { // one number in four billions is too large for the curve

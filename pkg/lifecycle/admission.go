@@ -20,8 +20,6 @@ func Refuse(in Admission) (Verdict, bool) {
 	}
 	const notGranted = "this claim was not created by acquire, so it may not %s: acquire the sandbox instead"
 	switch {
-	case spec.Enrolment != nil: // only the enrolment endpoint may write one, and this server has none
-		return refuse(v1alpha1.ReasonEnrolmentNotGranted, "an enrolment is created by the enrolment endpoint alone: delete the claim")
 	case in.Runtime == nil:
 		return refuse(v1alpha1.ReasonAgentRuntimeNotFound, "AgentRuntime %s does not exist: create it, then delete the claim and create it again", runtime)
 	case !in.Runtime.SandboxesEnabled(): // "a misconfiguration, not resource contention, so it does not queue" (spec/sandboxclaim.md, "agentRuntimeRef")

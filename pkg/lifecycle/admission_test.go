@@ -57,7 +57,6 @@ func TestRefuse(t *testing.T) {
 		"a Connection by hand: not granted": {func(in *Admission) {
 			in.Claim.Spec.Connections = []v1alpha1.ConnectionBinding{{Role: "r", Connection: "c"}}
 		}, v1alpha1.ReasonConnectionsNotGranted},
-		"an enrolment: not granted":                                          {func(in *Admission) { in.Claim.Spec.Enrolment = &v1alpha1.Enrolment{Connection: "c"} }, v1alpha1.ReasonEnrolmentNotGranted},
 		"scratch of a class without a workspace: not supported":              {func(in *Admission) { in.Claim.Spec.Mounts = []v1alpha1.SandboxMount{{Role: "scratch"}} }, v1alpha1.ReasonWorkspaceNotSupported},
 		"the deprecated mount of a class without a workspace: not supported": {func(in *Admission) { in.Claim.Spec.Mount = &v1alpha1.SandboxMount{} }, v1alpha1.ReasonWorkspaceNotSupported},
 		"a granted targetPath without a workspace: not supported":            {func(in *Admission) { written(in); in.Claim.Spec.TargetPath = "p" }, v1alpha1.ReasonWorkspaceNotSupported},
@@ -96,7 +95,6 @@ func TestRefuse_SeveralCauses(t *testing.T) {
 		reason   string
 		add, fix func(*Admission)
 	}{
-		{v1alpha1.ReasonEnrolmentNotGranted, func(in *Admission) { in.Claim.Spec.Enrolment = &v1alpha1.Enrolment{Connection: "c"} }, func(in *Admission) { in.Claim.Spec.Enrolment = nil }},
 		{v1alpha1.ReasonAgentRuntimeNotFound, func(in *Admission) { in.Runtime = nil }, func(in *Admission) { in.Runtime = &omniav1alpha1.AgentRuntime{} }},
 		{v1alpha1.ReasonSandboxesDisabled, func(*Admission) {}, func(in *Admission) { in.Runtime = ceilings(0, 0) }},
 		{v1alpha1.ReasonMountNotGranted, func(in *Admission) {

@@ -61,7 +61,7 @@ type Observed struct {
 	HoldsWork bool // what HoldsWork says of the Sandbox
 	Routed    bool // the pod is ready, and its EndpointSlice exists
 	Widenings []Widening
-	Exit      *v1alpha1.SandboxExit // how the pod of an agent ended; nil if it has not
+	Exit      *v1alpha1.SandboxExit // how a pod that runs once has ended; nil if it has not
 }
 
 // PodObserved is what was seen of a pod. The zero value means that there is none.
@@ -162,7 +162,7 @@ func notPrepared(pod PodObserved) Assessment {
 	switch pod.PrepareReason {
 	case task.ReasonWaitingForEgressProxy:
 		return sandboxPending(pod.PrepareReason, pod.PrepareFailure)
-	case task.ReasonMountNotFound, task.ReasonInvalidMount, task.ReasonVolumeNotWritable, task.ReasonVolumeFull, task.ReasonTooLarge:
+	case task.ReasonNotEnrolled, task.ReasonMountNotFound, task.ReasonInvalidMount, task.ReasonVolumeNotWritable, task.ReasonVolumeFull, task.ReasonTooLarge:
 		return sandboxFailed(pod.PrepareReason, pod.PrepareFailure)
 	}
 	return sandboxFailed(v1alpha1.ReasonPrepareFailed, fmt.Sprintf("pod %s: %s", pod.Name, pod.PrepareFailure))

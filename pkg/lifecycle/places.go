@@ -30,8 +30,9 @@ type Places struct {
 	ToolsImage string
 	// Limits bound the project that a new Sandbox begins as a copy of.
 	Limits task.Limits
-	// Connections finds those of the namespace, and Seal is the server's newest.
+	// Connections finds those of the namespace, and Sessions their browser sessions. Seal is the server's newest.
 	Connections connections.Finder
+	Sessions    connections.Sessions
 	Seal        keys.Seal
 	// Storage gives the namespace's workspace volume, and OfNamespace the claims of all its runtimes. They are called only if a decision needs them.
 	Storage     func() Storage
@@ -184,7 +185,10 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 func (p Places) complete(spec *v1alpha1.SandboxSpec, bindings []v1alpha1.ConnectionBinding) (*v1alpha1.SandboxSpec, Verdict) {
 	out := *spec
 	var refusal *connections.Refusal
-	if out.Egress, refusal = connections.Bind(&spec.Class, bindings, p.Connections, p.Seal); refusal != nil {
+	if out.Egress, refusal = connections.Bind(&spec.Class, bindings, p.Connections, p.Seal); refusal == nil {
+		refusal = p.Sessions.Add(out.Egress, &spec.Class, bindings, p.Connections)
+	}
+	if refusal != nil {
 		return nil, failed(string(refusal.Reason), refusal.Message)
 	}
 	if spec.Class.ToolServer != nil || spec.Workspace != nil || out.Egress != nil {

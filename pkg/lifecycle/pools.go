@@ -125,6 +125,9 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 	for _, pool := range pools {
 		if pool.Wanted != nil && pool.Wanted.Agent == nil {
 			wanted, verdict := p.complete(pool.Wanted, pool.Bindings)
+			if verdict.Reason == string(v1alpha1.StatusReasonUserNotVerified) {
+				verdict = failed(v1alpha1.ReasonNotPoolable, "the sandbox has a perUser Connection, so it is created for its user and cannot stand ready: delete the pool")
+			}
 			pool.Wanted, pool.Reason, pool.Message = wanted, verdict.Reason, verdict.Message
 		}
 		sandbox := pool.Object.Spec.Sandbox

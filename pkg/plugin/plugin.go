@@ -74,7 +74,7 @@ func (p *plugin) main(ctx context.Context, args []string) int {
 	p.flags.AddFlags(root.PersistentFlags())
 	root.AddCommand(p.initCommand(), p.runCommand(), p.lsCommand(), p.whyCommand(), p.shellCommand(), p.logsCommand(), p.cpCommand(),
 		p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.syncCommand(), p.undoCommand(), p.retryVersionCommand(),
-		p.mcpCommand(), p.versionCommand())
+		p.mcpCommand(), p.enrolCommand(), p.versionCommand())
 	shortenHelp(root)
 	root.SetArgs(args)
 	root.SetOut(p.Out)

@@ -66,6 +66,9 @@ func (p *plugin) facts(ctx context.Context, claim *v1alpha1.SandboxClaim) (expla
 	if f.Class == nil {
 		f.Class, ofClass = p.class(ctx, claim.Spec.ClassRef)
 	}
+	if claim.Spec.Enrolment != nil {
+		return f, errors.Join(ofPod, ofClass)
+	}
 	runtime := &omniav1alpha1.AgentRuntime{}
 	ofRuntime := p.get(ctx, claim.RuntimeName(), runtime)
 	if ofRuntime == nil && lifecycle.WaitsForPlace(claim) {

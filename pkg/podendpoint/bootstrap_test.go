@@ -82,7 +82,7 @@ func TestBootstrap(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, e := newAgentWorld(t, tt.change)
 			response := httptest.NewRecorder()
-			forAgent(e.bootstrap)(response, httptest.NewRequestWithContext(context.WithValue(t.Context(), callerKey{}, w.pod), http.MethodPost, "/?"+w.query, nil))
+			forSandbox(e.bootstrap)(response, httptest.NewRequestWithContext(context.WithValue(t.Context(), callerKey{}, w.pod), http.MethodPost, "/?"+w.query, nil))
 			assert.Regexp(t, "^"+tt.want, fmt.Sprint(response.Code, response.Body))
 			stored, err := e.Own.SandboxV1alpha1().AgentSessions(w.box.Namespace).Get(t.Context(), "a", metav1.GetOptions{})
 			require.NoError(t, err)

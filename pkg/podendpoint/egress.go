@@ -123,12 +123,13 @@ func (e *Endpoint) rulesOf(ctx context.Context, pod caller) *rules.Set {
 	return set
 }
 
-// writeStatus writes the Ready conditions that a report changes. If that fails, the next report is at most maxWait away.
+// writeStatus writes the Ready conditions that a report changes. If that fails, the next report is at most maxWait away. A Connection with browserSession
+// has no credential to report on.
 func (e *Endpoint) writeStatus(ctx context.Context, namespace string, set *rules.Set, missing []rules.Secret) {
 	for i := range set.Connections {
 		reported := &set.Connections[i]
 		c := e.state.connectionsIn(namespace)(reported.Name).DeepCopy()
-		if c == nil || c.Generation != reported.Generation || !apimeta.SetStatusCondition(&c.Status.Conditions, connections.Ready(reported, missing)) {
+		if c == nil || c.Spec.BrowserSession != nil || c.Generation != reported.Generation || !apimeta.SetStatusCondition(&c.Status.Conditions, connections.Ready(reported, missing)) {
 			continue
 		}
 		_, err := e.Own.SandboxV1alpha1().Connections(namespace).UpdateStatus(ctx, c, metav1.UpdateOptions{})

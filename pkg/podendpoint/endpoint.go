@@ -1,5 +1,5 @@
 // Package podendpoint answers the pods that need something from the server, on a port of its own. A pod proves who it is by a token that is bound to it, and
-// that the Kubernetes API refuses. The package tells no pod anything about another namespace, and never has a Connection's credential.
+// that the Kubernetes API refuses. The package tells no pod anything about another namespace, and never has a Connection's Secret.
 package podendpoint
 
 import (
@@ -22,6 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/broker"
+	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -92,17 +93,20 @@ func (e *Endpoint) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST "+rules.RulesPath, forProxy(e.rules))
 	mux.Handle("GET "+rules.AuthorityPath, forProxy(e.authority))
-	mux.Handle("POST "+agentapi.BootstrapPath, forAgent(e.bootstrap))
-	mux.Handle("POST "+agentapi.ResultPath, forAgent(e.result))
-	mux.Handle("POST "+agentapi.ActivityPath, forAgent(e.activity))
+	mux.Handle("POST "+agentapi.BootstrapPath, forSandbox(e.bootstrap))
+	mux.Handle("POST "+agentapi.ResultPath, forSandbox(e.result))
+	mux.Handle("POST "+agentapi.ActivityPath, forSandbox(e.activity))
+	mux.Handle("GET "+browsersession.ViewPath, forSandbox(e.view))
+	mux.Handle("GET "+browsersession.FetchPath("{connection}"), forSandbox(e.fetch))
 	public := http.NewServeMux()
-	public.Handle("/", e.callers.authenticate(mux))
+	public.Handle("/", http.MaxBytesHandler(e.callers.authenticate(mux), maxBodyBytes))
+	public.Handle("PUT "+browsersession.StorePath, http.MaxBytesHandler(e.callers.authenticate(forSandbox(e.store)), browsersession.MaxBytes))
 	if issuer, builtin := e.Sessions.Broker.(*broker.Builtin); builtin { // an outside broker answers for its own tokens
 		mux.Handle("POST "+broker.IntrospectPath, issuer.Introspection(e.active))
 		public.Handle("GET "+broker.DiscoveryPath, e.callers.anybody(issuer.Discovery))
 		public.Handle("GET "+broker.KeysPath, e.callers.anybody(issuer.KeySet))
 	}
-	return http.MaxBytesHandler(public, maxBodyBytes)
+	return public
 }
 
 // waitOf is for how long a call waits for a change.
@@ -112,8 +116,7 @@ func waitOf(r *http.Request) (time.Duration, error) {
 }
 
 func (e *Endpoint) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	ring := e.Keys()
-	seal := ring[len(ring)-1] // the oldest, because running pods do not know one that was just added
+	seal := e.Keys().Oldest()
 	host, derive := keys.PodEndpointHost, seal.PodEndpointAuthority
 	if hello.ServerName == e.IssuerHost {
 		host, derive = e.IssuerHost, func() *keys.Authority { return seal.IssuerAuthority(e.IssuerHost) }
@@ -126,7 +129,14 @@ func (e *Endpoint) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, er
 	return authority.(*keys.Authority).Issue(host, time.Now())
 }
 
+// rawJSON is written as it is. Encoding it again could make it longer than its reader accepts.
+type rawJSON []byte
+
 func writeJSON(w http.ResponseWriter, body any) {
 	w.Header().Set("Content-Type", "application/json")
+	if text, ok := body.(rawJSON); ok {
+		_, _ = w.Write(text)
+		return
+	}
 	_ = json.NewEncoder(w).Encode(body) // if the pod has gone, nobody is left to tell
 }

@@ -31,8 +31,8 @@ var (
 	errEnded     = refusal{http.StatusGone, "the session has ended, and this pod ends too"}
 )
 
-// forAgent answers what serve gives, or 204 if that is nil.
-func forAgent(serve func(*http.Request, caller) (any, error)) http.HandlerFunc {
+// forSandbox answers what serve gives, or 204 if that is nil.
+func forSandbox(serve func(*http.Request, caller) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		out, err := serve(r, callerOf(r))
 		switch known, isKnown := errors.AsType[refusal](err); {
@@ -43,7 +43,7 @@ func forAgent(serve func(*http.Request, caller) (any, error)) http.HandlerFunc {
 		case apierrors.IsInvalid(err):
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 		case err != nil:
-			klog.FromContext(r.Context()).V(2).Info("An agent's call failed", "path", r.URL.Path, "err", err)
+			klog.FromContext(r.Context()).V(2).Info("A sandbox's call failed", "path", r.URL.Path, "err", err)
 			http.Error(w, "the server cannot answer now: ask again", http.StatusServiceUnavailable)
 		case out == nil:
 			w.WriteHeader(http.StatusNoContent)

@@ -5,6 +5,7 @@ package portproxy
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -52,10 +53,22 @@ func dial(ctx context.Context, network, address string) (conn net.Conn, err erro
 
 // Forward sends a request to this path at an address, and streams the answer until either side or the request's context ends. If it returns an error,
 // nothing was answered yet.
-func Forward(w http.ResponseWriter, r *http.Request, address, path string) (err error) {
+func Forward(w http.ResponseWriter, r *http.Request, address, path string) error {
+	return pass(w, r, url.URL{Scheme: "http", Host: address, Path: path}, transport, confine)
+}
+
+// ForwardToView is Forward for the view of an enrolment, which speaks TLS, and whose page may run scripts.
+func ForwardToView(w http.ResponseWriter, r *http.Request, address, path string, config *tls.Config) error {
+	encrypted := transport.Clone()
+	encrypted.TLSClientConfig, encrypted.TLSHandshakeTimeout = config, dialTimeout
+	return pass(w, r, url.URL{Scheme: "https", Host: address, Path: path}, encrypted, confineView)
+}
+
+func pass(w http.ResponseWriter, r *http.Request, to url.URL, transport *http.Transport, modify func(*http.Response) error) (err error) {
+	to.RawQuery = r.URL.RawQuery
 	proxy := httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
-			p.Out.URL, p.Out.Host = &url.URL{Scheme: "http", Host: address, Path: path, RawQuery: r.URL.RawQuery}, ""
+			p.Out.URL, p.Out.Host = &to, ""
 			hideCaller(p.Out.Header)
 			p.Out.Header.Del("Accept-Encoding") // a compressed page would be refused
 		},
@@ -64,7 +77,7 @@ func Forward(w http.ResponseWriter, r *http.Request, address, path string) (err 
 			return transport.RoundTrip(out.WithContext(r.Context()))
 		}),
 		FlushInterval:  -1,
-		ModifyResponse: confine,
+		ModifyResponse: modify,
 		ErrorHandler:   func(_ http.ResponseWriter, _ *http.Request, failure error) { err = failure },
 	}
 	proxy.ServeHTTP(w, r)
@@ -96,6 +109,14 @@ func confine(answer *http.Response) error {
 	answer.Header.Set("Content-Security-Policy", "sandbox")
 	answer.Header.Set("X-Content-Type-Options", "nosniff")
 	return limitBuffered(answer)
+}
+
+// confineView lets a page run scripts, but in an origin of its own, from which it can read no answer of the Kubernetes API.
+func confineView(answer *http.Response) error {
+	err := confine(answer)
+	answer.Header.Set("Content-Security-Policy", "sandbox allow-scripts; frame-ancestors 'none'")
+
+	return err
 }
 
 // limitBuffered keeps a sandbox from filling kube-apiserver's memory.

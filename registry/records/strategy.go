@@ -1,6 +1,6 @@
-// Package records is the registry of the two kinds that record what lies on a workspace volume: WorkspaceDirectories (directory.go) and
-// ProjectVersions (version.go), with the actions that start a promotion (promote.go, actions.go). Only the server writes them. The package refuses to
-// touch a file: controller/workspace has that done.
+// Package records is the registry of the kinds that only the server writes. Two record what lies on a workspace volume: WorkspaceDirectories (directory.go)
+// and ProjectVersions (version.go), with the actions that start a promotion (promote.go, actions.go). ConnectionSessions (session.go) record who has signed
+// in. The package refuses to touch a file, which controller/workspace has done, and to open a session.
 package records
 
 import (
@@ -27,7 +27,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 )
 
-// kind is what the two kinds differ in.
+// kind is what the kinds differ in.
 type kind[T runtime.Object] struct {
 	plural, singular, shortName string
 	newObject                   func() T
@@ -48,7 +48,7 @@ type strategy[T runtime.Object] struct {
 	kind[T]
 }
 
-// REST serves one of the two kinds.
+// REST serves one of the kinds.
 type REST struct {
 	*genericregistry.Store
 	shortName string

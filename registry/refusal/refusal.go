@@ -22,7 +22,6 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonSandboxEnded:        http.StatusGone,
 	v1alpha1.StatusReasonDeclarationMismatch: http.StatusConflict,
 	v1alpha1.StatusReasonSandboxFailed:       http.StatusConflict,
-	v1alpha1.StatusReasonNotYetSupported:     http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonNotBound:            http.StatusConflict,
 	v1alpha1.StatusReasonUnknownPort:         http.StatusNotFound,
 	v1alpha1.StatusReasonPortUnreachable:     http.StatusBadGateway,
@@ -42,6 +41,15 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonConnectionRequired:         http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonConnectionsConflict:        http.StatusConflict,
 	v1alpha1.StatusReasonConnectionVariableReserved: http.StatusConflict,
+	v1alpha1.StatusReasonConnectionKindNotAccepted:  http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonNotEnrolled:                http.StatusConflict,
+	v1alpha1.StatusReasonUserNotVerified:            http.StatusForbidden,
+	v1alpha1.StatusReasonInvalidClass:               http.StatusUnprocessableEntity,
+
+	v1alpha1.StatusReasonEnrolmentInProgress:    http.StatusConflict,
+	v1alpha1.StatusReasonEnrolmentNotConfigured: http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonClassNotInteractive:    http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonWorkspaceNotSupported:  http.StatusUnprocessableEntity,
 
 	v1alpha1.StatusReasonNoTargetPath:         http.StatusConflict,
 	v1alpha1.StatusReasonNoWorkspace:          http.StatusConflict,
@@ -66,14 +74,6 @@ func New(reason metav1.StatusReason, claim, format string, args ...any) *apierro
 
 // IsReason says whether New makes errors with this reason.
 func IsReason(reason metav1.StatusReason) bool { return codes[reason] != 0 }
-
-// NotYetSupported refuses a field that this server does not support, so that it is never accepted and ignored.
-func NotYetSupported(kind, name, field, remedy string) *apierrors.StatusError {
-	err := New(v1alpha1.StatusReasonNotYetSupported, name, "%s is not supported yet: %s", field, remedy)
-	err.ErrStatus.Details.Kind = kind
-	err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: metav1.CauseTypeFieldValueNotSupported, Field: field, Message: "not supported yet"}}
-	return err
-}
 
 // OtherName refuses the body of an action that has another name than the URL. It may have none.
 func OtherName(kind, inBody, inURL string) error {

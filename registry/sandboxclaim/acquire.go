@@ -8,6 +8,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
@@ -37,6 +38,7 @@ type AcquireREST struct {
 	neighbours  Neighbours
 	classes     ClassFinder
 	connections ConnectionFinder
+	sessions    SessionFinder
 	keys        func() keys.Ring
 	free        FreeSandboxes
 	pools       PoolFinder
@@ -76,7 +78,7 @@ func (r *AcquireREST) Create(ctx context.Context, name string, obj runtime.Objec
 
 // acquire answers with the body, whose status it sets.
 func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string, body *sandbox.SandboxAcquire, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (*sandbox.SandboxAcquire, error) {
-	if err := r.check(ctx, name, body, admit); err != nil {
+	if err := checkBody(ctx, "SandboxAcquire", name, body, validation.ValidateSandboxAcquire(body), admit); err != nil {
 		return nil, err
 	}
 	namespace := request.NamespaceValue(ctx)
@@ -106,13 +108,13 @@ func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string,
 	return body, nil
 }
 
-// check validates the body, and then sends it through admission.
-func (r *AcquireREST) check(ctx context.Context, name string, body *sandbox.SandboxAcquire, admit rest.ValidateObjectFunc) error {
-	if err := refusal.OtherName("SandboxAcquire", body.Name, name); err != nil {
+// checkBody refuses the body of an action in which validation has found errors, and sends any other through admission.
+func checkBody(ctx context.Context, kind, name string, body runtime.Object, errs field.ErrorList, admit rest.ValidateObjectFunc) error {
+	if err := refusal.OtherName(kind, body.(metav1.Object).GetName(), name); err != nil {
 		return err
 	}
-	if errs := validation.ValidateSandboxAcquire(body); len(errs) > 0 {
-		return apierrors.NewInvalid(sandbox.Kind("SandboxAcquire"), name, errs)
+	if len(errs) > 0 {
+		return apierrors.NewInvalid(sandbox.Kind(kind), name, errs)
 	}
 	if admit != nil {
 		return admit(ctx, body.DeepCopyObject())

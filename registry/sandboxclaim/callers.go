@@ -14,6 +14,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 )
 
 // Neighbours reads Omnia's objects. It gives NotFound only if a live read confirms it.
@@ -31,6 +32,7 @@ type Neighbours interface {
 type callers struct {
 	neighbours Neighbours
 	authorizer authorizer.Authorizer
+	users      *delegation.Verifier
 }
 
 // authorize reads the AgentRuntime if the caller may act for it. If it does not exist, whoever may act for it gets NotFound, and everybody else
@@ -101,7 +103,7 @@ func (c *callers) mayProxy(ctx context.Context, name string) error {
 		return err
 	}
 	return apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), name, fmt.Errorf(
-		"%q needs the verb create on sandboxclaims/proxy, for every method: ask for the ClusterRole omnia-sandboxes:operator in this namespace", caller.GetName()))
+		"%q needs the verb create on sandboxclaims/proxy, for every method: ask for the ClusterRole omnia-sandboxes:operator in this namespace, or to sign in for omnia-sandboxes:sign-in", caller.GetName()))
 }
 
 func (c *callers) allowed(ctx context.Context, caller user.Info, verb, group, resource, namespace, name string) (bool, error) {

@@ -18,8 +18,11 @@ import (
 // ConnectionFinder reads a Connection of the namespace of ctx, as a ClassFinder reads a class.
 type ConnectionFinder func(ctx context.Context, name, version string) (*v1alpha1.Connection, []txn.Condition, error)
 
+// SessionFinder reads a ConnectionSession in the same way.
+type SessionFinder func(ctx context.Context, name, version string) (*v1alpha1.ConnectionSession, []txn.Condition, error)
+
 // bind gives a new claim the bindings of its class's roles, or refuses them. It returns the spec of the Sandbox that the claim would get; nil if its class
-// does not exist. The claim's transaction must have the conditions, which say that the class and the Connections are still as they were read: so the cache
+// does not exist. The claim's transaction must have the conditions, which say that the class, the Connections and their sessions are still as they were read: so the cache
 // will do, and yet no change that was made before the call is missed.
 func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, version string) (*v1alpha1.SandboxSpec, []txn.Condition, error) {
 	fresh.Spec.Connections = nil
@@ -28,14 +31,18 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 		return nil, unchanged, err
 	}
 	bindings := connections.Resolve(class, a.owner, a.sandbox)
-	egress, refused := connections.Bind(class, bindings, func(name string) *v1alpha1.Connection {
-		found, same, failure := a.connections(ctx, name, version)
-		unchanged, err = append(unchanged, same...), cmp.Or(err, failure)
-		return found
-	}, a.keys().Newest())
+	read := &evidence{unchanged: unchanged}
+	find := remembering(ctx, read, a.connections, version)
+	egress, refused := connections.Bind(class, bindings, find, a.keys().Newest())
+	if refused == nil {
+		if err := a.addSubjects(ctx, bindings, find); err != nil {
+			return nil, nil, err
+		}
+		refused = connections.Sessions{Find: remembering(ctx, read, a.sessions, version), Keys: a.keys(), Now: a.clock.Now()}.Add(egress, class, bindings, find)
+	}
 	switch {
-	case err != nil:
-		return nil, nil, err
+	case read.err != nil:
+		return nil, nil, read.err
 	case refused != nil:
 		return nil, nil, refusal.New(refused.Reason, a.name, "%s", refused.Message)
 	}
@@ -44,7 +51,40 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 	}
 	want := lifecycle.SpecFor(versionedClaim(fresh), class)
 	want.Egress = egress
-	return want, unchanged, nil
+	return want, read.unchanged, nil
+}
+
+// evidence has what a transaction must demand of the objects that were read for it, and the first error.
+type evidence struct {
+	unchanged []txn.Condition
+	err       error
+}
+
+// remembering makes a finder that reads each object once.
+func remembering[T any](ctx context.Context, into *evidence, find func(context.Context, string, string) (*T, []txn.Condition, error), version string) func(string) *T {
+	known := map[string]*T{}
+	return func(name string) *T {
+		if _, ok := known[name]; !ok {
+			found, same, err := find(ctx, name, version)
+			known[name], into.unchanged, into.err = found, append(into.unchanged, same...), cmp.Or(into.err, err)
+		}
+		return known[name]
+	}
+}
+
+// addSubjects writes the verified user into the bindings of perUser Connections.
+func (a *acquisition) addSubjects(ctx context.Context, bindings []v1alpha1.ConnectionBinding, find connections.Finder) error {
+	for i := range bindings {
+		if !find(bindings[i].Connection).Spec.PerUser {
+			continue
+		}
+		user, err := a.callers.signedIn(ctx, a.key.runtime, a.key.session)
+		if err != nil {
+			return err
+		}
+		bindings[i].Subject = user.Subject
+	}
+	return nil
 }
 
 // SessionOf gives the session of a claim, as far as this replica's cache knows it.

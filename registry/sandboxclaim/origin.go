@@ -17,7 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// origin marks a claim that acquire creates. It is a context value of an unexported type, so that nothing outside of this package can set it: a
+// origin marks a claim that acquire or enrol creates. It is a context value of an unexported type, so that nothing outside of this package can set it: a
 // user name could be impersonated, and everybody can write an annotation.
 type origin struct {
 	wait     *sandbox.WaitLease
@@ -40,7 +40,7 @@ func originOf(ctx context.Context) (origin, bool) {
 func provenance(generation int64, now metav1.Time) metav1.Condition {
 	return metav1.Condition{
 		Type: v1alpha1.ConditionProvenanceVerified, Status: metav1.ConditionTrue, ObservedGeneration: generation,
-		LastTransitionTime: now, Reason: v1alpha1.ReasonWrittenByOperator, Message: "acquire wrote this claim",
+		LastTransitionTime: now, Reason: v1alpha1.ReasonWrittenByOperator, Message: "the server wrote this claim",
 	}
 }
 

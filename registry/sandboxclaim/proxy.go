@@ -1,6 +1,7 @@
 package sandboxclaim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
@@ -34,6 +36,7 @@ type ProxyREST struct {
 	pods    PodFinder
 	open    *fairshare.Limit[string] // by namespace
 	closing <-chan struct{}          // closed when the server ends
+	keys    func() keys.Ring
 }
 
 // PodFinder reads a Sandbox of the namespace of ctx, and the pod that its status names.
@@ -56,12 +59,15 @@ func (r *ProxyREST) Connect(ctx context.Context, name string, options runtime.Ob
 	if err := r.callers.mayProxy(ctx, name); err != nil {
 		return nil, err
 	}
+	port, path, _ := strings.Cut(strings.TrimPrefix(options.(*sandbox.SandboxProxyOptions).Path, "/"), "/")
+	if claim := r.enrolmentNamed(ctx, name); claim != nil {
+		return r.connectView(ctx, claim, port, "/"+path, responder)
+	}
 	claim, owner, err := claimToUse(ctx, r.claims, r.callers, name, "")
 	if err != nil {
 		return nil, err
 	}
-	port, path, _ := strings.Cut(strings.TrimPrefix(options.(*sandbox.SandboxProxyOptions).Path, "/"), "/")
-	if err := checkPort(claim, port); err != nil {
+	if err := cmp.Or(r.callers.checkSubject(ctx, claim), checkPort(claim, port)); err != nil {
 		return nil, err
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
@@ -69,18 +75,63 @@ func (r *ProxyREST) Connect(ctx context.Context, name string, options runtime.Ob
 			responder.Error(err)
 			return
 		}
-		if !r.open.Take(claim.Namespace) {
-			responder.Error(apierrors.NewTooManyRequests("too many requests to the sandboxes of this namespace are open: end some of them", retryAfterSeconds))
-			return
+		lasts := func(ctx context.Context) { r.keepInUse(ctx, claim, owner.IdleTimeout()) }
+		if err := r.serve(w, request.WithContext(ctx), claim, port, "/"+path, lasts); err != nil {
+			responder.Error(err)
 		}
-		defer r.open.Return(claim.Namespace)
-		ctx, end := context.WithCancel(ctx)
+	}), nil
+}
+
+// serve forwards a request, and ends it when lasts returns.
+func (r *ProxyREST) serve(w http.ResponseWriter, request *http.Request, claim *sandbox.SandboxClaim, port, path string, lasts func(context.Context)) error {
+	if !r.open.Take(claim.Namespace) {
+		return apierrors.NewTooManyRequests("too many requests to the sandboxes of this namespace are open: end some of them", retryAfterSeconds)
+	}
+	defer r.open.Return(claim.Namespace)
+	ctx, end := context.WithCancel(request.Context())
+	defer end()
+	go func() {
 		defer end()
-		go func() {
-			defer end()
-			r.keepInUse(ctx, claim, owner.IdleTimeout())
-		}()
-		if err := r.forward(w, request.WithContext(ctx), claim, port, "/"+path); err != nil {
+		lasts(ctx)
+	}()
+	return r.forward(w, request.WithContext(ctx), claim, port, path)
+}
+
+// enrolmentNamed reads an enrolment; nil if the claim is none, or cannot be read.
+func (r *ProxyREST) enrolmentNamed(ctx context.Context, name string) *sandbox.SandboxClaim {
+	if !strings.HasPrefix(name, v1alpha1.EnrolmentPrefix+"-") {
+		return nil
+	}
+	claim, err := r.claims.get(ctx, name)
+	if err != nil || claim.Spec.Enrolment == nil {
+		return nil
+	}
+	return claim
+}
+
+// connectView leads the person who signs in to the view of the enrolment. Nobody else gets there, whatever their rights are.
+func (r *ProxyREST) connectView(ctx context.Context, claim *sandbox.SandboxClaim, port, path string, responder rest.Responder) (http.Handler, error) {
+	user, err := r.callers.signedIn(ctx, "", v1alpha1.EnrolmentSession)
+	if err != nil {
+		return nil, err
+	}
+	if !isOf(claim, user) {
+		return nil, apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), claim.Name, errors.New("an enrolment is seen only by the person who signs in: enrol yourself"))
+	}
+	if ready := v1alpha1.ReadyCondition(claim.Status.Conditions); claim.Status.Phase != sandbox.PhaseBound {
+		return nil, refusal.New(v1alpha1.StatusReasonNotBound, claim.Name, "enrolment %s has no view now (%s): %s", claim.Name, ready.Reason, ready.Message)
+	}
+	if err := checkPort(claim, port); err != nil {
+		return nil, err
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		err := r.serve(w, request.WithContext(ctx), claim, port, path, func(ctx context.Context) {
+			select {
+			case <-r.closing:
+			case <-ctx.Done():
+			}
+		})
+		if err != nil {
 			responder.Error(err)
 		}
 	}), nil
@@ -150,7 +201,11 @@ func (r *ProxyREST) forward(w http.ResponseWriter, request *http.Request, claim 
 	if err != nil {
 		return err
 	}
-	err = portproxy.Forward(w, request, addresses[port], path)
+	if s.Spec.Enrolment != nil {
+		err = portproxy.ForwardToView(w, request, addresses[port], path, keys.OnlyItself(r.keys().Oldest().ViewCertificate(string(s.UID))))
+	} else {
+		err = portproxy.Forward(w, request, addresses[port], path)
+	}
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
 		err = fmt.Errorf("%w; check that a program listens there on all addresses: the readiness probe only tries %s", err, hostobjects.DescribeProbe(&s.Spec.Class))
 	}

@@ -257,6 +257,11 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 	if facts.OtherKey || facts.OfEarlier || claim.DeletionTimestamp != nil {
 		return facts, nil
 	}
+	if a.seen != claim.UID {
+		if err := a.callers.checkSubject(ctx, claim); err != nil {
+			return facts, err
+		}
+	}
 	a.seen = claim.UID
 	a.wanted, a.otherMount = a.wanted.Accept(facts.Claim)
 	facts.OtherMount = a.otherMount != nil

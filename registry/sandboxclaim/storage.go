@@ -26,21 +26,23 @@ import (
 
 // Config is what the registry of claims needs.
 type Config struct {
-	Scheme      *runtime.Scheme
-	RESTOptions generic.RESTOptionsGetter
-	Clock       clock.Clock
-	Neighbours  Neighbours
-	Authorizer  authorizer.Authorizer // says whether a caller may act for a runtime whose ServiceAccount it is not
-	Classes     ClassFinder
-	Connections ConnectionFinder
-	Keys        func() keys.Ring
-	Free        FreeSandboxes
-	Pools       PoolFinder
-	Pods        PodFinder
-	Workspaces  Workspaces
-	Etcd        *txn.Client         // creates claims under conditions, and together with the write that binds a Sandbox
-	Admission   admission.Interface // admits the claims that acquire creates; may be nil
-	MaxWaiters  int                 // how many acquires may wait at once in this replica
+	Scheme         *runtime.Scheme
+	RESTOptions    generic.RESTOptionsGetter
+	Clock          clock.Clock
+	Neighbours     Neighbours
+	Authorizer     authorizer.Authorizer // says whether a caller may act for a runtime whose ServiceAccount it is not
+	Classes        ClassFinder
+	Connections    ConnectionFinder
+	Sessions       SessionFinder
+	EnrolmentClass string // the ClusterSandboxClass of an enrolment that names none
+	Keys           func() keys.Ring
+	Free           FreeSandboxes
+	Pools          PoolFinder
+	Pods           PodFinder
+	Workspaces     Workspaces
+	Etcd           *txn.Client         // creates claims under conditions, and together with the write that binds a Sandbox
+	Admission      admission.Interface // admits the claims that acquire creates; may be nil
+	MaxWaiters     int                 // how many acquires may wait at once in this replica
 }
 
 // Storage serves SandboxClaim and its subresources.
@@ -48,6 +50,7 @@ type Storage struct {
 	Claims  *REST
 	Status  *status.REST
 	Acquire *AcquireREST
+	Enrol   *EnrolREST
 	Touch   *TouchREST
 	Release *ReleaseREST
 	Sync    *records.PromoteREST
@@ -95,7 +98,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 	if err := store.CompleteWithOptions(options); err != nil {
 		return nil, fmt.Errorf("building the storage of sandboxclaims: %w", err)
 	}
-	callers, waiters := &callers{neighbours: cfg.Neighbours, authorizer: cfg.Authorizer}, NewWaiters(store, cfg.MaxWaiters)
+	callers, waiters := &callers{neighbours: cfg.Neighbours, authorizer: cfg.Authorizer, users: cfg.Workspaces.Users}, NewWaiters(store, cfg.MaxWaiters)
 	store.BeginCreate = byHand{callers, &waiters.backlog}.beginCreate
 	joined, err := txn.Over(store, cfg.RESTOptions, cfg.Etcd)
 	if err != nil {
@@ -114,12 +117,15 @@ func NewStorage(cfg Config) (*Storage, error) {
 		Status: &status.REST{Store: &statusStore},
 		Acquire: &AcquireREST{
 			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
-			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, keys: cfg.Keys,
+			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, sessions: cfg.Sessions, keys: cfg.Keys,
+		},
+		Enrol: &EnrolREST{
+			claims: writes, callers: callers, classes: cfg.Classes, connections: cfg.Connections, keys: cfg.Keys, waiters: waiters, defaultClass: cfg.EnrolmentClass,
 		},
 		Sync:    cfg.Workspaces.Versions.Action(syncing{writes, callers, cfg.Workspaces}.source),
 		Touch:   &TouchREST{claims: writes, callers: callers, pods: cfg.Pods, finding: fairshare.New[string](maxFinding)},
 		Release: &ReleaseREST{claims: writes, callers: callers, clock: cfg.Clock},
-		Proxy:   &ProxyREST{claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing},
+		Proxy:   &ProxyREST{claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing, keys: cfg.Keys},
 		Waiters: waiters,
 		writes:  writes,
 	}, nil

@@ -50,8 +50,6 @@ func newREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, kind kind
 		CreateStrategy:            rules,
 		UpdateStrategy:            rules,
 		DeleteStrategy:            rules,
-		BeginCreate:               rules.beginCreate,
-		BeginUpdate:               rules.beginUpdate,
 		TableConvertor:            tableConvertor{},
 	}
 	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter}); err != nil {

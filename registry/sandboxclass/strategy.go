@@ -2,20 +2,14 @@ package sandboxclass
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/storage/names"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
 type strategy struct {
@@ -69,29 +63,3 @@ func (strategy) WarningsOnUpdate(context.Context, runtime.Object, runtime.Object
 func (strategy) Canonicalize(runtime.Object)                   {}
 func (strategy) AllowCreateOnUpdate(context.Context) bool      { return false }
 func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
-
-// unserved refuses the fields that this server does not support yet, so that none is accepted and ignored.
-func (s strategy) unserved(obj runtime.Object) error {
-	meta, spec := parts(obj)
-	if spec.Enrolment != nil {
-		return refusal.NotYetSupported(s.kind.resource, meta.Name, "spec.enrolment", "drop it from the class")
-	}
-	if i := slices.IndexFunc(spec.Connections, func(c sandbox.ClassConnection) bool { return c.Session != nil }); i >= 0 {
-		return refusal.NotYetSupported(s.kind.resource, meta.Name, fmt.Sprintf("spec.connections[%d].session", i), "drop it from the class")
-	}
-	return nil
-}
-
-func (s strategy) beginCreate(_ context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
-	return func(context.Context, bool) {}, s.unserved(obj)
-}
-
-// beginUpdate checks a class only if its spec changes, so that it is always possible to change its labels and finalizers.
-func (s strategy) beginUpdate(_ context.Context, obj, old runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
-	_, spec := parts(obj)
-	_, oldSpec := parts(old)
-	if apiequality.Semantic.DeepEqual(spec, oldSpec) {
-		return func(context.Context, bool) {}, nil
-	}
-	return func(context.Context, bool) {}, s.unserved(obj)
-}

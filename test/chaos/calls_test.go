@@ -75,7 +75,7 @@ const (
 
 var never = []func(error) bool{
 	v1alpha1.IsSandboxesDisabled, v1alpha1.IsMaxPerSession, v1alpha1.IsMaxInstances, v1alpha1.IsUnknownSandbox,
-	v1alpha1.IsSandboxEnded, v1alpha1.IsSandboxFailed, v1alpha1.IsDeclarationMismatch, v1alpha1.IsNotYetSupported,
+	v1alpha1.IsSandboxEnded, v1alpha1.IsSandboxFailed, v1alpha1.IsDeclarationMismatch,
 }
 
 // judged tells apart whose the failure of a call is. kube-apiserver is the first to be reached: where it is gone there is no

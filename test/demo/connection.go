@@ -11,11 +11,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
 const (
 	connectionFile = "manifests/samples/connection.yaml"
+	forumFile      = "manifests/samples/forum.yaml"
 	curlImage      = "sandbox.omnia/curl:dev"
 )
 
@@ -45,6 +47,26 @@ func playTracker(ctx context.Context, c *framework.Cluster) error {
 		<-ctx.Done()
 		return nil
 	})
+}
+
+// playForum is for a person who tries an enrolment by hand.
+func playForum(ctx context.Context, c *framework.Cluster) error {
+	tracker, closeTracker, err := c.OpenTracker(ctx)
+	if err != nil {
+		return err
+	}
+	defer closeTracker()
+	err = (&story{out: os.Stdout}).ask("load the browser's image, play "+doubles.ForumHost+", kubectl apply -f "+forumFile+", and add its caBundle", func() (string, error) {
+		_, unloaded := c.LoadBrowserImage(ctx)
+		applied, err := c.Kubectl(ctx, "apply", "-f", forumFile)
+		_, untrusted := c.Kubectl(ctx, "patch", "-f", forumFile, "--type=merge", "--patch", fmt.Sprintf(`{"spec":{"caBundle":%q}}`, tracker.CABundle))
+		return applied, errors.Join(unloaded, err, untrusted)
+	})
+	if err == nil {
+		fmt.Printf("It answers until Ctrl-C. Sign in with any name and the password %s:\n   kubectl sandbox enrol forum -n %s\n", doubles.ForumPassword, namespace)
+		<-ctx.Done()
+	}
+	return err
 }
 
 // callOutside has a sandbox use a service whose key it does not have.

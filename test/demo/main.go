@@ -5,6 +5,7 @@
 //	go run ./test/demo           show everything
 //	go run ./test/demo images    only build and load the sample images
 //	go run ./test/demo tracker   play the host of the sample Connection, to try that by hand
+//	go run ./test/demo forum     play a site to which a person signs in, to try an enrolment by hand
 //	go run ./test/demo stop      end the server that the demo left running, with its data
 //
 // It refuses to send anything out of the machine: the "outside" that a sandbox must not reach is a network namespace
@@ -50,9 +51,11 @@ func run(ctx context.Context, args []string) error {
 		return cluster.LoadSampleImages(ctx)
 	case "tracker":
 		return playTracker(ctx, cluster)
+	case "forum":
+		return playForum(ctx, cluster)
 	case "stop":
 		return cluster.StopInstallation(ctx)
 	default:
-		return fmt.Errorf("unknown command %q: give none, images, tracker or stop", args[0])
+		return fmt.Errorf("unknown command %q: give none, images, tracker, forum or stop", args[0])
 	}
 }

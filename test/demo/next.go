@@ -35,6 +35,7 @@ What to try next, in this folder. The cluster and the server go on.
 
    go run ./test/demo            # all of this again
    go run ./test/demo tracker    # play tracker.example.com, for: kubectl sandbox run online -n %[3]s
+   go run ./test/demo forum      # play forum.example.com, for: kubectl sandbox enrol forum -n %[3]s
    go run ./test/demo stop       # end the server
    go run ./hack/cluster down    # end the cluster, and leave nothing
 `, c.Info.Kubeconfig(), strings.TrimSuffix(c.Info.Bin("kubectl"), "/kubectl"), namespace, acquirePath, requestFile,

@@ -14,6 +14,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/client-go/util/cert"
+
+	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 )
 
 // Storage says where a set of servers keeps its objects.
@@ -186,6 +188,7 @@ func (s *Servers) args(server *Server) []string {
 		"--await-network-policy=Never", // as on a cluster that enforces at once. The isolation suite and the installations have Auto
 		"--insecure-egress-test-hosts=" + TrackerHost + "=" + OutsideHost,
 		"--insecure-egress-test-hosts=" + FilesHost + "=" + OutsideHost,
+		"--insecure-egress-test-hosts=" + doubles.ForumHost + "=" + OutsideHost,
 		"--kubeconfig=" + s.file("kubeconfig"),
 		"--namespace=" + SystemNamespace,
 	}

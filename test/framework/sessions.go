@@ -185,11 +185,16 @@ func (c *Cluster) AsPod(ctx context.Context, pod *corev1.Pod) (*PodCaller, error
 	return &PodCaller{token: issued.Status.Token, client: &http.Client{Transport: &http.Transport{TLSClientConfig: trust}}}, nil
 }
 
-// Post calls a path of a server's pod endpoint, and gives the answer as Said does. After 429 and 503 it asks again, as a pod must.
-func (p *PodCaller) Post(ctx context.Context, server *Server, path, body string) (said string) {
+// Post is Call with the method POST.
+func (p *PodCaller) Post(ctx context.Context, server *Server, path, body string) string {
+	return p.Call(ctx, server, http.MethodPost, path, body)
+}
+
+// Call calls a path of a server's pod endpoint, and gives the answer as Said does. After 429 and 503 it asks again, as a pod must.
+func (p *PodCaller) Call(ctx context.Context, server *Server, method, path, body string) (said string) {
 	address := "https://" + net.JoinHostPort(server.set.cluster.Info.NodeIP, strconv.Itoa(server.PodPort)) + path
 	err := wait.PollUntilContextTimeout(ctx, pollInterval, PodTimeout, true, func(ctx context.Context) (bool, error) {
-		request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, strings.NewReader(body))
+		request, err := http.NewRequestWithContext(ctx, method, address, strings.NewReader(body))
 		if err != nil {
 			return false, err
 		}

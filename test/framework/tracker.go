@@ -21,6 +21,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 )
 
 const (
@@ -34,6 +35,8 @@ const (
 type Tracker struct {
 	// CABundle is what a Connection must trust.
 	CABundle string
+	// Forum answers in its place for doubles.ForumHost.
+	Forum *doubles.Forum
 	*http.Server
 
 	mu    sync.Mutex
@@ -48,7 +51,7 @@ func (o *Outside) ServeTracker() (*Tracker, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tracker{CABundle: string(keys.PEM(authority.Certificate))}
+	t := &Tracker{CABundle: string(keys.PEM(authority.Certificate)), Forum: doubles.NewForum()}
 	t.Server = &http.Server{Handler: http.HandlerFunc(t.answer), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0), TLSConfig: &tls.Config{
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return authority.Issue(hello.ServerName, time.Now())
@@ -84,6 +87,8 @@ func (t *Tracker) answer(w http.ResponseWriter, r *http.Request) {
 	}
 	token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 	switch name := path.Base(r.URL.Path); {
+	case r.Host == doubles.ForumHost:
+		t.Forum.ServeHTTP(w, r)
 	case name == "echo":
 		for header, values := range r.Header {
 			w.Header()["Echo-"+header] = values

@@ -31,7 +31,7 @@ kind: Policy
 omitStages: [RequestReceived]
 rules:
 - level: RequestResponse
-  resources: [{group: sandbox.omnia, resources: [sandboxclaims/acquire]}]
+  resources: [{group: sandbox.omnia, resources: [sandboxclaims/acquire, sandboxclaims/enrol, connectionsessions]}]
 - level: Metadata
   verbs: [create]
   resources: [{group: sandbox.omnia}]

@@ -109,24 +109,6 @@ func TestRuntimeClass_Missing_TheClaimWaits_AndIsBoundOnceItIsMade(t *testing.T)
 	w.Claim(t, w.namespace, asked.ClaimName, framework.Bound)
 }
 
-func TestClass_WhatIsNotServedYet_IsRefusedAndNotIgnored(t *testing.T) {
-	w := newWorld(t, onFakeNodes)
-	for field, change := range map[string]func(*v1alpha1.SandboxClassSpec){
-		"spec.connections[0].session": func(s *v1alpha1.SandboxClassSpec) {
-			s.Connections = []v1alpha1.ClassConnection{{Role: "r", Session: &v1alpha1.ClassSession{}}}
-		},
-		"spec.enrolment": func(s *v1alpha1.SandboxClassSpec) {
-			s.View, s.Enrolment = &v1alpha1.View{Port: "mcp"}, &v1alpha1.ClassEnrolment{Args: []string{"-x"}}
-		},
-	} {
-		t.Run(field, func(t *testing.T) {
-			_, err := w.Sandbox.SandboxV1alpha1().SandboxClasses(w.namespace).Create(t.Context(), framework.MakeClass("x").With(change).In(w.namespace), metav1.CreateOptions{})
-			require.True(t, v1alpha1.IsNotYetSupported(err), "got %v", err)
-			assert.Contains(t, err.Error(), field)
-		})
-	}
-}
-
 func TestClass_Changed_ReachesNewClaimsOnly(t *testing.T) {
 	const newerImage = "example.test/newer:1"
 	w := newWorld(t, onFakeNodes)

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
@@ -212,6 +213,34 @@ func TestServersOwnAccount_WritesOnlyTheSecretsOfSessions(t *testing.T) {
 		require.NoError(t, server.Update(ctx, own))
 		require.ErrorContains(t, server.Delete(ctx, own), "the only Secrets")
 	}
+}
+
+func TestServersOwnAccount_GivesABrowsersTokenOnlyToItsInitContainer(t *testing.T) {
+	w := newWorld(t, onFakeNodes)
+	server := client.NewDryRunClient(w.clientOf(framework.SystemNamespace, framework.ServerName))
+	_, box := setuptest.Enrolment()
+	box.Namespace, box.UID = w.namespace, "uid"
+	with := func(change func(spec *corev1.PodSpec, identity *corev1.ProjectedVolumeSource)) *corev1.Pod {
+		pod := hostobjects.Pod(box, box.Name+"-0")
+		change(&pod.Spec, pod.Spec.Volumes[len(pod.Spec.Volumes)-1].Projected)
+		return pod
+	}
+	for _, forged := range []*corev1.Pod{
+		with(func(p *corev1.PodSpec, _ *corev1.ProjectedVolumeSource) {
+			p.Containers[0].VolumeMounts = p.InitContainers[0].VolumeMounts
+		}),
+		with(func(_ *corev1.PodSpec, v *corev1.ProjectedVolumeSource) {
+			v.Sources[0].ServiceAccountToken.Audience = ""
+		}),
+		with(func(_ *corev1.PodSpec, v *corev1.ProjectedVolumeSource) {
+			v.Sources[0] = corev1.VolumeProjection{Secret: &corev1.SecretProjection{LocalObjectReference: corev1.LocalObjectReference{Name: "theirs"}}}
+		}),
+	} {
+		framework.Eventually(t, framework.Shortly, "the policy refuses it", func(ctx context.Context) (string, error) {
+			return fmt.Sprint(server.Create(ctx, forged.DeepCopy())), nil
+		}, func(said string) bool { return strings.Contains(said, "no token, Secret or ConfigMap") })
+	}
+	require.NoError(t, server.Create(t.Context(), with(func(*corev1.PodSpec, *corev1.ProjectedVolumeSource) {})), "as the server builds it")
 }
 
 func TestServersOwnAccount_GivesAnAgentOnlyItsOwnSession(t *testing.T) {

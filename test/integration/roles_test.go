@@ -28,7 +28,7 @@ func TestPeoplesRoles_SeeClaimsAndClasses_MakeNone(t *testing.T) {
 			framework.Eventually(t, framework.NoticeTimeout, "the role is aggregated", func(context.Context) (bool, error) {
 				return may("list", "sandboxclaims", ""), nil
 			}, func(yes bool) bool { return yes })
-			for _, resource := range []string{"sandboxclaims", "sandboxes", "sandboxclasses", "workspacedirectories", "projectversions", "connections", "agents", "agentsessions"} {
+			for _, resource := range []string{"sandboxclaims", "sandboxes", "sandboxclasses", "workspacedirectories", "projectversions", "connections", "connectionsessions", "agents", "agentsessions"} {
 				assert.True(t, may("get", resource, "") && may("watch", resource, ""), resource)
 				for _, verb := range []string{"create", "update", "patch", "delete", "deletecollection"} {
 					assert.False(t, may(verb, resource, ""), "%s %s", verb, resource)
@@ -36,7 +36,7 @@ func TestPeoplesRoles_SeeClaimsAndClasses_MakeNone(t *testing.T) {
 			}
 			assert.True(t, may("get", "sandboxclaims", "status"))
 			assert.False(t, may("update", "sandboxclaims", "status"), "the server reads a claim's status back as its own")
-			for _, action := range []string{"acquire", "touch", "release", "sync"} {
+			for _, action := range []string{"acquire", "touch", "release", "sync", "enrol"} {
 				assert.False(t, may("create", "sandboxclaims", action), action)
 			}
 			assert.False(t, may("create", "projectversions", "undo") || may("create", "projectversions", "retry"), "these change a project")

@@ -108,9 +108,9 @@ func TestSession_ServerMayNotWriteSecrets_WaitsAndSaysWhatToBind(t *testing.T) {
 	binding := framework.AllowSessions(w.namespace)
 	w.kubectl(t, "delete", "clusterrolebinding", binding.RoleRef.Name)
 	server := w.clientOf(framework.SystemNamespace, framework.ServerName)
-	framework.Eventually(t, framework.Shortly, "the right is gone", func(ctx context.Context) (error, error) {
-		return server.Get(ctx, client.ObjectKey{Namespace: w.namespace, Name: "any"}, &corev1.Secret{}), nil
-	}, apierrors.IsForbidden)
+	framework.Eventually(t, framework.Shortly, "the right is gone", func(ctx context.Context) (metav1.StatusReason, error) {
+		return apierrors.ReasonForError(server.Get(ctx, client.ObjectKey{Namespace: w.namespace, Name: "any"}, &corev1.Secret{})), nil
+	}, func(reason metav1.StatusReason) bool { return reason == metav1.StatusReasonForbidden })
 
 	s := w.session("s", framework.HasReason(v1alpha1.ReasonTokenPending))
 	assert.Contains(t, v1alpha1.ReadyCondition(s.Status.Conditions).Message, "bind ClusterRole omnia-sandboxes:sessions there")

@@ -47,6 +47,13 @@ func SetDefaults_ClassMount(m *ClassMount) {
 	}
 }
 
+// SetDefaults_ConnectionSpec comes before SetDefaults_ConnectionAccess. A browser sends its own cookies.
+func SetDefaults_ConnectionSpec(spec *ConnectionSpec) {
+	if spec.BrowserSession != nil {
+		spec.TLS, spec.ClientCredentials = cmp.Or(spec.TLS, TLSPassthrough), cmp.Or(spec.ClientCredentials, ClientCredentialsKeep)
+	}
+}
+
 func SetDefaults_ConnectionAccess(access *ConnectionAccess) {
 	if access.Port == 0 {
 		access.Port = 443

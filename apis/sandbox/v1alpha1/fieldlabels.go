@@ -32,10 +32,14 @@ var VersionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.p
 // SessionFieldLabels are the field selectors that a list or watch of AgentSessions accepts.
 var SessionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.agentRef.name", "status.principal.user", "status.phase"}
 
+// ConnectionSessionFieldLabels are the field selectors that a list or watch of ConnectionSessions accepts.
+var ConnectionSessionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.connection", "spec.subject"}
+
 func addFieldLabelConversions(scheme *runtime.Scheme) error {
 	for kind, accepted := range map[string][]string{
 		"SandboxClaim": ClaimFieldLabels, "Sandbox": SandboxFieldLabels, SandboxPoolKind: PoolFieldLabels,
 		"WorkspaceDirectory": DirectoryFieldLabels, "ProjectVersion": VersionFieldLabels, AgentSessionKind: SessionFieldLabels,
+		"ConnectionSession": ConnectionSessionFieldLabels,
 	} {
 		err := scheme.AddFieldLabelConversionFunc(SchemeGroupVersion.WithKind(kind), func(label, value string) (string, string, error) {
 			if !slices.Contains(accepted, label) {

@@ -3,6 +3,7 @@ package v1alpha1
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -47,6 +48,18 @@ func (s *Sandbox) Suspends() bool { return s.Spec.OperatingMode == OperatingSusp
 func (s *Sandbox) AtRest() bool {
 	return s.Suspends() && s.Status.Phase == SandboxSuspended && ReadyCondition(s.Status.Conditions).ObservedGeneration == s.Generation
 }
+
+// RunsOnce says whether the Sandbox's pod is not replaced once its program has begun. Such a Sandbox has no Service.
+func (s *Sandbox) RunsOnce() bool { return s.Spec.Agent != nil || s.Spec.Enrolment != nil }
+
+// FetchedSessions are the browser sessions that the Sandbox's init container fetches.
+func (s *Sandbox) FetchedSessions() []BoundSession {
+	sessions := slices.Clone(ptr.Deref(s.Spec.Egress, SandboxEgress{}).Sessions)
+	return slices.DeleteFunc(sessions, func(session BoundSession) bool { return session.StateFile == "" })
+}
+
+// CallsServer says whether the Sandbox's pod needs the pod endpoint.
+func (s *Sandbox) CallsServer() bool { return s.RunsOnce() || len(s.FetchedSessions()) > 0 }
 
 // ProxyName is the name of the Sandbox's egress proxy; empty if it has no Connections.
 func (s *Sandbox) ProxyName() string { return ptr.Deref(s.Spec.Egress, SandboxEgress{}).Proxy }

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// The volumes that the server gives the pod of an agent. An Agent may not use these names.
+// The volumes that the server gives the pod of an agent. An Agent may not use these names, nor a class that takes a browser session the first two.
 const (
 	IdentityVolume = "identity"
 	SessionVolume  = "sandbox-session"

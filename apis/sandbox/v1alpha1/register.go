@@ -32,12 +32,13 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&WorkspaceDirectory{}, &WorkspaceDirectoryList{},
 		&ProjectVersion{}, &ProjectVersionList{},
 		&Connection{}, &ConnectionList{},
+		&ConnectionSession{}, &ConnectionSessionList{},
 		&AgentSession{}, &AgentSessionList{}, &AgentSessionActivity{}, &AgentSessionResult{},
 		&Agent{}, &AgentList{},
 		&TrustTier{}, &TrustTierList{},
 		&SovereigntyPolicy{}, &SovereigntyPolicyList{},
 		&AgentRevocation{}, &AgentRevocationList{},
-		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxProxyOptions{},
+		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxEnrol{}, &SandboxProxyOptions{},
 	)
 	metav1.AddToGroupVersion(scheme, SchemeGroupVersion)
 	return nil

@@ -10,6 +10,7 @@ import (
 // +genclient:method=Touch,verb=create,subresource=touch,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxTouch,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxTouch
 // +genclient:method=Release,verb=create,subresource=release,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxRelease,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxRelease
 // +genclient:method=Sync,verb=create,subresource=sync,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
+// +genclient:method=Enrol,verb=create,subresource=enrol,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxEnrol,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxEnrol
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:supportsSubresource="/status"
 
@@ -167,6 +168,10 @@ type ConnectionBinding struct {
 	// connection is the Connection's name (at most 253 characters).
 	// +k8s:maxLength=253
 	Connection string `json:"connection"`
+	// subject is the verified user of a perUser Connection (at most 256 characters); empty for any other.
+	// +optional
+	// +k8s:maxLength=256
+	Subject string `json:"subject,omitempty"`
 }
 
 // Enrolment is an interactive sign-in for one Connection.

@@ -59,6 +59,27 @@ type ConnectionSpec struct {
 	// +optional
 	// +k8s:maxLength=65536
 	CABundle string `json:"caBundle,omitempty"`
+	// browserSession says that a person signs in, by an enrolment, and that sandboxes get the session. It takes the place of credentials.
+	// +optional
+	// +k8s:optional
+	BrowserSession *BrowserSession `json:"browserSession,omitempty"`
+	// perUser gives each user a session of their own, in place of one for all. It needs browserSession.
+	// +optional
+	PerUser bool `json:"perUser,omitempty"`
+}
+
+// BrowserSession says where a person signs in. At least one of its fields is set. Each URL begins with https:// and one of the Connection's hosts.
+type BrowserSession struct {
+	// signInURL is the page at which an enrolment begins (at most 2048 characters); by default the first of signedOutURLs.
+	// +optional
+	// +k8s:maxLength=2048
+	SignInURL string `json:"signInURL,omitempty"`
+	// signedOutURLs are the beginnings of the URLs to which the site leads a browser whose session has ended (at most 16).
+	// +optional
+	// +listType=atomic
+	// +k8s:maxItems=16
+	// +k8s:eachVal=+k8s:maxLength=2048
+	SignedOutURLs []string `json:"signedOutURLs,omitempty"`
 }
 
 // ConnectionAccess is what a Connection allows.
@@ -72,7 +93,7 @@ type ConnectionAccess struct {
 	// +k8s:minimum=1
 	// +k8s:maximum=65535
 	Port int32 `json:"port,omitempty"`
-	// tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials.
+	// tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.
 	// +optional
 	TLS TLSMode `json:"tls,omitempty"`
 	// requests say what may be asked (at most 32): one of them must match. Unset allows everything.
@@ -80,7 +101,7 @@ type ConnectionAccess struct {
 	// +listType=atomic
 	// +k8s:maxItems=32
 	Requests []RequestRule `json:"requests,omitempty"`
-	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough.
+	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.
 	// +optional
 	ClientCredentials ClientCredentials `json:"clientCredentials,omitempty"`
 }
@@ -165,7 +186,8 @@ type SecretKeyReference struct {
 
 // ConnectionStatus is what the egress proxies report of a Connection.
 type ConnectionStatus struct {
-	// conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets.
+	// conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets. With browserSession it says
+	// whether somebody has signed in.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -184,6 +206,14 @@ type SandboxEgress struct {
 	// connections are the bound Connections.
 	// +listType=atomic
 	Connections []BoundConnection `json:"connections"`
+	// sessions has an entry for each role to which a Connection with browserSession is bound.
+	// +optional
+	// +listType=atomic
+	Sessions []BoundSession `json:"sessions,omitempty"`
+	// args are the session arguments of these roles, rendered.
+	// +optional
+	// +listType=atomic
+	Args []string `json:"args,omitempty"`
 	// env are their variables.
 	// +optional
 	// +listType=atomic

@@ -85,11 +85,16 @@ type SandboxSpec struct {
 	// +optional
 	// +k8s:opaqueType
 	Agent *SandboxAgent `json:"agent,omitempty"`
+	// enrolment is set if a person signs in to its Connection in it. Such a Sandbox has no AgentRuntime and no Service, the server alone may connect to
+	// it, and its pod runs once.
+	// +optional
+	// +k8s:opaqueType
+	Enrolment *SandboxEnrolment `json:"enrolment,omitempty"`
 	// operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.
 	// +optional
 	// +k8s:optional
 	OperatingMode OperatingMode `json:"operatingMode,omitempty"`
-	// shutdownTime is when its session expires. If no server runs then, the kubelet ends the pod a minute later.
+	// shutdownTime is when its session or its enrolment expires. If no server runs then, the kubelet ends the pod a minute later.
 	// +optional
 	// +k8s:opaqueType
 	ShutdownTime *metav1.Time `json:"shutdownTime,omitempty"`
@@ -121,7 +126,7 @@ const (
 	SandboxFailed SandboxPhase = "Failed"
 	// SandboxSuspended means that its pod has gone because of its operatingMode.
 	SandboxSuspended SandboxPhase = "Suspended"
-	// SandboxFinished means that the pod of an agent has ended or was lost, and is not replaced.
+	// SandboxFinished means that the pod of an agent or an enrolment has ended or was lost, and is not replaced.
 	SandboxFinished SandboxPhase = "Finished"
 )
 
@@ -140,7 +145,11 @@ type SandboxStatus struct {
 	// podUID is set before the pod of an agent may be scheduled. From then on, the agent may have run.
 	// +optional
 	PodUID types.UID `json:"podUID,omitempty"`
-	// exit says how the pod of an agent ended.
+	// startedAt is when the browser of an enrolment began.
+	// +optional
+	// +k8s:opaqueType
+	StartedAt *metav1.Time `json:"startedAt,omitempty"`
+	// exit says how the pod of an agent or an enrolment ended.
 	// +optional
 	// +k8s:opaqueType
 	Exit *SandboxExit `json:"exit,omitempty"`
@@ -213,7 +222,7 @@ const (
 	DeliveryBootstrap Delivery = "Bootstrap"
 )
 
-// SandboxExit says how the pod of an agent ended.
+// SandboxExit says how a pod that runs once has ended.
 type SandboxExit struct {
 	// code is the agent's exit code; unset if the pod was lost.
 	// +optional

@@ -12,6 +12,7 @@ const (
 	LabelSandboxUID   = "sandbox.omnia/uid"                          // the Sandbox's UID, on its objects. The NetworkPolicy selects the pod by it.
 	LabelPool         = "sandbox.omnia/pool"                         // the SandboxPool that the Sandbox was created for, if any.
 	LabelAgent        = "sandbox.omnia/agent"                        // on the Sandbox of an Agent and on its objects: the Agent's name.
+	LabelEnrolment    = "sandbox.omnia/enrolment"                    // on the Sandbox of an enrolment and on its objects: the name of its claim.
 	LabelVolume       = "sandbox.omnia/volume"                       // on every pod that mounts the workspace volume. If only one node can hold that, they run beside each other.
 	LabelEgress       = "sandbox.omnia/egress"                       // on the objects of a Sandbox with Connections: the name of its egress proxy.
 	LabelEgressProxy  = "sandbox.omnia/egress-proxy"                 // on the objects and pods of an egress proxy: its name.
@@ -134,9 +135,18 @@ const (
 	ReasonQueueWaitExceeded     = "QueueWaitExceeded"     // Queued for too long.
 )
 
+// Reasons of the Ready condition of an enrolment that has ended. It may also fail for any reason for which enrol is refused.
+const (
+	ReasonSessionStored          = "SessionStored"          // Completed: the session is stored.
+	ReasonEnrolmentFailed        = "EnrolmentFailed"        // Failed: its pod failed, vanished, or ended with nothing stored; the message quotes the container.
+	ReasonEnrolmentUnschedulable = "EnrolmentUnschedulable" // Failed: its pod did not run within five minutes.
+	ReasonEnrolmentExpired       = "EnrolmentExpired"       // Failed: nothing was stored within seven minutes and its maxDuration.
+)
+
 // Reasons of a Connection's Ready condition.
 const (
-	ReasonAvailable         = "Available"         // True: its egress proxy has all its credentials.
+	ReasonAvailable         = "Available"         // True: its egress proxy has all its credentials, or a person has signed in.
+	ReasonNotEnrolled       = "NotEnrolled"       // False: it has browserSession, and nobody has signed in, or the session has ended.
 	ReasonCredentialMissing = "CredentialMissing" // False: a Secret or its key is missing; the message names both.
 	ReasonNotUsed           = "NotUsed"           // Unknown: no egress proxy has reported since its spec was written.
 )
@@ -237,7 +247,6 @@ const (
 	StatusReasonSandboxEnded        metav1.StatusReason = "SandboxEnded"        // 410: there is no claim, and it must exist or its mount must be declared again.
 	StatusReasonDeclarationMismatch metav1.StatusReason = "DeclarationMismatch" // 409: the handle's claim mounts something else.
 	StatusReasonSandboxFailed       metav1.StatusReason = "SandboxFailed"       // 409: the claim failed; the message is its Ready message.
-	StatusReasonNotYetSupported     metav1.StatusReason = "NotYetSupported"     // 422: the server does not support a field yet; the message names it.
 )
 
 // Reasons of an acquire whose mount is refused.
@@ -259,6 +268,18 @@ const (
 	StatusReasonConnectionRequired         metav1.StatusReason = "ConnectionRequired"         // 422: the class requires a role that is not bound.
 	StatusReasonConnectionsConflict        metav1.StatusReason = "ConnectionsConflict"        // 409: two bound Connections name the same host, or give a variable different values.
 	StatusReasonConnectionVariableReserved metav1.StatusReason = "ConnectionVariableReserved" // 409: the class sets the variable, or uses the directory of HOME that it points into.
+	StatusReasonConnectionKindNotAccepted  metav1.StatusReason = "ConnectionKindNotAccepted"  // 422: the role takes no browser session; for enrol, the Connection has none.
+	StatusReasonNotEnrolled                metav1.StatusReason = "NotEnrolled"                // 409: nobody has signed in, or the session has ended.
+	StatusReasonUserNotVerified            metav1.StatusReason = "UserNotVerified"            // 403: a perUser Connection or an enrolment needs a verified user, or the claim is another user's.
+	StatusReasonInvalidClass               metav1.StatusReason = "InvalidClass"               // 422: an argument of the class cannot be rendered.
+)
+
+// Reasons of a refused enrol, besides those for Connections.
+const (
+	StatusReasonEnrolmentInProgress    metav1.StatusReason = "EnrolmentInProgress"    // 409: another person signs in to this Connection now.
+	StatusReasonEnrolmentNotConfigured metav1.StatusReason = "EnrolmentNotConfigured" // 422: the class for the enrolment does not exist.
+	StatusReasonClassNotInteractive    metav1.StatusReason = "ClassNotInteractive"    // 422: the class lacks enrolment, view or a role with a session.
+	StatusReasonWorkspaceNotSupported  metav1.StatusReason = "WorkspaceNotSupported"  // 422: the class has a filesystem.workspace.
 )
 
 // Reasons of a sync, an undo or a retry that could not begin.
@@ -290,6 +311,5 @@ func IsUnknownSandbox(err error) bool      { return is(err, StatusReasonUnknownS
 func IsSandboxEnded(err error) bool        { return is(err, StatusReasonSandboxEnded) }
 func IsSandboxFailed(err error) bool       { return is(err, StatusReasonSandboxFailed) }
 func IsDeclarationMismatch(err error) bool { return is(err, StatusReasonDeclarationMismatch) }
-func IsNotYetSupported(err error) bool     { return is(err, StatusReasonNotYetSupported) }
 
 func is(err error, reason metav1.StatusReason) bool { return apierrors.ReasonForError(err) == reason }

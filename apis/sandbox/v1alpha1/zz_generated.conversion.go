@@ -13,8 +13,10 @@ import (
 	unsafe "unsafe"
 
 	sandbox "github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	v1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	conversion "k8s.io/apimachinery/pkg/conversion"
 	runtime "k8s.io/apimachinery/pkg/runtime"
+	types "k8s.io/apimachinery/pkg/types"
 )
 
 func init() {
@@ -214,6 +216,26 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*BoundSession)(nil), (*sandbox.BoundSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BoundSession_To_sandbox_BoundSession(a.(*BoundSession), b.(*sandbox.BoundSession), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BoundSession)(nil), (*BoundSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BoundSession_To_v1alpha1_BoundSession(a.(*sandbox.BoundSession), b.(*BoundSession), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*BrowserSession)(nil), (*sandbox.BrowserSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BrowserSession_To_sandbox_BrowserSession(a.(*BrowserSession), b.(*sandbox.BrowserSession), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BrowserSession)(nil), (*BrowserSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BrowserSession_To_v1alpha1_BrowserSession(a.(*sandbox.BrowserSession), b.(*BrowserSession), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ClaimReference)(nil), (*sandbox.ClaimReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ClaimReference_To_sandbox_ClaimReference(a.(*ClaimReference), b.(*sandbox.ClaimReference), scope)
 	}); err != nil {
@@ -351,6 +373,36 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionList)(nil), (*ConnectionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_ConnectionList_To_v1alpha1_ConnectionList(a.(*sandbox.ConnectionList), b.(*ConnectionList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ConnectionSession)(nil), (*sandbox.ConnectionSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession(a.(*ConnectionSession), b.(*sandbox.ConnectionSession), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionSession)(nil), (*ConnectionSession)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession(a.(*sandbox.ConnectionSession), b.(*ConnectionSession), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ConnectionSessionList)(nil), (*sandbox.ConnectionSessionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ConnectionSessionList_To_sandbox_ConnectionSessionList(a.(*ConnectionSessionList), b.(*sandbox.ConnectionSessionList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionSessionList)(nil), (*ConnectionSessionList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ConnectionSessionList_To_v1alpha1_ConnectionSessionList(a.(*sandbox.ConnectionSessionList), b.(*ConnectionSessionList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*ConnectionSessionSpec)(nil), (*sandbox.ConnectionSessionSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_ConnectionSessionSpec_To_sandbox_ConnectionSessionSpec(a.(*ConnectionSessionSpec), b.(*sandbox.ConnectionSessionSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.ConnectionSessionSpec)(nil), (*ConnectionSessionSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_ConnectionSessionSpec_To_v1alpha1_ConnectionSessionSpec(a.(*sandbox.ConnectionSessionSpec), b.(*ConnectionSessionSpec), scope)
 	}); err != nil {
 		return err
 	}
@@ -731,6 +783,46 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxEgress)(nil), (*SandboxEgress)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(a.(*sandbox.SandboxEgress), b.(*SandboxEgress), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxEnrol)(nil), (*sandbox.SandboxEnrol)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxEnrol_To_sandbox_SandboxEnrol(a.(*SandboxEnrol), b.(*sandbox.SandboxEnrol), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxEnrol)(nil), (*SandboxEnrol)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxEnrol_To_v1alpha1_SandboxEnrol(a.(*sandbox.SandboxEnrol), b.(*SandboxEnrol), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxEnrolSpec)(nil), (*sandbox.SandboxEnrolSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxEnrolSpec_To_sandbox_SandboxEnrolSpec(a.(*SandboxEnrolSpec), b.(*sandbox.SandboxEnrolSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxEnrolSpec)(nil), (*SandboxEnrolSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxEnrolSpec_To_v1alpha1_SandboxEnrolSpec(a.(*sandbox.SandboxEnrolSpec), b.(*SandboxEnrolSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxEnrolStatus)(nil), (*sandbox.SandboxEnrolStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxEnrolStatus_To_sandbox_SandboxEnrolStatus(a.(*SandboxEnrolStatus), b.(*sandbox.SandboxEnrolStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxEnrolStatus)(nil), (*SandboxEnrolStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxEnrolStatus_To_v1alpha1_SandboxEnrolStatus(a.(*sandbox.SandboxEnrolStatus), b.(*SandboxEnrolStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxEnrolment)(nil), (*sandbox.SandboxEnrolment)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxEnrolment_To_sandbox_SandboxEnrolment(a.(*SandboxEnrolment), b.(*sandbox.SandboxEnrolment), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxEnrolment)(nil), (*SandboxEnrolment)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxEnrolment_To_v1alpha1_SandboxEnrolment(a.(*sandbox.SandboxEnrolment), b.(*SandboxEnrolment), scope)
 	}); err != nil {
 		return err
 	}
@@ -1628,6 +1720,46 @@ func Convert_sandbox_BoundConnection_To_v1alpha1_BoundConnection(in *sandbox.Bou
 	return autoConvert_sandbox_BoundConnection_To_v1alpha1_BoundConnection(in, out, s)
 }
 
+func autoConvert_v1alpha1_BoundSession_To_sandbox_BoundSession(in *BoundSession, out *sandbox.BoundSession, s conversion.Scope) error {
+	*out = *(*sandbox.BoundSession)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BoundSession_To_sandbox_BoundSession is an autogenerated conversion function.
+func Convert_v1alpha1_BoundSession_To_sandbox_BoundSession(in *BoundSession, out *sandbox.BoundSession, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BoundSession_To_sandbox_BoundSession(in, out, s)
+}
+
+func autoConvert_sandbox_BoundSession_To_v1alpha1_BoundSession(in *sandbox.BoundSession, out *BoundSession, s conversion.Scope) error {
+	*out = *(*BoundSession)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BoundSession_To_v1alpha1_BoundSession is an autogenerated conversion function.
+func Convert_sandbox_BoundSession_To_v1alpha1_BoundSession(in *sandbox.BoundSession, out *BoundSession, s conversion.Scope) error {
+	return autoConvert_sandbox_BoundSession_To_v1alpha1_BoundSession(in, out, s)
+}
+
+func autoConvert_v1alpha1_BrowserSession_To_sandbox_BrowserSession(in *BrowserSession, out *sandbox.BrowserSession, s conversion.Scope) error {
+	*out = *(*sandbox.BrowserSession)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BrowserSession_To_sandbox_BrowserSession is an autogenerated conversion function.
+func Convert_v1alpha1_BrowserSession_To_sandbox_BrowserSession(in *BrowserSession, out *sandbox.BrowserSession, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BrowserSession_To_sandbox_BrowserSession(in, out, s)
+}
+
+func autoConvert_sandbox_BrowserSession_To_v1alpha1_BrowserSession(in *sandbox.BrowserSession, out *BrowserSession, s conversion.Scope) error {
+	*out = *(*BrowserSession)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BrowserSession_To_v1alpha1_BrowserSession is an autogenerated conversion function.
+func Convert_sandbox_BrowserSession_To_v1alpha1_BrowserSession(in *sandbox.BrowserSession, out *BrowserSession, s conversion.Scope) error {
+	return autoConvert_sandbox_BrowserSession_To_v1alpha1_BrowserSession(in, out, s)
+}
+
 func autoConvert_v1alpha1_ClaimReference_To_sandbox_ClaimReference(in *ClaimReference, out *sandbox.ClaimReference, s conversion.Scope) error {
 	*out = *(*sandbox.ClaimReference)(unsafe.Pointer(in))
 	return nil
@@ -1928,6 +2060,90 @@ func autoConvert_sandbox_ConnectionList_To_v1alpha1_ConnectionList(in *sandbox.C
 // Convert_sandbox_ConnectionList_To_v1alpha1_ConnectionList is an autogenerated conversion function.
 func Convert_sandbox_ConnectionList_To_v1alpha1_ConnectionList(in *sandbox.ConnectionList, out *ConnectionList, s conversion.Scope) error {
 	return autoConvert_sandbox_ConnectionList_To_v1alpha1_ConnectionList(in, out, s)
+}
+
+func autoConvert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession(in *ConnectionSession, out *sandbox.ConnectionSession, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_ConnectionSessionSpec_To_sandbox_ConnectionSessionSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession is an autogenerated conversion function.
+func Convert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession(in *ConnectionSession, out *sandbox.ConnectionSession, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ConnectionSession_To_sandbox_ConnectionSession(in, out, s)
+}
+
+func autoConvert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession(in *sandbox.ConnectionSession, out *ConnectionSession, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_ConnectionSessionSpec_To_v1alpha1_ConnectionSessionSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession is an autogenerated conversion function.
+func Convert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession(in *sandbox.ConnectionSession, out *ConnectionSession, s conversion.Scope) error {
+	return autoConvert_sandbox_ConnectionSession_To_v1alpha1_ConnectionSession(in, out, s)
+}
+
+func autoConvert_v1alpha1_ConnectionSessionList_To_sandbox_ConnectionSessionList(in *ConnectionSessionList, out *sandbox.ConnectionSessionList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.ConnectionSession)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_ConnectionSessionList_To_sandbox_ConnectionSessionList is an autogenerated conversion function.
+func Convert_v1alpha1_ConnectionSessionList_To_sandbox_ConnectionSessionList(in *ConnectionSessionList, out *sandbox.ConnectionSessionList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ConnectionSessionList_To_sandbox_ConnectionSessionList(in, out, s)
+}
+
+func autoConvert_sandbox_ConnectionSessionList_To_v1alpha1_ConnectionSessionList(in *sandbox.ConnectionSessionList, out *ConnectionSessionList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]ConnectionSession)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_ConnectionSessionList_To_v1alpha1_ConnectionSessionList is an autogenerated conversion function.
+func Convert_sandbox_ConnectionSessionList_To_v1alpha1_ConnectionSessionList(in *sandbox.ConnectionSessionList, out *ConnectionSessionList, s conversion.Scope) error {
+	return autoConvert_sandbox_ConnectionSessionList_To_v1alpha1_ConnectionSessionList(in, out, s)
+}
+
+func autoConvert_v1alpha1_ConnectionSessionSpec_To_sandbox_ConnectionSessionSpec(in *ConnectionSessionSpec, out *sandbox.ConnectionSessionSpec, s conversion.Scope) error {
+	out.Connection = in.Connection
+	out.ConnectionUID = types.UID(in.ConnectionUID)
+	out.Subject = in.Subject
+	out.StoredBy = in.StoredBy
+	out.ClaimUID = types.UID(in.ClaimUID)
+	out.StoredAt = in.StoredAt
+	out.ExpiresAt = (*v1.Time)(unsafe.Pointer(in.ExpiresAt))
+	out.KeyID = in.KeyID
+	out.Sealed = *(*[]byte)(unsafe.Pointer(&in.Sealed))
+	return nil
+}
+
+// Convert_v1alpha1_ConnectionSessionSpec_To_sandbox_ConnectionSessionSpec is an autogenerated conversion function.
+func Convert_v1alpha1_ConnectionSessionSpec_To_sandbox_ConnectionSessionSpec(in *ConnectionSessionSpec, out *sandbox.ConnectionSessionSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_ConnectionSessionSpec_To_sandbox_ConnectionSessionSpec(in, out, s)
+}
+
+func autoConvert_sandbox_ConnectionSessionSpec_To_v1alpha1_ConnectionSessionSpec(in *sandbox.ConnectionSessionSpec, out *ConnectionSessionSpec, s conversion.Scope) error {
+	out.Connection = in.Connection
+	out.ConnectionUID = types.UID(in.ConnectionUID)
+	out.Subject = in.Subject
+	out.StoredBy = in.StoredBy
+	out.ClaimUID = types.UID(in.ClaimUID)
+	out.StoredAt = in.StoredAt
+	out.ExpiresAt = (*v1.Time)(unsafe.Pointer(in.ExpiresAt))
+	out.KeyID = in.KeyID
+	out.Sealed = *(*[]byte)(unsafe.Pointer(&in.Sealed))
+	return nil
+}
+
+// Convert_sandbox_ConnectionSessionSpec_To_v1alpha1_ConnectionSessionSpec is an autogenerated conversion function.
+func Convert_sandbox_ConnectionSessionSpec_To_v1alpha1_ConnectionSessionSpec(in *sandbox.ConnectionSessionSpec, out *ConnectionSessionSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_ConnectionSessionSpec_To_v1alpha1_ConnectionSessionSpec(in, out, s)
 }
 
 func autoConvert_v1alpha1_ConnectionSpec_To_sandbox_ConnectionSpec(in *ConnectionSpec, out *sandbox.ConnectionSpec, s conversion.Scope) error {
@@ -2731,7 +2947,12 @@ func Convert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(in *sandbox.S
 }
 
 func autoConvert_v1alpha1_SandboxEgress_To_sandbox_SandboxEgress(in *SandboxEgress, out *sandbox.SandboxEgress, s conversion.Scope) error {
-	*out = *(*sandbox.SandboxEgress)(unsafe.Pointer(in))
+	out.Proxy = in.Proxy
+	out.CAFingerprint = in.CAFingerprint
+	out.Connections = *(*[]sandbox.BoundConnection)(unsafe.Pointer(&in.Connections))
+	out.Sessions = *(*[]sandbox.BoundSession)(unsafe.Pointer(&in.Sessions))
+	out.Args = *(*[]string)(unsafe.Pointer(&in.Args))
+	out.Env = *(*[]sandbox.EnvVar)(unsafe.Pointer(&in.Env))
 	return nil
 }
 
@@ -2741,13 +2962,110 @@ func Convert_v1alpha1_SandboxEgress_To_sandbox_SandboxEgress(in *SandboxEgress, 
 }
 
 func autoConvert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in *sandbox.SandboxEgress, out *SandboxEgress, s conversion.Scope) error {
-	*out = *(*SandboxEgress)(unsafe.Pointer(in))
+	out.Proxy = in.Proxy
+	out.CAFingerprint = in.CAFingerprint
+	out.Connections = *(*[]BoundConnection)(unsafe.Pointer(&in.Connections))
+	out.Env = *(*[]EnvVar)(unsafe.Pointer(&in.Env))
+	out.Sessions = *(*[]BoundSession)(unsafe.Pointer(&in.Sessions))
+	out.Args = *(*[]string)(unsafe.Pointer(&in.Args))
 	return nil
 }
 
 // Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress is an autogenerated conversion function.
 func Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in *sandbox.SandboxEgress, out *SandboxEgress, s conversion.Scope) error {
 	return autoConvert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxEnrol_To_sandbox_SandboxEnrol(in *SandboxEnrol, out *sandbox.SandboxEnrol, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SandboxEnrolSpec_To_sandbox_SandboxEnrolSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SandboxEnrolStatus_To_sandbox_SandboxEnrolStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SandboxEnrol_To_sandbox_SandboxEnrol is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxEnrol_To_sandbox_SandboxEnrol(in *SandboxEnrol, out *sandbox.SandboxEnrol, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxEnrol_To_sandbox_SandboxEnrol(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxEnrol_To_v1alpha1_SandboxEnrol(in *sandbox.SandboxEnrol, out *SandboxEnrol, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SandboxEnrolSpec_To_v1alpha1_SandboxEnrolSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SandboxEnrolStatus_To_v1alpha1_SandboxEnrolStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SandboxEnrol_To_v1alpha1_SandboxEnrol is an autogenerated conversion function.
+func Convert_sandbox_SandboxEnrol_To_v1alpha1_SandboxEnrol(in *sandbox.SandboxEnrol, out *SandboxEnrol, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxEnrol_To_v1alpha1_SandboxEnrol(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxEnrolSpec_To_sandbox_SandboxEnrolSpec(in *SandboxEnrolSpec, out *sandbox.SandboxEnrolSpec, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxEnrolSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxEnrolSpec_To_sandbox_SandboxEnrolSpec is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxEnrolSpec_To_sandbox_SandboxEnrolSpec(in *SandboxEnrolSpec, out *sandbox.SandboxEnrolSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxEnrolSpec_To_sandbox_SandboxEnrolSpec(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxEnrolSpec_To_v1alpha1_SandboxEnrolSpec(in *sandbox.SandboxEnrolSpec, out *SandboxEnrolSpec, s conversion.Scope) error {
+	*out = *(*SandboxEnrolSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxEnrolSpec_To_v1alpha1_SandboxEnrolSpec is an autogenerated conversion function.
+func Convert_sandbox_SandboxEnrolSpec_To_v1alpha1_SandboxEnrolSpec(in *sandbox.SandboxEnrolSpec, out *SandboxEnrolSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxEnrolSpec_To_v1alpha1_SandboxEnrolSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxEnrolStatus_To_sandbox_SandboxEnrolStatus(in *SandboxEnrolStatus, out *sandbox.SandboxEnrolStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxEnrolStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxEnrolStatus_To_sandbox_SandboxEnrolStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxEnrolStatus_To_sandbox_SandboxEnrolStatus(in *SandboxEnrolStatus, out *sandbox.SandboxEnrolStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxEnrolStatus_To_sandbox_SandboxEnrolStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxEnrolStatus_To_v1alpha1_SandboxEnrolStatus(in *sandbox.SandboxEnrolStatus, out *SandboxEnrolStatus, s conversion.Scope) error {
+	*out = *(*SandboxEnrolStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxEnrolStatus_To_v1alpha1_SandboxEnrolStatus is an autogenerated conversion function.
+func Convert_sandbox_SandboxEnrolStatus_To_v1alpha1_SandboxEnrolStatus(in *sandbox.SandboxEnrolStatus, out *SandboxEnrolStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxEnrolStatus_To_v1alpha1_SandboxEnrolStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxEnrolment_To_sandbox_SandboxEnrolment(in *SandboxEnrolment, out *sandbox.SandboxEnrolment, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxEnrolment)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxEnrolment_To_sandbox_SandboxEnrolment is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxEnrolment_To_sandbox_SandboxEnrolment(in *SandboxEnrolment, out *sandbox.SandboxEnrolment, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxEnrolment_To_sandbox_SandboxEnrolment(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxEnrolment_To_v1alpha1_SandboxEnrolment(in *sandbox.SandboxEnrolment, out *SandboxEnrolment, s conversion.Scope) error {
+	*out = *(*SandboxEnrolment)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxEnrolment_To_v1alpha1_SandboxEnrolment is an autogenerated conversion function.
+func Convert_sandbox_SandboxEnrolment_To_v1alpha1_SandboxEnrolment(in *sandbox.SandboxEnrolment, out *SandboxEnrolment, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxEnrolment_To_v1alpha1_SandboxEnrolment(in, out, s)
 }
 
 func autoConvert_v1alpha1_SandboxExit_To_sandbox_SandboxExit(in *SandboxExit, out *sandbox.SandboxExit, s conversion.Scope) error {
@@ -2772,7 +3090,17 @@ func Convert_sandbox_SandboxExit_To_v1alpha1_SandboxExit(in *sandbox.SandboxExit
 
 func autoConvert_v1alpha1_SandboxList_To_sandbox_SandboxList(in *SandboxList, out *sandbox.SandboxList, s conversion.Scope) error {
 	out.ListMeta = in.ListMeta
-	out.Items = *(*[]sandbox.Sandbox)(unsafe.Pointer(&in.Items))
+	if in.Items != nil {
+		in, out := &in.Items, &out.Items
+		*out = make([]sandbox.Sandbox, len(*in))
+		for i := range *in {
+			if err := Convert_v1alpha1_Sandbox_To_sandbox_Sandbox(&(*in)[i], &(*out)[i], s); err != nil {
+				return err
+			}
+		}
+	} else {
+		out.Items = nil
+	}
 	return nil
 }
 
@@ -2783,7 +3111,17 @@ func Convert_v1alpha1_SandboxList_To_sandbox_SandboxList(in *SandboxList, out *s
 
 func autoConvert_sandbox_SandboxList_To_v1alpha1_SandboxList(in *sandbox.SandboxList, out *SandboxList, s conversion.Scope) error {
 	out.ListMeta = in.ListMeta
-	out.Items = *(*[]Sandbox)(unsafe.Pointer(&in.Items))
+	if in.Items != nil {
+		in, out := &in.Items, &out.Items
+		*out = make([]Sandbox, len(*in))
+		for i := range *in {
+			if err := Convert_sandbox_Sandbox_To_v1alpha1_Sandbox(&(*in)[i], &(*out)[i], s); err != nil {
+				return err
+			}
+		}
+	} else {
+		out.Items = nil
+	}
 	return nil
 }
 
@@ -3017,7 +3355,33 @@ func Convert_sandbox_SandboxReleaseStatus_To_v1alpha1_SandboxReleaseStatus(in *s
 }
 
 func autoConvert_v1alpha1_SandboxSpec_To_sandbox_SandboxSpec(in *SandboxSpec, out *sandbox.SandboxSpec, s conversion.Scope) error {
-	*out = *(*sandbox.SandboxSpec)(unsafe.Pointer(in))
+	out.AgentRuntimeRef = (*sandbox.AgentRuntimeReference)(unsafe.Pointer(in.AgentRuntimeRef))
+	out.Sandbox = in.Sandbox
+	out.PoolName = in.PoolName
+	if err := Convert_v1alpha1_ClassReference_To_sandbox_ClassReference(&in.ClassRef, &out.ClassRef, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SandboxClassSpec_To_sandbox_SandboxClassSpec(&in.Class, &out.Class, s); err != nil {
+		return err
+	}
+	out.ToolsImage = in.ToolsImage
+	out.Workspace = (*sandbox.SandboxWorkspace)(unsafe.Pointer(in.Workspace))
+	if in.Egress != nil {
+		in, out := &in.Egress, &out.Egress
+		*out = new(sandbox.SandboxEgress)
+		if err := Convert_v1alpha1_SandboxEgress_To_sandbox_SandboxEgress(*in, *out, s); err != nil {
+			return err
+		}
+	} else {
+		out.Egress = nil
+	}
+	out.ClaimRef = (*sandbox.ClaimReference)(unsafe.Pointer(in.ClaimRef))
+	out.AgentRef = (*sandbox.AgentReference)(unsafe.Pointer(in.AgentRef))
+	out.Agent = (*sandbox.SandboxAgent)(unsafe.Pointer(in.Agent))
+	out.Enrolment = (*sandbox.SandboxEnrolment)(unsafe.Pointer(in.Enrolment))
+	out.OperatingMode = sandbox.OperatingMode(in.OperatingMode)
+	out.ShutdownTime = (*v1.Time)(unsafe.Pointer(in.ShutdownTime))
+	out.TerminationGracePeriodSeconds = (*int64)(unsafe.Pointer(in.TerminationGracePeriodSeconds))
 	return nil
 }
 
@@ -3027,7 +3391,33 @@ func Convert_v1alpha1_SandboxSpec_To_sandbox_SandboxSpec(in *SandboxSpec, out *s
 }
 
 func autoConvert_sandbox_SandboxSpec_To_v1alpha1_SandboxSpec(in *sandbox.SandboxSpec, out *SandboxSpec, s conversion.Scope) error {
-	*out = *(*SandboxSpec)(unsafe.Pointer(in))
+	out.AgentRuntimeRef = (*AgentRuntimeReference)(unsafe.Pointer(in.AgentRuntimeRef))
+	out.Sandbox = in.Sandbox
+	out.PoolName = in.PoolName
+	if err := Convert_sandbox_ClassReference_To_v1alpha1_ClassReference(&in.ClassRef, &out.ClassRef, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SandboxClassSpec_To_v1alpha1_SandboxClassSpec(&in.Class, &out.Class, s); err != nil {
+		return err
+	}
+	out.ToolsImage = in.ToolsImage
+	out.Workspace = (*SandboxWorkspace)(unsafe.Pointer(in.Workspace))
+	if in.Egress != nil {
+		in, out := &in.Egress, &out.Egress
+		*out = new(SandboxEgress)
+		if err := Convert_sandbox_SandboxEgress_To_v1alpha1_SandboxEgress(*in, *out, s); err != nil {
+			return err
+		}
+	} else {
+		out.Egress = nil
+	}
+	out.ClaimRef = (*ClaimReference)(unsafe.Pointer(in.ClaimRef))
+	out.AgentRef = (*AgentReference)(unsafe.Pointer(in.AgentRef))
+	out.Agent = (*SandboxAgent)(unsafe.Pointer(in.Agent))
+	out.Enrolment = (*SandboxEnrolment)(unsafe.Pointer(in.Enrolment))
+	out.OperatingMode = OperatingMode(in.OperatingMode)
+	out.ShutdownTime = (*v1.Time)(unsafe.Pointer(in.ShutdownTime))
+	out.TerminationGracePeriodSeconds = (*int64)(unsafe.Pointer(in.TerminationGracePeriodSeconds))
 	return nil
 }
 

@@ -102,6 +102,7 @@ func SetObjectDefaults_ClusterSandboxClassList(in *ClusterSandboxClassList) {
 }
 
 func SetObjectDefaults_Connection(in *Connection) {
+	SetDefaults_ConnectionSpec(&in.Spec)
 	SetDefaults_ConnectionAccess(&in.Spec.ConnectionAccess)
 }
 

@@ -104,6 +104,16 @@ func (in BoundConnection) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BoundSession) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BoundSession"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BrowserSession) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BrowserSession"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClaimReference) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ClaimReference"
 }
@@ -171,6 +181,21 @@ func (in ConnectionBinding) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ConnectionList) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ConnectionList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ConnectionSession) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ConnectionSession"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ConnectionSessionList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ConnectionSessionList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ConnectionSessionSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ConnectionSessionSpec"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -361,6 +386,26 @@ func (in SandboxClassSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxEgress) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxEgress"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxEnrol) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxEnrol"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxEnrolSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxEnrolSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxEnrolStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxEnrolStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxEnrolment) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxEnrolment"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

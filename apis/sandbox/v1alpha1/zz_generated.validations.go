@@ -999,6 +999,74 @@ func Validate_BoundConnection(
 	return errs
 }
 
+// Validate_BrowserSession validates an instance of BrowserSession according
+// to declarative validation rules in the API schema.
+func Validate_BrowserSession(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *BrowserSession) (errs field.ErrorList) {
+
+	{ // field BrowserSession.SignInURL
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 2048); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *BrowserSession) *string {
+				return &oldObj.SignInURL
+			})
+		errs = append(errs, fn(fldPath.Child("signInURL"), &obj.SignInURL, oldVal, oldObj != nil)...)
+	}
+
+	{ // field BrowserSession.SignedOutURLs
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 16).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil,
+				func(ctx context.Context, op operation.Operation, fldPath *field.Path, obj, oldObj *string) field.ErrorList {
+					return validate.MaxLength(ctx, op, fldPath, obj, oldObj, 2048)
+				}); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *BrowserSession) []string {
+				return oldObj.SignedOutURLs
+			})
+		errs = append(errs, fn(fldPath.Child("signedOutURLs"), obj.SignedOutURLs, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
 // Validate_ClassConnection validates an instance of ClassConnection according
 // to declarative validation rules in the API schema.
 func Validate_ClassConnection(
@@ -1632,6 +1700,30 @@ func Validate_ConnectionBinding(
 		errs = append(errs, fn(fldPath.Child("connection"), &obj.Connection, oldVal, oldObj != nil)...)
 	}
 
+	{ // field ConnectionBinding.Subject
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 256); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionBinding) *string {
+				return &oldObj.Subject
+			})
+		errs = append(errs, fn(fldPath.Child("subject"), &obj.Subject, oldVal, oldObj != nil)...)
+	}
+
 	return errs
 }
 
@@ -1759,6 +1851,37 @@ func Validate_ConnectionSpec(
 		errs = append(errs, fn(fldPath.Child("caBundle"), &obj.CABundle, oldVal, oldObj != nil)...)
 	}
 
+	{ // field ConnectionSpec.BrowserSession
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *BrowserSession,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalPointer(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_BrowserSession(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionSpec) *BrowserSession {
+				return oldObj.BrowserSession
+			})
+		errs = append(errs, fn(fldPath.Child("browserSession"), obj.BrowserSession, oldVal, oldObj != nil)...)
+	}
+
+	// field ConnectionSpec.PerUser has no validation
 	return errs
 }
 
@@ -3330,6 +3453,9 @@ func Validate_SandboxEgress(
 		errs = append(errs, fn(fldPath.Child("connections"), obj.Connections, oldVal, oldObj != nil)...)
 	}
 
+	// field SandboxEgress.Sessions has no validation
+	// field SandboxEgress.Args has no validation
+
 	{ // field SandboxEgress.Env
 		fn := func(
 			fldPath *field.Path,
@@ -3683,6 +3809,7 @@ func Validate_SandboxSpec(
 
 	// field SandboxSpec.AgentRef has no validation
 	// field SandboxSpec.Agent has no validation
+	// field SandboxSpec.Enrolment has no validation
 
 	{ // field SandboxSpec.OperatingMode
 		fn := func(
@@ -3758,6 +3885,7 @@ func Validate_SandboxStatus(
 	// field SandboxStatus.Addresses has no validation
 	// field SandboxStatus.PodName has no validation
 	// field SandboxStatus.PodUID has no validation
+	// field SandboxStatus.StartedAt has no validation
 	// field SandboxStatus.Exit has no validation
 	// field SandboxStatus.NodeName has no validation
 	// field SandboxStatus.PodIPs has no validation

@@ -120,10 +120,14 @@ func validateLength(value string, limit int, at *field.Path) field.ErrorList {
 // ValidateDeclaredClass checks the classRef of a ToolRegistry's sandbox before it is copied to a claim. If the claim were refused instead,
 // the caller would not learn what to fix.
 func ValidateDeclaredClass(ref sandbox.ClassReference) field.ErrorList {
-	errs := validateClassName(ref.Name, field.NewPath("classRef", "name"))
+	return validateClassRef(ref, field.NewPath("classRef"))
+}
+
+func validateClassRef(ref sandbox.ClassReference, at *field.Path) field.ErrorList {
+	errs := validateClassName(ref.Name, at.Child("name"))
 	kinds := []sandbox.ClassKind{sandbox.SandboxClassKind, sandbox.ClusterSandboxClassKind}
 	if !slices.Contains(kinds, ref.Kind) {
-		errs = append(errs, field.NotSupported(field.NewPath("classRef", "kind"), ref.Kind, kinds))
+		errs = append(errs, field.NotSupported(at.Child("kind"), ref.Kind, kinds))
 	}
 	return errs
 }

@@ -245,11 +245,8 @@ func onlyConfigured(at *field.Path) *field.Error {
 }
 
 func validateEnrolment(spec *sandbox.SandboxClaimSpec, at *field.Path) field.ErrorList {
-	var errs field.ErrorList
 	e := spec.Enrolment
-	if e.MaxDuration != nil && (e.MaxDuration.Duration < minEnrolment || e.MaxDuration.Duration > maxEnrolment) {
-		errs = append(errs, field.Invalid(at.Child("enrolment", "maxDuration"), e.MaxDuration.Duration.String(), "must be between 1m and 20m"))
-	}
+	errs := validateMaxDuration(e.MaxDuration, at.Child("enrolment", "maxDuration"))
 	for _, workspace := range []struct {
 		name string
 		set  bool

@@ -175,8 +175,11 @@ func validateToolsVolume(spec *sandbox.SandboxClassSpec, at *field.Path) field.E
 	if spec.ToolServer == nil && len(spec.Connections) == 0 {
 		return nil
 	}
-	return validateNotReserved(spec.Filesystem, "is reserved for the tool server and for Connections: choose another", at.Child("filesystem"),
-		[]string{v1alpha1.ToolsVolume}, []string{v1alpha1.ToolsPath})
+	names, folders := []string{v1alpha1.ToolsVolume}, []string{v1alpha1.ToolsPath}
+	if slices.ContainsFunc(spec.Connections, func(c sandbox.ClassConnection) bool { return c.Session != nil }) {
+		names, folders = append(names, v1alpha1.IdentityVolume, v1alpha1.SessionVolume), append(folders, "/var/run/omnia", "/run/omnia")
+	}
+	return validateNotReserved(spec.Filesystem, "is reserved for the tool server and for Connections: choose another", at.Child("filesystem"), names, folders)
 }
 
 // validateNotReserved refuses volumes with one of these names, or within one of these folders.

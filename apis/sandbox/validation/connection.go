@@ -62,6 +62,8 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 	}
 	switch {
 	case len(spec.Credentials) == 0, len(spec.Credentials) > MaxCredentials: // the field's tag reports that
+	case spec.BrowserSession != nil:
+		errs = append(errs, field.Forbidden(at.Child("credentials"), "cannot be set with browserSession, where a person signs in: drop one of the two"))
 	case spec.TLS == sandbox.TLSPassthrough:
 		errs = append(errs, field.Forbidden(at.Child("credentials"), unread))
 	case spec.ClientCredentials == sandbox.ClientCredentialsKeep:
@@ -74,7 +76,8 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 			errs = append(errs, field.Forbidden(at.Child("env").Index(i).Child("name"), e.Name+" makes the sandbox trust its egress proxy: drop it, and use caBundle"))
 		}
 	}
-	return slices.Concat(errs, validateHosts(spec.Hosts, at.Child("hosts")), validateRequests(spec.Requests, at.Child("requests")), validateEnv(spec.Env, at.Child("env")))
+	return slices.Concat(errs, validateHosts(spec.Hosts, at.Child("hosts")), validateRequests(spec.Requests, at.Child("requests")), validateEnv(spec.Env, at.Child("env")),
+		validateBrowserSession(&spec, at))
 }
 
 func validateHosts(hosts []string, at *field.Path) field.ErrorList {

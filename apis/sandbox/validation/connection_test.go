@@ -29,6 +29,14 @@ func TestValidateConnection(t *testing.T) {
 		`credentials: [{type: Bearer, REF}, {type: Header, header: X-Key, REF}]`:                      "",
 		`credentials: [{type: Bearer, REF}, {type: Basic, username: u, hosts: [a.example.org], REF}]`: "",
 
+		`browserSession: {signInURL: "https://a.example.com/in?a,b"}, perUser: true`:                                               "",
+		`browserSession: {signedOutURLs: ["https://b.example.org:8443/"]}, port: 8443, tls: Inspect, requests: [{methods: [GET]}]`: "",
+		`perUser: true`:      "perUser",
+		`browserSession: {}`: "browserSession.signInURL",
+		`browserSession: {signInURL: "https://a.example.com"}, tls: Inspect, clientCredentials: Remove, credentials: [{type: Bearer, REF}]`: "credentials clientCredentials",
+		`browserSession: {signedOutURLs: ["http://a.example.com", "https://u:p@a.example.com", "https://b.example.com", "https://a.example.com:1", "https://a.example.com/a,b"]}`: `
+			browserSession.signedOutURLs[0] browserSession.signedOutURLs[1] browserSession.signedOutURLs[2] browserSession.signedOutURLs[3] browserSession.signedOutURLs[4]`,
+
 		`hosts: []`: "hosts",
 		`hosts: [A.example.com, "https://a.com", "a.com:443", 10.0.0.1, "a.*.com"]`: "hosts[0] hosts[1] hosts[2] hosts[3] hosts[4]",
 		`hosts: [kubernetes.default.svc, a.b.svc.cluster.local, "*.cluster.local"]`: "hosts[0] hosts[1] hosts[2]",

@@ -50,6 +50,8 @@ func (f *sharedInformerFactory) ForResource(resource schema.GroupVersionResource
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().ClusterSandboxClasses().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("connections"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().Connections().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("connectionsessions"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().ConnectionSessions().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("projectversions"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().ProjectVersions().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxes"):

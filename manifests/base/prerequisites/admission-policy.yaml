@@ -49,6 +49,9 @@ spec:
       expression: >-
         variables.written == 'pods' && variables.name.matches('-[a-z2-7]{13}-[0-9]+$')
         && variables.spec.restartPolicy == 'Never' && variables.spec.containers.exists(c, c.name == 'agent')
+    - name: signsIn # a sandbox that fetches a browser session, or an enrolment
+      expression: >-
+        variables.written == 'pods' && variables.spec.containers.all(c, !c.?volumeMounts.orValue([]).exists(m, m.name == 'identity'))
     - name: sandbox # of a pod
       expression: variables.name.substring(0, variables.name.lastIndexOf('-'))
   validations:
@@ -116,9 +119,13 @@ spec:
         || variables.spec.?serviceAccountName.orValue('default') == 'default'
         && !variables.spec.?automountServiceAccountToken.orValue(true)
         && variables.spec.?volumes.orValue([]).all(v, variables.written == 'deployments' || variables.agent && has(v.projected)
+          || variables.signsIn && v.name == 'identity' && has(v.projected)
+            && v.projected.sources.all(s, has(s.downwardAPI) || s.?serviceAccountToken.audience.orValue('') == 'omnia-sandboxes')
           || has(v.emptyDir) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
         && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, variables.agent || !has(e.valueFrom)))
-      message: a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes beside its namespace's workspace volume
+      message: >-
+        a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes beside its namespace's workspace volume;
+        its init container may have a token that the Kubernetes API refuses
       reason: Forbidden
     - expression: >-
         !variables.agent

@@ -42,7 +42,7 @@ spec:
           group: {name: system:authenticated}
       resourceRules:
         - apiGroups: [sandbox.omnia]
-          resources: [sandboxclaims/acquire, sandboxclaims/sync, projectversions/undo, projectversions/retry]
+          resources: [sandboxclaims/acquire, sandboxclaims/enrol, sandboxclaims/sync, projectversions/undo, projectversions/retry]
           verbs: [create]
           namespaces: ["*"]
 ---

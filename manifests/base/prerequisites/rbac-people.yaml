@@ -13,7 +13,7 @@ rules:
     resources: [sandboxclaims, sandboxclaims/status, sandboxes, sandboxes/status, sandboxpools, sandboxpools/status, sandboxclasses, clustersandboxclasses]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
-    resources: [workspacedirectories, projectversions, connections, connections/status, agents, agentsessions, agentsessions/status]
+    resources: [workspacedirectories, projectversions, connections, connections/status, connectionsessions, agents, agentsessions, agentsessions/status]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxes/scale, sandboxpools/scale]
@@ -57,9 +57,9 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync]
     verbs: [create]
-  # Deleting a record removes the session's files, or what is kept for an undo or a retry.
+  # Deleting a record removes the session's files, what is kept for an undo or a retry, or a person's sign-in.
   - apiGroups: [sandbox.omnia]
-    resources: [workspacedirectories, projectversions]
+    resources: [workspacedirectories, projectversions, connectionsessions]
     verbs: [get, list, watch, delete]
   - apiGroups: [sandbox.omnia]
     resources: [projectversions/undo, projectversions/retry]
@@ -91,6 +91,22 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclasses, connections]
     verbs: [get, list, watch, create, update, patch, delete]
+---
+# For people who sign in to the Connections of a namespace: bind it there. It opens no sandbox but their own enrolment, because the server asks whose a claim is.
+# A Connection that is not perUser also takes the verb enrol on it.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: omnia-sandboxes:sign-in
+  labels:
+    app.kubernetes.io/part-of: omnia-sandboxes
+rules:
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/enrol]
+    verbs: [create]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/proxy]
+    verbs: [get, create]
 ---
 # For whoever scrapes /metrics and /metrics/controllers. Bind it to the scraper's ServiceAccount.
 apiVersion: rbac.authorization.k8s.io/v1

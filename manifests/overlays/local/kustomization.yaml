@@ -21,7 +21,8 @@ images:
     newName: sandbox.omnia/sandbox-gateway
     newTag: dev
 patches:
-  # The host of the sample Connection, which the demo plays on this machine.
+  # The hosts of the sample Connections, which the demo plays on this machine.
   - target: {kind: StatefulSet, name: sandbox-apiserver}
     patch: |
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=tracker.example.com=203.0.113.10}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=forum.example.com=203.0.113.10}

@@ -5,3 +5,4 @@ resources:
   - shell-small.yaml
   - shell-workspace.yaml
   - shell-online.yaml
+  - browser.yaml

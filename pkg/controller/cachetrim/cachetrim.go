@@ -54,6 +54,8 @@ func Trim(object any) (any, error) {
 		o.ObjectMeta = trimMeta(&o.ObjectMeta)
 	case *v1alpha1.Connection:
 		o.ObjectMeta = trimMeta(&o.ObjectMeta)
+	case *v1alpha1.ConnectionSession:
+		o.ObjectMeta, o.Spec.Sealed = trimMeta(&o.ObjectMeta), nil
 	case *v1alpha1.WorkspaceDirectory:
 		o.ObjectMeta = trimMeta(&o.ObjectMeta)
 	case *v1alpha1.ProjectVersion:
@@ -185,12 +187,13 @@ func trimPod(pod *corev1.Pod) {
 			pod.Status.Conditions = append(pod.Status.Conditions, c)
 		}
 	}
-	pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses = noteworthy(old.InitContainerStatuses), noteworthy(old.ContainerStatuses)
+	pod.Status.InitContainerStatuses = noteworthy(old.InitContainerStatuses, false)
+	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, pod.Labels[v1alpha1.LabelEnrolment] != "") // an enrolment expires by its start
 }
 
-func noteworthy(containers []corev1.ContainerStatus) (out []corev1.ContainerStatus) {
+func noteworthy(containers []corev1.ContainerStatus, all bool) (out []corev1.ContainerStatus) {
 	for _, c := range containers {
-		if !c.Ready || hostobjects.LetStartUnisolated(c) {
+		if all || !c.Ready || hostobjects.LetStartUnisolated(c) {
 			out = append(out, corev1.ContainerStatus{Name: c.Name, State: c.State, LastTerminationState: c.LastTerminationState})
 		}
 	}

@@ -1,5 +1,5 @@
-// Package claim copies the status of each Sandbox to its SandboxClaim, and deletes or suspends claims that have expired, after their work was promoted. It does not
-// decide which claims get a Sandbox (controller/places does), and never writes to the host cluster (controller/sandboxes does).
+// Package claim copies the status of each Sandbox to its SandboxClaim, and deletes or suspends claims that have expired, after their work was promoted. It also leads
+// enrolments to their end. It does not decide which claims of a runtime get a Sandbox (controller/places does), and never writes to the host cluster (controller/sandboxes does).
 package claim
 
 import (
@@ -57,6 +57,8 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	case claim.DeletionTimestamp != nil:
 		r.leases.forget(request.NamespacedName)
 		return reconcile.Result{}, r.finalize(ctx, claim)
+	case claim.Spec.Enrolment != nil:
+		return r.reconcileEnrolment(ctx, claim)
 	}
 	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) {
 		return reconcile.Result{}, r.withdraw(ctx, claim)

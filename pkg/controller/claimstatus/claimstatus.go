@@ -46,7 +46,9 @@ func Write(ctx context.Context, to setup.Clusters, before, claim *v1alpha1.Sandb
 	case err != nil:
 		return false, fmt.Errorf("writing the status of claim %s/%s: %w", claim.Namespace, claim.Name, err)
 	}
-	metrics.ObserveBound(&before.Status, &claim.Status)
+	if claim.Spec.Enrolment == nil { // no agent waits for it
+		metrics.ObserveBound(&before.Status, &claim.Status)
+	}
 	recordPhase(to.Events, before, claim, runtime)
 	recordIsolation(to.Events, before, claim, runtime)
 	return true, nil
@@ -67,7 +69,7 @@ func recordPhase(to setup.Events, before, claim *v1alpha1.SandboxClaim, runtime 
 		if before.Status.BoundAt == nil {
 			return // that a claim becomes Bound is normal, and its status shows it
 		}
-	case v1alpha1.PhaseQueued:
+	case v1alpha1.PhaseQueued, v1alpha1.PhaseCompleted:
 	case v1alpha1.PhaseFailed:
 		event.Type = corev1.EventTypeWarning
 		to.Tell(setup.Event{
@@ -82,8 +84,6 @@ func recordPhase(to setup.Events, before, claim *v1alpha1.SandboxClaim, runtime 
 			return
 		}
 		event.Type = corev1.EventTypeWarning
-	case v1alpha1.PhaseCompleted:
-		return
 	}
 	to.Tell(event)
 }

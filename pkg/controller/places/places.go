@@ -138,7 +138,7 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 	places := lifecycle.Places{
 		Runtime: runtime, Claims: setup.Pointers(claims.Items), Now: r.Clock.Now(), StoreSince: r.StoreSince, ToolsImage: r.ToolsImage,
 		Limits: r.Workspaces.Limits, Storage: sync.OnceValue(needed.storage), OfNamespace: sync.OnceValue(needed.claims),
-		Connections: r.Connections(ctx, key.Namespace, &needed.err), Seal: r.Keys().Newest(),
+		Connections: r.Connections(ctx, key.Namespace, &needed.err), Sessions: r.BrowserSessions(ctx, key.Namespace, &needed.err), Seal: r.Keys().Newest(),
 		ClassOf: func(claim *v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec {
 			return needed.class(claim.Spec.ClassRef)
 		},

@@ -287,17 +287,6 @@ func TestPass_TooManyFailedClaims_TheOldestAreDeleted(t *testing.T) {
 	}
 }
 
-func TestPass_AnEnrolmentWrittenByHand_IsRefused(t *testing.T) {
-	claim := setuptest.Claim("a")
-	claim.Spec.AgentRuntimeRef, claim.Spec.Enrolment = nil, &v1alpha1.Enrolment{Connection: "c"}
-	w := newWorld(t, claim)
-	requests := runtimeOfClaim(t.Context(), claim)
-	require.Len(t, requests, 1, "it is reconciled although it has no runtime")
-	_, err := w.r.Reconcile(t.Context(), requests[0])
-	require.NoError(t, err)
-	assert.Equal(t, v1alpha1.ReasonEnrolmentNotGranted, w.reason("a"))
-}
-
 func TestCompetes(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*v1alpha1.SandboxClaim)

@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -45,6 +44,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClass{}, withPools[*v1alpha1.SandboxClass](r), nil, specChanged[*v1alpha1.SandboxClass]())).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.ClusterSandboxClass{}, withPools[*v1alpha1.ClusterSandboxClass](r), nil, specChanged[*v1alpha1.ClusterSandboxClass]())).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Connection{}, withPools[*v1alpha1.Connection](r), nil, specChanged[*v1alpha1.Connection]())).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.ConnectionSession{}, withPools[*v1alpha1.ConnectionSession](r), nil)).
 		WatchesRawSource(setup.WatchCRD(to.Host.Cache, &omniav1alpha1.ToolRegistry{}, withPools[*omniav1alpha1.ToolRegistry](r), specChanged[*omniav1alpha1.ToolRegistry]())).
 		WatchesRawSource(setup.Watch(to.Host.Cache, setup.Namespace(), withPools[*metav1.PartialObjectMetadata](r), nil, labelsChanged())).
 		WatchesRawSource(setup.WatchCRD(to.Host.Cache, &omniav1alpha1.Workspace{}, r.ofWorkspace, specChanged[*omniav1alpha1.Workspace]())).
@@ -56,9 +56,9 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	return to.Manager.Add(gauges.CountedBy(r.collect))
 }
 
-// runtimeOfClaim returns a request even if the claim names no runtime: such a claim must fail.
+// runtimeOfClaim returns no request for an enrolment, which takes no place.
 func runtimeOfClaim(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile.Request {
-	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: claim.Namespace, Name: claim.RuntimeName()}}}
+	return setup.Named(claim.Namespace, claim.RuntimeName())
 }
 
 func runtimeOfSandbox(_ context.Context, s *v1alpha1.Sandbox) []reconcile.Request {

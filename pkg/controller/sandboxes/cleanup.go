@@ -69,7 +69,7 @@ func (w *work) isNeededBy(owner client.Object) bool {
 		if (s.Spec.PoolName != "" || lifecycle.Admitted(owner)) && owner.Status.SandboxName != s.Name {
 			w.requeueAfter = setup.Recheck // if the claim ends before it names this Sandbox, no event leads here
 		}
-		return needsSandbox(owner)
+		return needsSandbox(owner) || s.Status.Exit != nil && owner.DeletionTimestamp == nil // the pod of an enrolment stays for its log
 	case *v1alpha1.AgentSession: // its controller deletes the one that it names. Another comes from a late write of an earlier leader
 		w.boundAt = ptr.Deref(owner.Status.StartedAt, metav1.MicroTime{}).Time
 		if owner.Status.SandboxName == "" {

@@ -60,7 +60,7 @@ func (r *Reconciler) egressOf(ctx context.Context, by client.Reader, s *v1alpha1
 		}
 	}
 	rules, faults := hostobjects.Egress(s, services, r.Network.Resolver)
-	if s.Spec.Agent != nil {
+	if s.CallsServer() {
 		rules = append(rules, hostobjects.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs))
 	}
 	out.rules, out.faults = rules, append(faults, out.faults...)

@@ -110,7 +110,7 @@ func (r *Reconciler) checkPod(ctx context.Context, w *work, pod *corev1.Pod) (*c
 	switch {
 	case err != nil:
 		return nil, lifecycle.Obstacle{}, err
-	case hostobjects.PodEnded(pod) && refusedByPrepare(w.sandbox, pod):
+	case hostobjects.PodEnded(pod) && w.sandbox.Spec.Enrolment == nil && refusedByPrepare(w.sandbox, pod):
 		return pod, lifecycle.Obstacle{}, nil
 	case pod.DeletionTimestamp != nil, hostobjects.PodEnded(pod), r.waitsInVain(ctx, w.sandbox, pod):
 		return r.replacePod(ctx, w, pod)
@@ -200,7 +200,7 @@ func (r *Reconciler) restoreOwners(ctx context.Context, w *work, built, pod *cor
 // route ensures the EndpointSlice that connects the Sandbox's Service to its pod, and says whether the Service reaches the pod. The slice is
 // created once the pod is ready.
 func (r *Reconciler) route(ctx context.Context, w *work, pod *corev1.Pod) (bool, lifecycle.Obstacle, error) {
-	if w.sandbox.Spec.Agent != nil {
+	if w.sandbox.RunsOnce() {
 		return hostobjects.PodReady(pod), lifecycle.Obstacle{}, nil
 	}
 	slice := hostobjects.EndpointSlice(w.sandbox, w.clusterIP, pod)

@@ -155,7 +155,7 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 
 // ensurePodAndService ensures both at the same time, because neither needs the other.
 func (r *Reconciler) ensurePodAndService(ctx context.Context, w *work, seen *lifecycle.Observed) (*corev1.Pod, error) {
-	if w.sandbox.Spec.Agent != nil { // it has no Service
+	if w.sandbox.RunsOnce() {
 		return r.ensureRun(ctx, w, seen)
 	}
 	copied := &work{sandbox: w.sandbox.DeepCopy()} // ensurePod may write the status meanwhile

@@ -21,6 +21,7 @@ import (
 )
 
 // The pod of an agent runs once. It is created behind a scheduling gate, recorded in the Sandbox's status, and only then let through.
+// That of an enrolment runs once too, but needs no gate: nothing is lost if a browser starts again before anybody has seen it.
 
 // sidecarWait is how long after its agent a pod may take to end. With a container that a webhook has added, it never does.
 const sidecarWait = 10 * time.Second
@@ -28,9 +29,9 @@ const sidecarWait = 10 * time.Second
 // lastStateTTL is for how long the last state of an agent's pod is remembered after its deletion. It outlasts maxBackoff.
 const lastStateTTL = 10 * time.Minute
 
-// introduce tells the new pod of an agent where the server and its Services are, and when it must end.
+// introduce tells a new pod that calls the server where that and its Services are, and when it must end.
 func (r *Reconciler) introduce(ctx context.Context, w *work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
-	if w.sandbox.Spec.Agent == nil {
+	if !w.sandbox.CallsServer() {
 		return lifecycle.Obstacle{}, nil
 	}
 	if _, obstacle, err := r.ServerIP(ctx); err != nil || obstacle.Exists() {
@@ -41,12 +42,14 @@ func (r *Reconciler) introduce(ctx context.Context, w *work, pod *corev1.Pod) (l
 	return hostobjects.Introduce(pod, w.sandbox, server, w.egress.services), err
 }
 
-// ensureRun ensures the pod of an agent, and lets it be scheduled once it is recorded.
+// ensureRun ensures a pod that runs once, and lets it be scheduled once it is recorded.
 func (r *Reconciler) ensureRun(ctx context.Context, w *work, seen *lifecycle.Observed) (pod *corev1.Pod, err error) {
 	if pod, seen.Obstacle, err = r.ensurePod(ctx, w); pod == nil || err != nil || pod.DeletionTimestamp != nil {
 		return pod, err
 	}
-	w.sandbox.Status.PodUID = pod.UID
+	if w.sandbox.Status.PodUID = pod.UID; w.sandbox.Spec.Enrolment != nil {
+		observeBrowser(w, pod)
+	}
 	if at, ended := hostobjects.AgentEnded(pod); ended && !hostobjects.PodEnded(pod) {
 		if left := sidecarWait - r.Clock.Since(at); left > 0 {
 			w.requeueAfter = setup.Soonest(w.requeueAfter, left)
@@ -78,6 +81,8 @@ func (r *Reconciler) endRun(ctx context.Context, s *v1alpha1.Sandbox, lost *core
 		last = remembered.(*corev1.Pod)
 	}
 	switch {
+	case s.Spec.Enrolment != nil:
+		return r.endEnrolment(ctx, s, lost, last)
 	case s.Status.PodUID == "", last != nil && hostobjects.NeverBegins(last) && s.Status.Phase != v1alpha1.SandboxReady:
 		return false, nil
 	case lost == nil, hostobjects.PodEnded(lost):
@@ -93,6 +98,10 @@ func (r *Reconciler) endRun(ctx context.Context, s *v1alpha1.Sandbox, lost *core
 }
 
 func (r *Reconciler) recordExit(s *v1alpha1.Sandbox, pod *corev1.Pod) {
+	if s.Spec.Enrolment != nil {
+		s.Status.Exit = hostobjects.EnrolmentExit(pod, r.Clock.Now())
+		return
+	}
 	s.Status.Exit = hostobjects.ExitOf(s, pod, r.Clock.Now())
 	if began := s.Status.Exit.StartedAt; began != nil && s.Status.ReadyAt == nil {
 		s.Status.ReadyAt = &metav1.MicroTime{Time: began.Time}
@@ -102,7 +111,7 @@ func (r *Reconciler) recordExit(s *v1alpha1.Sandbox, pod *corev1.Pod) {
 // rememberLastState passes all events. Only that of its deletion tells why a pod went, and whether it had begun.
 func (r *Reconciler) rememberLastState() predicate.TypedPredicate[*corev1.Pod] {
 	return predicate.TypedFuncs[*corev1.Pod]{DeleteFunc: func(e event.TypedDeleteEvent[*corev1.Pod]) bool {
-		if pod := e.Object; pod.Labels[v1alpha1.LabelAgent] != "" && pod.DeletionTimestamp != nil && !e.DeleteStateUnknown {
+		if pod := e.Object; pod.Labels[v1alpha1.LabelAgent]+pod.Labels[v1alpha1.LabelEnrolment] != "" && pod.DeletionTimestamp != nil && !e.DeleteStateUnknown {
 			r.lastStates.Set(pod.UID, pod, lastStateTTL)
 		}
 		return true

@@ -212,7 +212,8 @@ func claimEnds() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 	return predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
 		CreateFunc: func(event.TypedCreateEvent[*v1alpha1.SandboxClaim]) bool { return false },
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool {
-			return needsSandbox(e.ObjectOld) && !needsSandbox(e.ObjectNew) || e.ObjectOld.UID != e.ObjectNew.UID
+			before, after := e.ObjectOld, e.ObjectNew
+			return needsSandbox(before) && !needsSandbox(after) || before.UID != after.UID || after.Spec.Enrolment != nil && after.DeletionTimestamp != nil
 		},
 	}
 }
@@ -253,11 +254,13 @@ func podStateChanged() predicate.TypedPredicate[*corev1.Pod] {
 type podState struct {
 	ips                   string // while it is ready, or if its egress proxy must know them. They change if its network is set up again
 	ready, ended, deleted bool
+	browses               bool // the container of an enrolment runs
 	observed              lifecycle.PodObserved
 }
 
 func stateOf(pod *corev1.Pod) podState {
 	state := podState{ended: hostobjects.PodEnded(pod), deleted: pod.DeletionTimestamp != nil, observed: hostobjects.ObservePod(pod)}
+	state.browses = pod.Labels[v1alpha1.LabelEnrolment] != "" && hostobjects.BrowserStart(pod) != nil
 	if state.ready = hostobjects.PodReady(pod); state.ready || pod.Labels[v1alpha1.LabelEgress] != "" {
 		state.ips = fmt.Sprint(pod.Status.PodIPs)
 	}

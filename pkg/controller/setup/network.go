@@ -63,18 +63,30 @@ func (c Clusters) PodEndpoint(ctx context.Context) (hostobjects.PodEndpoint, err
 
 // Connections finds the Connections of a namespace, which must not be changed. It reads one live that the cache lacks, and joins its errors to failure.
 func (c Clusters) Connections(ctx context.Context, namespace string, failure *error) connections.Finder {
-	known := map[string]*v1alpha1.Connection{}
-	return func(name string) *v1alpha1.Connection {
+	return finder[v1alpha1.Connection](ctx, c, namespace, failure)
+}
+
+// BrowserSessions finds the ConnectionSessions of a namespace in the same way.
+func (c Clusters) BrowserSessions(ctx context.Context, namespace string, failure *error) connections.Sessions {
+	return connections.Sessions{Find: finder[v1alpha1.ConnectionSession](ctx, c, namespace, failure), Keys: c.Keys(), Now: c.Clock.Now()}
+}
+
+func finder[T any, P interface {
+	*T
+	client.Object
+}](ctx context.Context, c Clusters, namespace string, failure *error) func(string) P {
+	known := map[string]P{}
+	return func(name string) P {
 		if found, ok := known[name]; ok {
 			return found
 		}
-		key, found := client.ObjectKey{Namespace: namespace, Name: name}, &v1alpha1.Connection{}
+		key, found := client.ObjectKey{Namespace: namespace, Name: name}, P(new(T))
 		err := c.Own.Get(ctx, key, found, client.UnsafeDisableDeepCopy)
 		if apierrors.IsNotFound(err) {
 			err = c.Own.Live.Get(ctx, key, found)
 		}
 		if client.IgnoreNotFound(err) != nil {
-			*failure = errors.Join(*failure, fmt.Errorf("reading Connection %s: %w", key, err))
+			*failure = errors.Join(*failure, fmt.Errorf("reading %T %s: %w", found, key, err))
 		}
 		if err != nil {
 			found = nil

@@ -19,6 +19,9 @@ const (
 	// These two are for prepare's wait for the network. It may succeed when it is run again.
 	ReasonEgressNotIsolated     = "EgressNotIsolated"
 	ReasonWaitingForEgressProxy = "WaitingForEgressProxy"
+	// ReasonNotEnrolled says that the browser session to fetch no longer exists. ReasonPrepareFailed is for any other failure of that step.
+	ReasonNotEnrolled   = "NotEnrolled"
+	ReasonPrepareFailed = "PrepareFailed"
 )
 
 const (

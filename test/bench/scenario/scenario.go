@@ -51,6 +51,7 @@ func All() []Scenario {
 		{ID: "egress", About: "a GET through the egress proxy beside one from its pod, and a warm acquire with Connections", own: true, realNode: true, play: playEgress},
 		{ID: "gateway", About: "a tool call through the gateway beside one dialled directly, the first of a conversation, and 200 at once", own: true, realNode: true, play: playGateway},
 		{ID: "session", About: "an agent session to Running in both modes, what its verdict costs, and its memory beside a claim's", own: true, play: playSession},
+		{ID: "enrolment", About: "a key press in an enrolment's view beside one sent to its pod, and the browser's size", own: true, realNode: true, full: true, play: playEnrolment},
 		{ID: "queue", About: "a freed slot to the next waiter Bound with a hundred claims Queued", play: playQueue},
 		{ID: "standing", About: "many at once and Poisson loads; the serial ones, memory, idleness, start and failover with many claims standing", own: true, play: playStanding},
 		{ID: "default", About: "new claims in parallel at kube-controller-manager's default rate", own: true, full: true, play: playDefault},

@@ -18,11 +18,11 @@ type ConnectionAccessApplyConfiguration struct {
 	Hosts []string `json:"hosts,omitempty"`
 	// port is the hosts' port, by default 443. The proxy always speaks TLS to it.
 	Port *int32 `json:"port,omitempty"`
-	// tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials.
+	// tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.
 	TLS *sandboxv1alpha1.TLSMode `json:"tls,omitempty"`
 	// requests say what may be asked (at most 32): one of them must match. Unset allows everything.
 	Requests []RequestRuleApplyConfiguration `json:"requests,omitempty"`
-	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough.
+	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.
 	ClientCredentials *sandboxv1alpha1.ClientCredentials `json:"clientCredentials,omitempty"`
 }
 

@@ -14,6 +14,8 @@ type ConnectionBindingApplyConfiguration struct {
 	Role *string `json:"role,omitempty"`
 	// connection is the Connection's name (at most 253 characters).
 	Connection *string `json:"connection,omitempty"`
+	// subject is the verified user of a perUser Connection (at most 256 characters); empty for any other.
+	Subject *string `json:"subject,omitempty"`
 }
 
 // ConnectionBindingApplyConfiguration constructs a declarative configuration of the ConnectionBinding type for use with
@@ -35,5 +37,13 @@ func (b *ConnectionBindingApplyConfiguration) WithRole(value string) *Connection
 // If called multiple times, the Connection field is set to the value of the last call.
 func (b *ConnectionBindingApplyConfiguration) WithConnection(value string) *ConnectionBindingApplyConfiguration {
 	b.Connection = &value
+	return b
+}
+
+// WithSubject sets the Subject field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Subject field is set to the value of the last call.
+func (b *ConnectionBindingApplyConfiguration) WithSubject(value string) *ConnectionBindingApplyConfiguration {
+	b.Subject = &value
 	return b
 }

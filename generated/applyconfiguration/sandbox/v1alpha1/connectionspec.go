@@ -21,6 +21,10 @@ type ConnectionSpecApplyConfiguration struct {
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
 	// caBundle has PEM certificates that are trusted for these hosts, beside the public roots (at most 64 KiB).
 	CABundle *string `json:"caBundle,omitempty"`
+	// browserSession says that a person signs in, by an enrolment, and that sandboxes get the session. It takes the place of credentials.
+	BrowserSession *BrowserSessionApplyConfiguration `json:"browserSession,omitempty"`
+	// perUser gives each user a session of their own, in place of one for all. It needs browserSession.
+	PerUser *bool `json:"perUser,omitempty"`
 }
 
 // ConnectionSpecApplyConfiguration constructs a declarative configuration of the ConnectionSpec type for use with
@@ -107,5 +111,21 @@ func (b *ConnectionSpecApplyConfiguration) WithEnv(values ...*EnvVarApplyConfigu
 // If called multiple times, the CABundle field is set to the value of the last call.
 func (b *ConnectionSpecApplyConfiguration) WithCABundle(value string) *ConnectionSpecApplyConfiguration {
 	b.CABundle = &value
+	return b
+}
+
+// WithBrowserSession sets the BrowserSession field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the BrowserSession field is set to the value of the last call.
+func (b *ConnectionSpecApplyConfiguration) WithBrowserSession(value *BrowserSessionApplyConfiguration) *ConnectionSpecApplyConfiguration {
+	b.BrowserSession = value
+	return b
+}
+
+// WithPerUser sets the PerUser field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the PerUser field is set to the value of the last call.
+func (b *ConnectionSpecApplyConfiguration) WithPerUser(value bool) *ConnectionSpecApplyConfiguration {
+	b.PerUser = &value
 	return b
 }

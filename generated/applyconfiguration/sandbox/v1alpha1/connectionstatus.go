@@ -14,7 +14,8 @@ import (
 //
 // ConnectionStatus is what the egress proxies report of a Connection.
 type ConnectionStatusApplyConfiguration struct {
-	// conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets.
+	// conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets. With browserSession it says
+	// whether somebody has signed in.
 	Conditions []v1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

@@ -16,6 +16,10 @@ type SandboxEgressApplyConfiguration struct {
 	CAFingerprint *string `json:"caFingerprint,omitempty"`
 	// connections are the bound Connections.
 	Connections []BoundConnectionApplyConfiguration `json:"connections,omitempty"`
+	// sessions has an entry for each role to which a Connection with browserSession is bound.
+	Sessions []BoundSessionApplyConfiguration `json:"sessions,omitempty"`
+	// args are the session arguments of these roles, rendered.
+	Args []string `json:"args,omitempty"`
 	// env are their variables.
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
 }
@@ -51,6 +55,29 @@ func (b *SandboxEgressApplyConfiguration) WithConnections(values ...*BoundConnec
 			panic("nil value passed to WithConnections")
 		}
 		b.Connections = append(b.Connections, *values[i])
+	}
+	return b
+}
+
+// WithSessions adds the given value to the Sessions field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the Sessions field.
+func (b *SandboxEgressApplyConfiguration) WithSessions(values ...*BoundSessionApplyConfiguration) *SandboxEgressApplyConfiguration {
+	for i := range values {
+		if values[i] == nil {
+			panic("nil value passed to WithSessions")
+		}
+		b.Sessions = append(b.Sessions, *values[i])
+	}
+	return b
+}
+
+// WithArgs adds the given value to the Args field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the Args field.
+func (b *SandboxEgressApplyConfiguration) WithArgs(values ...string) *SandboxEgressApplyConfiguration {
+	for i := range values {
+		b.Args = append(b.Args, values[i])
 	}
 	return b
 }

@@ -12,7 +12,7 @@ import (
 // SandboxExitApplyConfiguration represents a declarative configuration of the SandboxExit type for use
 // with apply.
 //
-// SandboxExit says how the pod of an agent ended.
+// SandboxExit says how a pod that runs once has ended.
 type SandboxExitApplyConfiguration struct {
 	// code is the agent's exit code; unset if the pod was lost.
 	Code *int32 `json:"code,omitempty"`

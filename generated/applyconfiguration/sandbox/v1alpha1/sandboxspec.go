@@ -41,9 +41,12 @@ type SandboxSpecApplyConfiguration struct {
 	AgentRef *AgentReferenceApplyConfiguration `json:"agentRef,omitempty"`
 	// agent is what its container starts; set with agentRef.
 	Agent *SandboxAgentApplyConfiguration `json:"agent,omitempty"`
+	// enrolment is set if a person signs in to its Connection in it. Such a Sandbox has no AgentRuntime and no Service, the server alone may connect to
+	// it, and its pod runs once.
+	Enrolment *SandboxEnrolmentApplyConfiguration `json:"enrolment,omitempty"`
 	// operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.
 	OperatingMode *sandboxv1alpha1.OperatingMode `json:"operatingMode,omitempty"`
-	// shutdownTime is when its session expires. If no server runs then, the kubelet ends the pod a minute later.
+	// shutdownTime is when its session or its enrolment expires. If no server runs then, the kubelet ends the pod a minute later.
 	ShutdownTime *v1.Time `json:"shutdownTime,omitempty"`
 	// terminationGracePeriodSeconds is how long its pod gets to end when it is suspended; unset means 10.
 	TerminationGracePeriodSeconds *int64 `json:"terminationGracePeriodSeconds,omitempty"`
@@ -140,6 +143,14 @@ func (b *SandboxSpecApplyConfiguration) WithAgentRef(value *AgentReferenceApplyC
 // If called multiple times, the Agent field is set to the value of the last call.
 func (b *SandboxSpecApplyConfiguration) WithAgent(value *SandboxAgentApplyConfiguration) *SandboxSpecApplyConfiguration {
 	b.Agent = value
+	return b
+}
+
+// WithEnrolment sets the Enrolment field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Enrolment field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithEnrolment(value *SandboxEnrolmentApplyConfiguration) *SandboxSpecApplyConfiguration {
+	b.Enrolment = value
 	return b
 }
 

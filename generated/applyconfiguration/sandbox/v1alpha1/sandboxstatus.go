@@ -25,7 +25,9 @@ type SandboxStatusApplyConfiguration struct {
 	PodName *string `json:"podName,omitempty"`
 	// podUID is set before the pod of an agent may be scheduled. From then on, the agent may have run.
 	PodUID *types.UID `json:"podUID,omitempty"`
-	// exit says how the pod of an agent ended.
+	// startedAt is when the browser of an enrolment began.
+	StartedAt *v1.Time `json:"startedAt,omitempty"`
+	// exit says how the pod of an agent or an enrolment ended.
 	Exit *SandboxExitApplyConfiguration `json:"exit,omitempty"`
 	// nodeName is the node that its pod runs on.
 	NodeName *string `json:"nodeName,omitempty"`
@@ -80,6 +82,14 @@ func (b *SandboxStatusApplyConfiguration) WithPodName(value string) *SandboxStat
 // If called multiple times, the PodUID field is set to the value of the last call.
 func (b *SandboxStatusApplyConfiguration) WithPodUID(value types.UID) *SandboxStatusApplyConfiguration {
 	b.PodUID = &value
+	return b
+}
+
+// WithStartedAt sets the StartedAt field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the StartedAt field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithStartedAt(value v1.Time) *SandboxStatusApplyConfiguration {
+	b.StartedAt = &value
 	return b
 }
 

@@ -37,6 +37,14 @@ type ConnectionListerExpansion interface{}
 // ConnectionNamespaceLister.
 type ConnectionNamespaceListerExpansion interface{}
 
+// ConnectionSessionListerExpansion allows custom methods to be added to
+// ConnectionSessionLister.
+type ConnectionSessionListerExpansion interface{}
+
+// ConnectionSessionNamespaceListerExpansion allows custom methods to be added to
+// ConnectionSessionNamespaceLister.
+type ConnectionSessionNamespaceListerExpansion interface{}
+
 // ProjectVersionListerExpansion allows custom methods to be added to
 // ProjectVersionLister.
 type ProjectVersionListerExpansion interface{}

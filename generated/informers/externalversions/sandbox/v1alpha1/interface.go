@@ -21,6 +21,8 @@ type Interface interface {
 	ClusterSandboxClasses() TypedClusterSandboxClassInformer
 	// Connections returns a ConnectionInformer.
 	Connections() TypedConnectionInformer
+	// ConnectionSessions returns a ConnectionSessionInformer.
+	ConnectionSessions() TypedConnectionSessionInformer
 	// ProjectVersions returns a ProjectVersionInformer.
 	ProjectVersions() TypedProjectVersionInformer
 	// Sandboxes returns a SandboxInformer.
@@ -73,6 +75,11 @@ func (v *version) ClusterSandboxClasses() TypedClusterSandboxClassInformer {
 // Connections returns a TypedConnectionInformer.
 func (v *version) Connections() TypedConnectionInformer {
 	return &connectionInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
+}
+
+// ConnectionSessions returns a TypedConnectionSessionInformer.
+func (v *version) ConnectionSessions() TypedConnectionSessionInformer {
+	return &connectionSessionInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }
 
 // ProjectVersions returns a TypedProjectVersionInformer.

@@ -15,6 +15,8 @@ type ClusterSandboxClassExpansion interface{}
 
 type ConnectionExpansion interface{}
 
+type ConnectionSessionExpansion interface{}
+
 type ProjectVersionExpansion interface{}
 
 type SandboxExpansion interface{}

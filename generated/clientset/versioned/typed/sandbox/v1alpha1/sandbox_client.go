@@ -20,6 +20,7 @@ type SandboxV1alpha1Interface interface {
 	AgentSessionsGetter
 	ClusterSandboxClassesGetter
 	ConnectionsGetter
+	ConnectionSessionsGetter
 	ProjectVersionsGetter
 	SandboxesGetter
 	SandboxClaimsGetter
@@ -53,6 +54,10 @@ func (c *SandboxV1alpha1Client) ClusterSandboxClasses() ClusterSandboxClassInter
 
 func (c *SandboxV1alpha1Client) Connections(namespace string) ConnectionInterface {
 	return newConnections(c, namespace)
+}
+
+func (c *SandboxV1alpha1Client) ConnectionSessions(namespace string) ConnectionSessionInterface {
+	return newConnectionSessions(c, namespace)
 }
 
 func (c *SandboxV1alpha1Client) ProjectVersions(namespace string) ProjectVersionInterface {

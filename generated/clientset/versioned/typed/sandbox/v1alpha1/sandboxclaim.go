@@ -42,6 +42,7 @@ type SandboxClaimInterface interface {
 	Touch(ctx context.Context, sandboxClaimName string, sandboxTouch *sandboxv1alpha1.SandboxTouch, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxTouch, error)
 	Release(ctx context.Context, sandboxClaimName string, sandboxRelease *sandboxv1alpha1.SandboxRelease, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxRelease, error)
 	Sync(ctx context.Context, sandboxClaimName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
+	Enrol(ctx context.Context, sandboxClaimName string, sandboxEnrol *sandboxv1alpha1.SandboxEnrol, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxEnrol, error)
 
 	SandboxClaimExpansion
 }
@@ -120,6 +121,21 @@ func (c *sandboxClaims) Sync(ctx context.Context, sandboxClaimName string, sandb
 		SubResource("sync").
 		VersionedParams(&opts, scheme.ParameterCodec).
 		Body(sandboxSync).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Enrol takes the representation of a sandboxEnrol and creates it.  Returns the server's representation of the sandboxEnrol, and an error, if there is any.
+func (c *sandboxClaims) Enrol(ctx context.Context, sandboxClaimName string, sandboxEnrol *sandboxv1alpha1.SandboxEnrol, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxEnrol, err error) {
+	result = &sandboxv1alpha1.SandboxEnrol{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("sandboxclaims").
+		Name(sandboxClaimName).
+		SubResource("enrol").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxEnrol).
 		Do(ctx).
 		Into(result)
 	return

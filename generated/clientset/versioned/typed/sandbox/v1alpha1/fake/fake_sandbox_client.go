@@ -35,6 +35,10 @@ func (c *FakeSandboxV1alpha1) Connections(namespace string) v1alpha1.ConnectionI
 	return newFakeConnections(c, namespace)
 }
 
+func (c *FakeSandboxV1alpha1) ConnectionSessions(namespace string) v1alpha1.ConnectionSessionInterface {
+	return newFakeConnectionSessions(c, namespace)
+}
+
 func (c *FakeSandboxV1alpha1) ProjectVersions(namespace string) v1alpha1.ProjectVersionInterface {
 	return newFakeProjectVersions(c, namespace)
 }

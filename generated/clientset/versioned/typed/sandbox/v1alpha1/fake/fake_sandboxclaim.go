@@ -90,3 +90,15 @@ func (c *fakeSandboxClaims) Sync(ctx context.Context, sandboxClaimName string, s
 	}
 	return obj.(*v1alpha1.SandboxSync), err
 }
+
+// Enrol takes the representation of a sandboxEnrol and creates it.  Returns the server's representation of the sandboxEnrol, and an error, if there is any.
+func (c *fakeSandboxClaims) Enrol(ctx context.Context, sandboxClaimName string, sandboxEnrol *v1alpha1.SandboxEnrol, opts v1.CreateOptions) (result *v1alpha1.SandboxEnrol, err error) {
+	emptyResult := &v1alpha1.SandboxEnrol{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), sandboxClaimName, "enrol", c.Namespace(), sandboxEnrol, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxEnrol), err
+}

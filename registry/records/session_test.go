@@ -1,0 +1,50 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/rest"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
+)
+
+func TestSessions_OnlyTheServerWritesThem_UpToTheNamespacesLimit(t *testing.T) {
+	store := registrytest.NewStore(server)
+	sessions, err := NewSessions(store.Scheme, store)
+	require.NoError(t, err)
+	t.Cleanup(sessions.Destroy)
+	require.Eventually(t, func() bool { return sessions.ReadinessCheck() == nil }, time.Minute, time.Millisecond)
+	person := request.WithNamespace(t.Context(), "jobs")
+	count := 0
+	create := func(ctx context.Context) error {
+		count++
+		_, err := sessions.Create(ctx, &sandbox.ConnectionSession{
+			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("s", count)}, Spec: sandbox.ConnectionSessionSpec{Sealed: make([]byte, 512<<10)},
+		}, rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
+		return err
+	}
+	require.ErrorContains(t, create(person), "the server alone writes connectionsessions")
+	for err == nil && count < 200 {
+		err = create(sessions.own(person))
+	}
+	require.ErrorContains(t, err, "may have 32 MiB in all")
+	assert.Greater(t, count, 64)
+
+	stored, err := sessions.Get(person, "s2", &metav1.GetOptions{})
+	require.NoError(t, err)
+	stored.(*sandbox.ConnectionSession).Spec.Subject = "mallory"
+	replace := func(ctx context.Context) error {
+		_, _, err := sessions.Update(ctx, "s2", rest.DefaultUpdatedObjectInfo(stored), nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+		return err
+	}
+	require.ErrorContains(t, replace(person), "the server alone writes")
+	require.NoError(t, replace(sessions.own(person)), "one that is no larger replaces another")
+}

@@ -1,0 +1,67 @@
+package browser
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/test/doubles"
+)
+
+// agent calls a browser's tools.
+type agent struct {
+	*testing.T
+	session *mcp.ClientSession
+}
+
+func (w *world) tools(args ...string) agent {
+	p := w.ready(w.start(args...))
+	session, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(w.Context(), &mcp.StreamableClientTransport{Endpoint: "http://" + p.addr + "/mcp"}, nil)
+	require.NoError(w, err)
+	w.Cleanup(func() { _ = session.Close() })
+	return agent{w.T, session}
+}
+
+// call gives a tool's text, or the type of its picture.
+func (a agent) call(tool, arguments string) string {
+	a.Helper()
+	result, err := a.session.CallTool(a.Context(), &mcp.CallToolParams{Name: tool, Arguments: json.RawMessage(arguments)})
+	require.NoError(a, err)
+	if picture, ok := result.Content[0].(*mcp.ImageContent); ok {
+		return picture.MIMEType
+	}
+	return map[bool]string{true: "error: "}[result.IsError] + result.Content[0].(*mcp.TextContent).Text
+}
+
+func TestTools_AnAgentReadsClicksAndTypes(t *testing.T) {
+	w := newWorld(t)
+	w.forum.Page("/long", strings.Repeat("word ", 5000)+"<p hidden>unseen</p>the end")
+	a := w.tools("-signed-out-prefixes=https://other.example.com/," + doubles.ForumSignIn)
+	for _, step := range [][3]string{
+		{"navigate", `{"url":"https://forum.example.com/"}`, `(?s)^URL: .*/login\nThe browser is signed out.*kubectl sandbox enrol forum.*\[1\] text "Name".*\[4\] submit "Sign in"`},
+		{"click", `{"ref":6}`, `(?s)^URL: .*/help\n.*Any name will do`},
+		{"go_back", `{}`, `^URL: .*/login\n`},
+		{"click", `{"ref":7}`, `dialog \(prompt\).*Your address\?$`},
+		{"answer_dialog", `{"accept":true,"text":"me"}`, `^URL: .*/login#me\n`},
+		{"type", `{"ref":1,"text":"wrong"}`, `"Name" value "wrong"`},
+		{"type", `{"ref":1,"text":"ann"}`, `"Name" value "ann"`},
+		{"type", `{"ref":3,"text":"Deutsch"}`, `chosen "Deutsch"`},
+		{"type", `{"ref":3,"text":"Latin"}`, `^error: the select has no option`},
+		{"type", `{"ref":2,"text":"` + doubles.ForumPassword + `"}`, `\[2\] password "Password" *\n`},
+		{"press_key", `{"key":"F13"}`, `^error: there is no key`},
+		{"press_key", `{"key":"Enter"}`, `^URL: .*/welcome\nTitle: The Forum\n\nWelcome, ann\nYour language is Deutsch.$`},
+		{"screenshot", `{}`, `^image/jpeg$`},
+		{"click", `{"ref":1}`, `^error: the page has no element`},
+		{"navigate", `{"url":"https://forum.example.com/long"}`, `offset 20000 gives more.$`},
+		{"read_page", `{"offset":20000}`, `word the end$`},
+		{"navigate", `{"url":"https://partner.example.com/"}`, `^error: .*cannot be loaded`},
+		{"navigate", `{"url":"file:///etc/passwd"}`, `^error: give a URL`},
+		{"navigate", `{"url":"javascript:document.cookie"}`, `^error: give a URL`},
+	} {
+		assert.Regexp(t, step[2], a.call(step[0], step[1]), "%s %s", step[0], step[1])
+	}
+}
