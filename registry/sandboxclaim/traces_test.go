@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -81,6 +82,8 @@ func TestAcquire_OfAClaimThatIsThere_LeavesItToTheTraceThatCreatedIt(t *testing.
 	name := ClaimName("my-agent", "session", "shell/a")
 	told := w.get(name).Annotations
 	require.NotEmpty(t, told)
+	// An acquire believes a cache that lacks the claim, and tries to create it.
+	require.Eventually(t, func() bool { return w.SessionOf(t.Context(), namespace, name) != "" }, patience, time.Millisecond)
 
 	second, secondRequest, exporter := w.traced(sdktrace.AlwaysSample())
 	_, err = w.acquire(second, v1alpha1.AnyClaim, acquireOf("session", "shell/a", 0))
