@@ -34,7 +34,7 @@ const forumSignIn = forumStyle + `<title>Sign in</title><h1 style="margin: 0">Th
 <a class=at style="top: 410px" href=# onclick="location.hash = prompt('Your address?'); return false">Reset the password</a>`
 
 // forumKeys paints whenever a key is pressed, and at no other time.
-const forumKeys = forumStyle + `<body onkeydown="this.document.body.append(event.key)">`
+const forumKeys = forumStyle + `<body onkeydown="this.append(event.key)">`
 
 // Forum is a site that has no key to give away, only a page on which a person signs in. A test may add pages.
 type Forum struct{ *http.ServeMux }
