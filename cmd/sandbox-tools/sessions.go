@@ -30,16 +30,16 @@ func (b *browserSessions) addFlags(flags *flag.FlagSet) {
 
 func (b *browserSessions) prepare(identityDir string) task.Answer {
 	ctx := context.Background()
-	id, err := browsersession.ReadIdentity(filepath.Join(identityDir, agentapi.TokenFile))
+	id, err := agentapi.ReadIdentity(filepath.Join(identityDir, agentapi.TokenFile))
 	if err == nil && b.grant != "" {
-		err = id.WriteGrant(ctx, b.server, b.grant)
+		err = browsersession.WriteGrant(ctx, id, b.server, b.grant)
 	}
 	for _, session := range b.fetched {
 		if connection, file, _ := strings.Cut(session, "="); err == nil {
-			err = id.Fetch(ctx, b.server, connection, file)
+			err = browsersession.Fetch(ctx, id, b.server, connection, file)
 		}
 	}
-	switch refusal, refused := errors.AsType[*browsersession.Refusal](err); {
+	switch refusal, refused := errors.AsType[*agentapi.Refusal](err); {
 	case refused && refusal.Code == http.StatusNotFound:
 		return task.Answer{Reason: task.ReasonNotEnrolled, Message: refusal.Message}
 	case err != nil:

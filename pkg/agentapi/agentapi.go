@@ -1,5 +1,5 @@
-// Package agentapi is what an agent finds in its pod, and what it may ask the pod endpoint. It refuses to import Kubernetes, because sandbox-tools
-// imports it.
+// Package agentapi is what an agent finds in its pod, what it may ask the pod endpoint, and how any pod calls that. It refuses to import Kubernetes,
+// because sandbox-tools imports it.
 package agentapi
 
 import "time"

@@ -19,6 +19,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
@@ -40,7 +41,7 @@ var (
 type enrolment struct {
 	*Options
 	tabs     *tabs
-	identity browsersession.Identity
+	identity agentapi.Identity
 	// key is in the view's page, which must show it at its socket.
 	key      string
 	deadline time.Time
@@ -85,7 +86,7 @@ func (o *Options) enrol(ctx context.Context) error {
 
 // takeGrant reads the token and the view's key, and deletes them before the browser starts. So a page that breaks out of the browser finds neither.
 func (e *enrolment) takeGrant() (certificate tls.Certificate, err error) {
-	if e.identity, err = browsersession.ReadIdentity(e.TokenFile); err != nil {
+	if e.identity, err = agentapi.ReadIdentity(e.TokenFile); err != nil {
 		return certificate, err
 	}
 	keyFile := filepath.Join(filepath.Dir(e.TokenFile), browsersession.ViewKeyFile)
@@ -154,8 +155,8 @@ func (e *enrolment) store() error {
 	if len(text) > browsersession.MaxBytes {
 		return errors.New("the site keeps more than 512 KiB in cookies and local storage, and no more can be stored")
 	}
-	_, err = e.identity.Call(context.Background(), http.MethodPut, e.StateEndpoint, text)
-	if refusal, refused := errors.AsType[*browsersession.Refusal](err); refused && refusal.Code != http.StatusConflict { // after 409, an answer was lost
+	_, err = browsersession.Call(context.Background(), e.identity, http.MethodPut, e.StateEndpoint, text)
+	if refusal, refused := errors.AsType[*agentapi.Refusal](err); refused && refusal.Code != http.StatusConflict { // after 409, an answer was lost
 		return errors.New(refusal.Message)
 	} else if !refused && err != nil {
 		return fmt.Errorf("the sandbox server does not answer: %w", err)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 )
 
 func TestExpiresAt_IsThatOfTheLastCookie_UnlessSomethingLasts(t *testing.T) {
@@ -35,14 +37,14 @@ func TestFetch_AsksAgainWhileTheServerSaysSo_AndFollowsNoLink(t *testing.T) {
 		fmt.Fprint(w, r.URL.Path, " ", r.Header.Get("Authorization"))
 	}))
 	defer server.Close()
-	id := Identity{token: []byte("token"), ca: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})}
+	id := agentapi.Identity{Token: []byte("token"), CA: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})}
 	file, elsewhere := filepath.Join(t.TempDir(), "state.json"), filepath.Join(t.TempDir(), "elsewhere")
 	require.NoError(t, os.Symlink(elsewhere, file))
 
-	require.NoError(t, id.Fetch(t.Context(), server.URL, "forum", file))
+	require.NoError(t, Fetch(t.Context(), id, server.URL, "forum", file))
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	assert.Equal(t, "/v1/connections/forum/session Bearer token", string(text))
 	assert.NoFileExists(t, elsewhere)
-	assert.ErrorContains(t, id.Fetch(t.Context(), server.URL, "forum", file), "the server answered 404")
+	assert.ErrorContains(t, Fetch(t.Context(), id, server.URL, "forum", file), "the server answered 404")
 }

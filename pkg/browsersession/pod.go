@@ -1,15 +1,9 @@
 package browsersession
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -51,34 +45,19 @@ type View struct {
 const (
 	// patience is how long a call is tried again. It is shorter than the grace of an enrolment's pod.
 	patience   = time.Minute
+	tryTimeout = 10 * time.Second
 	retryPause = 300 * time.Millisecond
 )
 
-// Identity is how a pod and the pod endpoint know each other.
-type Identity struct{ token, ca []byte }
-
-// ReadIdentity reads a token, and the certificate authority that lies beside it.
-func ReadIdentity(tokenFile string) (Identity, error) {
-	token, tokenErr := os.ReadFile(tokenFile)
-	ca, caErr := os.ReadFile(filepath.Join(filepath.Dir(tokenFile), agentapi.CAFile))
-	return Identity{bytes.TrimSpace(token), ca}, errors.Join(tokenErr, caErr)
-}
-
-// Refusal is an answer of the pod endpoint that is no success.
-type Refusal struct {
-	Code    int
-	Message string
-}
-
-func (r *Refusal) Error() string { return fmt.Sprintf("the server answered %d: %s", r.Code, r.Message) }
-
 // Call calls the pod endpoint, and asks again while that does not answer, or says so.
-func (id Identity) Call(ctx context.Context, method, url string, body []byte) ([]byte, error) {
+func Call(ctx context.Context, id agentapi.Identity, method, url string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
-		answer, err := id.callOnce(ctx, method, url, body)
-		refusal, refused := errors.AsType[*Refusal](err)
+		try, end := context.WithTimeout(context.WithoutCancel(ctx), tryTimeout) // so that the last error says more than that the time is over
+		answer, err := id.Call(try, method, url, body)
+		end()
+		refusal, refused := errors.AsType[*agentapi.Refusal](err)
 		if err == nil || refused && refusal.Code != http.StatusTooManyRequests && refusal.Code != http.StatusServiceUnavailable {
 			return answer, err
 		}
@@ -90,30 +69,9 @@ func (id Identity) Call(ctx context.Context, method, url string, body []byte) ([
 	}
 }
 
-func (id Identity) callOnce(ctx context.Context, method, url string, body []byte) ([]byte, error) {
-	request, err := http.NewRequestWithContext(context.WithoutCancel(ctx), method, url, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	request.Header.Set("Authorization", "Bearer "+string(id.token))
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(id.ca)
-	direct := &http.Transport{DialContext: (&net.Dialer{Timeout: 2 * time.Second}).DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
-	response, err := (&http.Client{Transport: direct, Timeout: 10 * time.Second}).Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, MaxBytes))
-	if response.StatusCode/100 != 2 {
-		return nil, &Refusal{response.StatusCode, fmt.Sprintf("%.500s", bytes.TrimSpace(answer))}
-	}
-	return answer, err
-}
-
 // Fetch writes the session of a Connection to a file. server is the URL of the pod endpoint.
-func (id Identity) Fetch(ctx context.Context, server, connection, file string) error {
-	state, err := id.Call(ctx, http.MethodGet, server+FetchPath(connection), nil)
+func Fetch(ctx context.Context, id agentapi.Identity, server, connection, file string) error {
+	state, err := Call(ctx, id, http.MethodGet, server+FetchPath(connection), nil)
 	if err != nil {
 		return err
 	}
@@ -128,8 +86,8 @@ func (id Identity) Fetch(ctx context.Context, server, connection, file string) e
 }
 
 // WriteGrant fills the folder of an enrolment's browser.
-func (id Identity) WriteGrant(ctx context.Context, server, folder string) error {
-	answer, err := id.Call(ctx, http.MethodGet, server+ViewPath, nil)
+func WriteGrant(ctx context.Context, id agentapi.Identity, server, folder string) error {
+	answer, err := Call(ctx, id, http.MethodGet, server+ViewPath, nil)
 	if err != nil {
 		return err
 	}
@@ -138,5 +96,5 @@ func (id Identity) WriteGrant(ctx context.Context, server, folder string) error 
 		return errors.New("the server's answer has no certificate for the view")
 	}
 	write := func(name string, data []byte) error { return os.WriteFile(filepath.Join(folder, name), data, 0o600) }
-	return errors.Join(write(agentapi.TokenFile, id.token), write(agentapi.CAFile, id.ca), write(ViewCertificateFile, view.Certificate), write(ViewKeyFile, view.Key))
+	return errors.Join(write(agentapi.TokenFile, id.Token), write(agentapi.CAFile, id.CA), write(ViewCertificateFile, view.Certificate), write(ViewKeyFile, view.Key))
 }

@@ -28,7 +28,7 @@ func (p *Pod) reportActivity(ctx context.Context, idleTimeout time.Duration, wro
 	for due, failing := true, false; ; {
 		if due {
 			call, cancel := context.WithTimeout(ctx, interval)
-			_, err := p.Post(call, agentapi.ActivityPath, nil)
+			_, err := p.post(call, agentapi.ActivityPath)
 			cancel()
 			if ended(err) || ctx.Err() != nil {
 				return

@@ -104,7 +104,7 @@ func (p *Pod) fetch(ctx context.Context, renewal bool) (b agentapi.Bootstrap, er
 	}
 	for {
 		asked := p.now()
-		answer, err := p.Post(ctx, agentapi.BootstrapPath+"?wait="+pollSeconds+"&renew="+strconv.FormatBool(renewal), nil)
+		answer, err := p.post(ctx, agentapi.BootstrapPath+"?wait="+pollSeconds+"&renew="+strconv.FormatBool(renewal))
 		if err != nil {
 			return b, err
 		}
@@ -122,7 +122,7 @@ func (p *Pod) showEvidence(ctx context.Context, release agentapi.Release) (agent
 	if err := errors.Join(err, p.writeJSON(agentapi.ReleaseFile, release)); err != nil {
 		return agentapi.Token{}, err
 	}
-	_, evidence, err := send(request, nil)
+	evidence, err := agentapi.Send(request, nil)
 	if err != nil {
 		return agentapi.Token{}, fmt.Errorf("getting evidence (use a confidential RuntimeClass whose guest serves its attestation API, or set %s): %w", EvidenceVariable, err)
 	}

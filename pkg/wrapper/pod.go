@@ -3,17 +3,12 @@
 package wrapper
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -28,9 +23,7 @@ const (
 	// defaultEvidenceURL is the REST API of a confidential-containers guest.
 	defaultEvidenceURL = "http://127.0.0.1:8006/aa/evidence"
 
-	pollSeconds    = "20"
-	callTimeout    = 30 * time.Second
-	maxAnswerBytes = 4 << 20
+	pollSeconds = "20"
 )
 
 // errEnded is an answer of the pod endpoint that will not change.
@@ -99,38 +92,15 @@ func (p *Pod) writeJSON(name string, value any) error {
 	return p.write(name, data)
 }
 
-// Post calls the pod endpoint, and gives the answer's body. It reads the pod's identity each time, because the kubelet replaces those files.
-func (p *Pod) Post(ctx context.Context, path string, body []byte) ([]byte, error) {
-	token, tokenErr := p.read(agentapi.IdentityDir, agentapi.TokenFile)
-	ca, caErr := p.read(agentapi.IdentityDir, agentapi.CAFile)
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, p.api+path, bytes.NewReader(body))
-	if err := errors.Join(tokenErr, caErr, err); err != nil {
+// post calls the pod endpoint, and gives the answer's body. It reads the pod's identity each time, because the kubelet replaces those files.
+func (p *Pod) post(ctx context.Context, path string) ([]byte, error) {
+	id, err := agentapi.ReadIdentity(filepath.Join(p.root, agentapi.IdentityDir, agentapi.TokenFile))
+	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Authorization", "Bearer "+string(bytes.TrimSpace(token)))
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(ca)
-	code, answer, err := send(request, roots)
-	if code == http.StatusConflict || code == http.StatusGone {
+	answer, err := id.Call(ctx, http.MethodPost, p.api+path, nil)
+	if refusal, ok := errors.AsType[*agentapi.Refusal](err); ok && (refusal.Code == http.StatusConflict || refusal.Code == http.StatusGone) {
 		err = fmt.Errorf("%w: %w", errEnded, err)
 	}
 	return answer, err
-}
-
-// send uses no proxy, whatever the agent's variables say. Keep-alive probes find a replica whose node was lost during a long poll.
-func send(request *http.Request, roots *x509.CertPool) (code int, body []byte, err error) {
-	dialer := &net.Dialer{Timeout: 3 * time.Second, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 3}}
-	client := &http.Client{Timeout: callTimeout, Transport: &http.Transport{
-		DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true,
-	}}
-	answer, err := client.Do(request)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer func() { _ = answer.Body.Close() }()
-	body, err = io.ReadAll(io.LimitReader(answer.Body, maxAnswerBytes))
-	if answer.StatusCode >= http.StatusMultipleChoices {
-		return answer.StatusCode, nil, fmt.Errorf("%s answered %s: %.300s", request.URL.Path, answer.Status, bytes.TrimSpace(body))
-	}
-	return answer.StatusCode, body, err
 }
