@@ -4,12 +4,10 @@ package connections
 
 import (
 	"cmp"
-	"encoding/base32"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -126,5 +124,5 @@ func conflict(others []*v1alpha1.Connection, c *v1alpha1.Connection) *Refusal {
 // proxyName is the same for Sandboxes with the same Connections. It changes with the seal, because the proxy's certificate authority does.
 func proxyName(bound []v1alpha1.BoundConnection, seal keys.Seal) string {
 	text, _ := json.Marshal(bound) // it has only texts and numbers
-	return ProxyPrefix + strings.ToLower(base32.StdEncoding.EncodeToString(seal.Derive("name of " + string(text))))[:13]
+	return ProxyPrefix + nameDigits(seal.Derive("name of "+string(text)))
 }

@@ -19,7 +19,12 @@ import (
 func SessionName(connection string, uid types.UID, subject string) string {
 	const longest = 48
 	sum := sha256.Sum256([]byte(string(uid) + "\x00" + subject))
-	return strings.TrimRight(connection[:min(len(connection), longest)], "-.") + "-" + strings.ToLower(base32.StdEncoding.EncodeToString(sum[:]))[:13]
+	return strings.TrimRight(connection[:min(len(connection), longest)], "-.") + "-" + nameDigits(sum[:])
+}
+
+// nameDigits are 65 bits of a hash, as a name may have them.
+func nameDigits(hash []byte) string {
+	return strings.ToLower(base32.StdEncoding.EncodeToString(hash))[:13]
 }
 
 // Sessions are the stored browser sessions of a namespace.

@@ -19,6 +19,11 @@ func Pseudonym(name string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
+// IsServiceAccount says whether a caller is one.
+func IsServiceAccount(caller user.Info) bool {
+	return strings.HasPrefix(caller.GetName(), serviceaccount.ServiceAccountUsernamePrefix)
+}
+
 // person returns the caller's pseudonym, if the caller is a person who may declare the mount.
 func person(r Request, now time.Time) (string, error) {
 	if r.Caller == nil || r.Caller.GetName() == "" || r.Caller.GetName() == user.Anonymous {
@@ -26,7 +31,7 @@ func person(r Request, now time.Time) (string, error) {
 	}
 	name := r.Caller.GetName()
 	switch {
-	case strings.HasPrefix(name, serviceaccount.ServiceAccountUsernamePrefix):
+	case IsServiceAccount(r.Caller):
 		return "", fmt.Errorf("%s is a ServiceAccount, and this server accepts no delegation tokens: declare the mount as a person, "+
 			"or start the server with --delegation-issuer and --delegation-jwks", name)
 	case r.MinRole != "" && r.Workspace == nil:

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
-	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/authentication/user"
 )
 
@@ -29,7 +27,7 @@ func (v *Verifier) SignedIn(ctx context.Context, r Request) (SignedIn, error) {
 	case token != "" && v.keys == nil:
 		return SignedIn{}, errors.New("this server accepts no delegation tokens: call as the person, or start the server with --delegation-issuer and --delegation-jwks")
 	case token != "":
-	case name == user.Anonymous || strings.HasPrefix(name, serviceaccount.ServiceAccountUsernamePrefix):
+	case name == user.Anonymous || IsServiceAccount(r.Caller):
 		return SignedIn{}, fmt.Errorf("%s is no person: send the user's delegation token, or call as the person", name)
 	default:
 		return SignedIn{Subject: Pseudonym(name), Pseudonym: Pseudonym(name)}, nil

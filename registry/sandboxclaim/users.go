@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apiserver/pkg/audit"
-	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
@@ -49,7 +47,7 @@ func (c *callers) checkSubject(ctx context.Context, claim *sandbox.SandboxClaim)
 		return nil
 	}
 	user, err := c.signedIn(ctx, runtimeOf(claim), claim.Spec.SessionID)
-	if caller, known := request.UserFrom(ctx); err != nil && known && strings.HasPrefix(caller.GetName(), serviceaccount.ServiceAccountUsernamePrefix) {
+	if caller, known := request.UserFrom(ctx); err != nil && known && delegation.IsServiceAccount(caller) {
 		return nil
 	}
 	if err == nil && user.Subject != claim.Spec.Connections[i].Subject {
