@@ -14,7 +14,11 @@ import (
 )
 
 // REST serves the status subresource from a store whose strategy lets only the status be written.
-type REST struct{ Store *genericregistry.Store }
+type REST struct {
+	Store *genericregistry.Store
+	// Untracked says which requests leave the managed fields as they are; nil if none does. Working them out slows each write down.
+	Untracked func(context.Context) bool
+}
 
 var (
 	_ rest.Patcher             = &REST{}
@@ -32,7 +36,23 @@ func (r *REST) Get(ctx context.Context, name string, options *metav1.GetOptions)
 
 // Update never creates an object.
 func (r *REST) Update(ctx context.Context, name string, info rest.UpdatedObjectInfo, createValidation rest.ValidateObjectFunc, updateValidation rest.ValidateObjectUpdateFunc, _ bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
+	if r.Untracked != nil && r.Untracked(ctx) {
+		info = untracked{info}
+	}
 	return r.Store.Update(ctx, name, info, createValidation, updateValidation, false, options)
+}
+
+// untracked hides an object's managed fields from the field manager, which skips an object that has none.
+type untracked struct{ rest.UpdatedObjectInfo }
+
+func (u untracked) UpdatedObject(ctx context.Context, old runtime.Object) (runtime.Object, error) {
+	bare := old.DeepCopyObject()
+	bare.(metav1.Object).SetManagedFields(nil)
+	next, err := u.UpdatedObjectInfo.UpdatedObject(ctx, bare)
+	if err == nil {
+		next.(metav1.Object).SetManagedFields(old.(metav1.Object).GetManagedFields())
+	}
+	return next, err
 }
 
 func (r *REST) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {

@@ -51,13 +51,7 @@ func TestManagedFields_OfAnAcquiredClaim_SayWhoWroteWhat(t *testing.T) {
 		assert.Contains(t, acquire, field, "acquire wrote it")
 	}
 	assert.NotContains(t, acquire, ".status")
-	controller := owned(t, claim, server, "status")
-	for _, field := range []string{".status.phase", ".status.addresses.mcp", ".status.sandboxName", ".status.boundAt",
-		`.status.conditions[type="Ready"].reason`} {
-		assert.Contains(t, controller, field, "the controller wrote it")
-	}
-	assert.NotContains(t, controller, ".spec")
-	assert.Len(t, claim.ManagedFields, 2, "nobody else wrote it")
+	assert.Len(t, claim.ManagedFields, 1, "the controllers' writes of its status are not tracked")
 }
 
 func TestManagedFields_TouchTakesWhatItWrites(t *testing.T) {
