@@ -27,9 +27,9 @@ func (r *Reconciler) addAgentPools() error {
 	ofSandbox := func(ctx context.Context, s *v1alpha1.Sandbox) []reconcile.Request { return ofAgent(ctx, s) }
 	controller := builder.ControllerManagedBy(r.Manager).Named("agent-pools").WithOptions(r.Options(workers)).
 		WatchesRawSource(setup.Watch[client.Object](own, &v1alpha1.SandboxPool{}, ofAgent, nil, predicate.GenerationChangedPredicate{})).
-		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ofSandbox, nil, affectsPlaces(), predicate.Not(taken()))).
-		WatchesRawSource(setup.WatchBatched(own, &v1alpha1.Sandbox{}, ofSandbox, takenDelay, taken())).
-		WatchesRawSource(setup.WatchBatched[client.Object](own, &v1alpha1.AgentSession{}, ofAgent, takenDelay, specChanged[client.Object]())).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ofSandbox, nil, affectsPlaces(), predicate.Not(setup.Taken()))).
+		WatchesRawSource(setup.WatchBatched(own, &v1alpha1.Sandbox{}, ofSandbox, setup.TakenDelay, setup.Taken())).
+		WatchesRawSource(setup.WatchBatched[client.Object](own, &v1alpha1.AgentSession{}, ofAgent, setup.TakenDelay, specChanged[client.Object]())).
 		WatchesRawSource(setup.Watch[client.Object](own, &v1alpha1.Agent{}, setup.Itself, nil, specChanged[client.Object]()))
 	for _, kind := range []client.Object{&v1alpha1.TrustTier{}, &v1alpha1.SovereigntyPolicy{}, &v1alpha1.AgentRevocation{}} {
 		controller.WatchesRawSource(setup.Watch(own, kind, r.agentsWithPools, nil, specChanged[client.Object]()))

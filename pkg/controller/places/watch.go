@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,10 +23,6 @@ import (
 // workers is how many runtimes are reconciled at once.
 const workers = 8
 
-// takenDelay is how long a reconcile is put off after an acquire has bound a free Sandbox. Nobody waits for it, and it would write the pool's status
-// for each acquire, while the next one is answered.
-const takenDelay = 250 * time.Millisecond
-
 // Add adds the controller to the manager.
 func Add(ctx context.Context, to setup.Clusters) error {
 	if err := setup.Fill(ctx, to.Host.Cache, &omniav1alpha1.ToolRegistry{}, &omniav1alpha1.Workspace{}, &corev1.PersistentVolumeClaim{}); err != nil {
@@ -36,9 +31,9 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	r := &Reconciler{Clusters: to}
 	err := builder.ControllerManagedBy(to.Manager).Named("places").WithOptions(to.Options(workers)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, waitingFirst, competes(), predicate.Not(boundFromStart()))).
-		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, nil, affectsPlaces(), predicate.Not(taken()))).
-		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, takenDelay, boundFromStart())).
-		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, takenDelay, taken())).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, nil, affectsPlaces(), predicate.Not(setup.Taken()))).
+		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, setup.TakenDelay, boundFromStart())).
+		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, setup.TakenDelay, setup.Taken())).
 		WatchesRawSource(setup.WatchRuntimes(to.Host.Cache, setup.Itself)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxPool{}, runtimeOfPool, nil, predicate.TypedGenerationChangedPredicate[*v1alpha1.SandboxPool]{})).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClass{}, withPools[*v1alpha1.SandboxClass](r), nil, specChanged[*v1alpha1.SandboxClass]())).
@@ -108,15 +103,6 @@ func boundFromStart() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 	only := predicate.NewTypedPredicateFuncs(func(*v1alpha1.SandboxClaim) bool { return false })
 	only.CreateFunc = func(e event.TypedCreateEvent[*v1alpha1.SandboxClaim]) bool {
 		return !e.IsInInitialList && lifecycle.Admitted(e.Object)
-	}
-	return only
-}
-
-// taken passes only free Sandboxes that get a claim.
-func taken() predicate.TypedPredicate[*v1alpha1.Sandbox] {
-	only := predicate.NewTypedPredicateFuncs(func(*v1alpha1.Sandbox) bool { return false })
-	only.UpdateFunc = func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
-		return lifecycle.IsFree(e.ObjectOld) && e.ObjectNew.Spec.ClaimRef != nil
 	}
 	return only
 }

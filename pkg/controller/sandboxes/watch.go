@@ -59,7 +59,8 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, enf
 	}
 	host, own := to.Host.Cache, to.Own.Cache
 	err := builder.ControllerManagedBy(to.Manager).Named("sandbox").WithOptions(to.Options(workers)).
-		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, setup.Itself, notReadyFirst, notOwnStatus())).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, setup.Itself, notReadyFirst, notOwnStatus(), predicate.Not(setup.Taken()))).
+		WatchesRawSource(setup.WatchBatched(own, &v1alpha1.Sandbox{}, setup.Itself, setup.TakenDelay, setup.Taken())).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.SandboxClaim{}, sandboxOfClaim, nil, claimEnds())).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentSession{}, sandboxOfSession, nil, sessionGoes())).
 		WatchesRawSource(setup.Watch(host, &corev1.Pod{}, sandboxOf, podPriority, r.rememberLastState(), podStateChanged())).

@@ -19,6 +19,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // Priorities of a request in a controller's queue. A Sandbox that is nearly ready goes first: otherwise, when many Sandboxes are created at
@@ -49,6 +51,19 @@ func WatchBatched[T client.Object](in cache.Cache, object T, requests func(conte
 		CreateFunc: func(ctx context.Context, e event.TypedCreateEvent[T], q queue) { add(ctx, q, e.Object) },
 		UpdateFunc: func(ctx context.Context, e event.TypedUpdateEvent[T], q queue) { add(ctx, q, e.ObjectNew) },
 	}, passes)
+}
+
+// TakenDelay is how long a reconcile is put off after a free Sandbox was bound. Nobody waits for it, and it would write a status while the caller is
+// still being answered.
+const TakenDelay = 250 * time.Millisecond
+
+// Taken passes only free Sandboxes that get a claim or a session.
+func Taken() predicate.TypedPredicate[*v1alpha1.Sandbox] {
+	only := predicate.NewTypedPredicateFuncs(func(*v1alpha1.Sandbox) bool { return false })
+	only.UpdateFunc = func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
+		return lifecycle.IsFree(e.ObjectOld) && e.ObjectNew.Spec.ClaimRef != nil
+	}
+	return only
 }
 
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
