@@ -106,6 +106,28 @@ func TestRevocationOf(t *testing.T) {
 	}
 }
 
+func TestReceive_AdmitsOnlyWhereNothingCouldHoldItUp(t *testing.T) {
+	block := []v1alpha1.AgentRevocation{*sessiontest.Revocation(v1alpha1.RevocationBlock, began)}
+	for name, tt := range map[string]struct {
+		by          Governance
+		suspend     bool
+		revocations []v1alpha1.AgentRevocation
+		want        string
+	}{
+		"no limit":  {by: sessiontest.Governance(), want: "Provisioning Creating"},
+		"a limit":   {by: sessiontest.Governance(func(g *Governance) { g.Agent.Spec.MaxConcurrentSessions = ptr.To[int32](9) }), want: "Pending Accepted"},
+		"suspended": {by: sessiontest.Governance(), suspend: true, want: "Pending Accepted"},
+		"blocked":   {by: sessiontest.Governance(), revocations: block, want: "Pending Accepted"},
+		"no Agent":  {by: sessiontest.Governance(noAgent), want: "Pending WaitingForAgent"},
+	} {
+		s := sessiontest.New("a")
+		s.Spec.Suspend = tt.suspend
+		Receive(s, tt.by, Facts{Revocations: tt.revocations, Now: began})
+		assert.Equal(t, tt.want, fmt.Sprint(s.Status.Phase, " ", Reason(s)), name)
+		assert.Equal(t, name != "no limit", Waits(s), name)
+	}
+}
+
 func TestAdmit(t *testing.T) {
 	asleep, _ := sessiontest.Started("asleep")
 	ended, _ := sessiontest.Started("ended")

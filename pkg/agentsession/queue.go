@@ -12,6 +12,15 @@ import (
 // Waits says whether a session is neither admitted nor ended.
 func Waits(s *v1alpha1.AgentSession) bool { return s.Status.StartedAt == nil && !s.Ended() }
 
+// Receive sets the status of a new session. It admits the session if its Agent has no limit, because then there is no queue to join.
+func Receive(s *v1alpha1.AgentSession, by Governance, f Facts) {
+	v := Govern(s, by, f)
+	if v.Reason == v1alpha1.ReasonAccepted && by.Agent.Spec.MaxConcurrentSessions == nil && !s.Spec.Suspend && !RevocationOf(s, f.Revocations).Exists() {
+		v = creating()
+	}
+	SetStatus(s, v, f)
+}
+
 // Change is a session as it was read, and a copy with its new status.
 type Change struct{ Before, After *v1alpha1.AgentSession }
 

@@ -109,7 +109,8 @@ func (s *Server) sessionResources(c *Config, completed genericapiserver.Complete
 		return nil, err
 	}
 	sessions, err := agentsessions.NewREST(agentsessions.Config{
-		Scheme: Scheme, RESTOptions: sharing.Options(completed.RESTOptionsGetter), Governance: s.governance, Authorizer: rights, Clock: c.Clock, DefaultTTL: c.Sessions.DefaultTTL,
+		Scheme: Scheme, RESTOptions: sharing.Options(completed.RESTOptionsGetter), Etcd: c.Etcd,
+		Governance: s.governance, Authorizer: rights, Clock: c.Clock, DefaultTTL: c.Sessions.DefaultTTL,
 	})
 	if err != nil {
 		return nil, err

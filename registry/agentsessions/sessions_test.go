@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,6 +34,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 var server *etcd.Server
@@ -62,7 +64,10 @@ func newWorld(t *testing.T) *world {
 	})
 	g, err := governance.NewStorage(store.Scheme, store, rights)
 	require.NoError(t, err)
-	w.REST, err = NewREST(Config{Scheme: store.Scheme, RESTOptions: store, Governance: g, Authorizer: rights, Clock: w.clock, DefaultTTL: time.Hour})
+	client, err := txn.Connect(t.Context(), store.Config)
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, client.Close()) })
+	w.REST, err = NewREST(Config{Scheme: store.Scheme, RESTOptions: store, Etcd: client, Governance: g, Authorizer: rights, Clock: w.clock, DefaultTTL: time.Hour})
 	require.NoError(t, err)
 	w.stores = map[string]*genericregistry.Store{"AgentSession": w.Store, "Agent": g.Agents, "TrustTier": g.Tiers, "SovereigntyPolicy": g.Policies, "AgentRevocation": g.Revocations}
 	for _, one := range w.stores {
@@ -101,6 +106,15 @@ func (w *world) start(name, spec string) error {
 	return w.put("AgentSession", name, "agentRef: {name: coder}, "+spec)
 }
 
+// create creates a session with the scope a in the way of a POST. admit runs between its verdict and its write.
+func (w *world) create(name string, admit rest.ValidateObjectFunc) *sandbox.AgentSession {
+	w.Helper()
+	s := &sandbox.AgentSession{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: sandbox.AgentSessionSpec{AgentRef: sandbox.AgentReference{Name: "coder"}, Scopes: []string{"a"}}}
+	created, err := w.Create(w.request("agents", ""), s, admit, &metav1.CreateOptions{})
+	require.NoError(w, err)
+	return created.(*sandbox.AgentSession)
+}
+
 func (w *world) session(name string) *sandbox.AgentSession {
 	w.Helper()
 	s, err := w.Get(w.request("agents", ""), name, &metav1.GetOptions{})
@@ -115,11 +129,40 @@ func TestCreate_JudgesAndWarns(t *testing.T) {
 	assert.Regexp(t, "^TTLClamped: .*\nScopeEscalation: .*\nSovereigntyViolation: .*$", strings.Join(w.warnings, "\n"))
 	assert.Equal(t, &sandbox.Principal{User: "bob", Groups: []string{"dev"}, VerifiedBy: "requester"}, w.session("a").Status.Principal)
 	assert.Equal(t, []string{v1alpha1.FinalizerSession}, w.session("a").Finalizers)
-	for name, want := range map[string][]any{"a": {"coder", "bob", "Pending", "-", "-"}, "c": {"coder", "bob", "Failed", "Failed", "-"}} {
+	for name, want := range map[string][]any{"a": {"coder", "bob", "Provisioning", "-", "-"}, "c": {"coder", "bob", "Failed", "Failed", "-"}} {
 		table, err := w.ConvertToTable(t.Context(), w.session(name), nil)
 		require.NoError(t, err)
 		assert.Equal(t, want, table.Rows[0].Cells[1:6])
 	}
+}
+
+func TestCreate_WhatGovernsChangesBeforeTheWrite_TheVerdictGoesByTheChange(t *testing.T) {
+	for name, tt := range map[string]struct{ kind, object, spec, want string }{
+		"agent":   {"Agent", "coder", agent + ", scopes: [a], maxConcurrentSessions: 1", v1alpha1.ReasonAccepted},
+		"tier":    {"TrustTier", "standard", "scopes: []", v1alpha1.ReasonScopeEscalation},
+		"policy":  {"SovereigntyPolicy", "default", "images: []", v1alpha1.ReasonSovereigntyViolation},
+		"another": {"TrustTier", "another", "scopes: []", v1alpha1.ReasonCreating},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			require.NoError(t, w.put("Agent", "coder", agent+", scopes: [a]"))
+			require.Eventually(t, func() bool {
+				by, _, err := w.config.Governance.Read(w.request("agents", ""), "coder", txn.FromCache)
+				return err == nil && by.Tier != nil && len(by.Agent.Spec.Scopes) > 0
+			}, time.Minute, time.Millisecond)
+			change := sync.OnceValue(func() error { return w.put(tt.kind, tt.object, tt.spec) })
+			created := w.create("a", func(context.Context, runtime.Object) error { return change() })
+			assert.Equal(t, tt.want, v1alpha1.ReadyCondition(created.Status.Conditions).Reason)
+			assert.Equal(t, created.Status.Outcome != nil, len(w.warnings) == 1, w.warnings)
+		})
+	}
+}
+
+func TestCreate_ARefusalIsStored_AndWarnedOfOnce(t *testing.T) {
+	w := newWorld(t)
+	w.create("a", rest.ValidateAllObjectFunc)
+	assert.EqualValues(t, v1alpha1.SessionFailed, w.session("a").Status.Phase)
+	assert.Equal(t, []string{"ScopeEscalation: Agent coder has no scope a: drop it, or add it there"}, w.warnings)
 }
 
 func TestCreate_NeedsARightForWhatItNames(t *testing.T) {

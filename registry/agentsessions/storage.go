@@ -3,6 +3,7 @@ package agentsessions
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -25,8 +26,10 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 var resource = sandbox.Resource("agentsessions")
@@ -35,6 +38,7 @@ var resource = sandbox.Resource("agentsessions")
 type Config struct {
 	Scheme      *runtime.Scheme
 	RESTOptions generic.RESTOptionsGetter
+	Etcd        *txn.Client
 	Governance  *governance.Storage
 	Authorizer  authorizer.Authorizer
 	Clock       clock.PassiveClock
@@ -48,6 +52,7 @@ type REST struct {
 	Activity, Result *ActionREST
 
 	config Config
+	joined *genericregistry.Store // for creates under conditions (registry/txn)
 	space  space
 }
 
@@ -80,15 +85,50 @@ func NewREST(c Config) (*REST, error) {
 	r.space = space{sessions: r.Store, clock: c.Clock, maxCount: maxSessions, maxBytes: maxBytes, tallies: lru.New(talliedNamespaces)}
 	statusStore := *r.Store
 	statusStore.UpdateStrategy, statusStore.ResetFieldsStrategy, statusStore.BeginUpdate = statusStrategy{rules}, statusStrategy{rules}, beginStatusUpdate
-	r.Status = &status.REST{Store: &statusStore}
+	r.Status = &status.REST{Store: &statusStore, Untracked: sandboxes.IsByServer}
 	r.Activity, r.Result = &ActionREST{&sandbox.AgentSessionActivity{}, &statusStore, c.Clock}, &ActionREST{&sandbox.AgentSessionResult{}, &statusStore, c.Clock}
-	return r, nil
+	var err error
+	r.joined, err = txn.Over(r.Store, c.RESTOptions, c.Etcd)
+	return r, err
 }
 
-// beginCreate gives a new session its principal and its verdict, also in a server-side apply. A refused one is stored as Failed, so that the attempt is on
-// record.
+// errWarned says that a verdict by the caches has something to warn of.
+var errWarned = errors.New("the verdict has a warning")
+
+// Create judges a session by this replica's caches, and stores it on the condition that etcd has the same. If it has not, the session is judged again by
+// what etcd has. So is one with a warning, because that could not be taken back.
+func (r *REST) Create(ctx context.Context, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
+	var unchanged []txn.Condition
+	byCaches := *r.joined
+	byCaches.BeginCreate = func(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (_ genericregistry.FinishFunc, err error) {
+		s := obj.(*sandbox.AgentSession)
+		if unchanged, err = r.judge(ctx, s, txn.FromCache); err != nil {
+			return nil, err
+		} else if len(warningsOf(s)) > 0 {
+			return nil, errWarned
+		}
+		return func(context.Context, bool) {}, r.space.take(ctx, s)
+	}
+	created, err := byCaches.Create(txn.With(ctx, txn.Join{Only: func(string) []txn.Condition { return unchanged }}), obj.DeepCopyObject(), admit, options)
+	if errors.Is(err, errWarned) || errors.Is(err, txn.ErrCondition) {
+		return r.Store.Create(ctx, obj, admit, options)
+	}
+	return created, err
+}
+
+// beginCreate judges a session by what etcd has, also in a server-side apply.
 func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
-	hub, now := obj.(*sandbox.AgentSession), r.config.Clock.Now()
+	s := obj.(*sandbox.AgentSession)
+	if _, err := r.judge(ctx, s, txn.FromStore); err != nil {
+		return nil, err
+	}
+	return func(context.Context, bool) {}, r.space.take(ctx, s)
+}
+
+// judge gives a new session its principal and its verdict. A refused one is stored as Failed, so that the attempt is on record. The conditions are true
+// while its Agent, tier and policy are as they were read.
+func (r *REST) judge(ctx context.Context, hub *sandbox.AgentSession, version string) ([]txn.Condition, error) {
+	now := r.config.Clock.Now()
 	hub.Generation, hub.Status = 1, sandbox.AgentSessionStatus{QueuedAt: agentsession.Stamp(now)}
 	hub.Namespace, hub.DeletionTimestamp = cmp.Or(hub.Namespace, request.NamespaceValue(ctx)), nil
 	if errs := validation.ValidateAgentSession(hub); len(errs) > 0 { // before any of its names is looked up
@@ -98,18 +138,17 @@ func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.Cr
 	if err := r.bindPrincipal(ctx, s); err != nil {
 		return nil, err
 	}
-	by, err := r.config.Governance.Read(ctx, s.AgentName())
+	by, unchanged, err := r.config.Governance.Read(ctx, s.AgentName(), version)
 	revocations, listErr := r.config.Governance.KnownRevocations(ctx)
 	if err := cmp.Or(err, listErr); err != nil {
 		return nil, err
 	}
 	by.DefaultTTL = r.config.DefaultTTL
-	facts := agentsession.Facts{Revocations: revocations, Now: now}
-	agentsession.SetStatus(s, agentsession.Govern(s, by, facts), facts)
+	agentsession.Receive(s, by, agentsession.Facts{Revocations: revocations, Now: now})
 	if err := v1alpha1.Convert_v1alpha1_AgentSession_To_sandbox_AgentSession(s, hub, nil); err != nil {
 		return nil, fmt.Errorf("converting an AgentSession: %w", err)
 	}
-	return func(context.Context, bool) {}, r.space.take(ctx, hub)
+	return unchanged, nil
 }
 
 // bindPrincipal checks what the caller may name, and says for whom the session runs. With an assertion, the controller says that once it has read the Secret.

@@ -1,5 +1,5 @@
-// Package agentsessions is the registry of AgentSessions. It has each judged in its create, and records activity and results. It refuses to admit a
-// session or to end one that runs: controller/agentsessions does.
+// Package agentsessions is the registry of AgentSessions. It has each judged in its create, and records activity and results. It refuses to give a
+// session its turn in a queue, or to end one that runs: controller/agentsessions does.
 package agentsessions
 
 import (
@@ -48,7 +48,7 @@ func (strategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
 	return status.ResetFields("status")
 }
 
-// PrepareForCreate sets the finalizer. The status is that of beginCreate, which can fail as this cannot.
+// PrepareForCreate sets the finalizer. The status is that of judge, which can fail as this cannot.
 func (strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
 	if s := obj.(*sandbox.AgentSession); !slices.Contains(s.Finalizers, v1alpha1.FinalizerSession) {
 		s.Finalizers = append(s.Finalizers, v1alpha1.FinalizerSession)
@@ -60,11 +60,14 @@ func (strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList 
 }
 
 // WarningsOnCreate has kubectl print why a session was refused, or runs otherwise than was asked.
-func (strategy) WarningsOnCreate(_ context.Context, obj runtime.Object) (warnings []string) {
-	s := obj.(*sandbox.AgentSession)
+func (strategy) WarningsOnCreate(_ context.Context, obj runtime.Object) []string {
+	return warningsOf(obj.(*sandbox.AgentSession))
+}
+
+func warningsOf(s *sandbox.AgentSession) (warnings []string) {
 	ready := v1alpha1.ReadyCondition(s.Status.Conditions)
 	for _, c := range s.Status.Conditions {
-		if c == ready && c.Reason != v1alpha1.ReasonAccepted || c != ready && s.Status.Outcome == nil {
+		if c == ready && c.Reason != v1alpha1.ReasonAccepted && c.Reason != v1alpha1.ReasonCreating || c != ready && s.Status.Outcome == nil {
 			warnings = append(warnings, c.Reason+": "+strings.Join(strings.Fields(c.Message), " ")) // a warning with a line break would be dropped
 		}
 	}
@@ -115,11 +118,10 @@ func (statusStrategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
 	return status.ResetFields("metadata", "spec")
 }
 
-// PrepareForUpdate records no managed fields, because the status has only one writer.
 func (statusStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	s, before := obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession)
 	metav1.ResetObjectMetaForStatus(&s.ObjectMeta, &before.ObjectMeta)
-	s.Spec, s.ManagedFields = before.Spec, before.ManagedFields
+	s.Spec = before.Spec
 }
 
 func (statusStrategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {

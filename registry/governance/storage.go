@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // maxAgents is how many Agents a namespace may have. Kubernetes enforces no quota on an aggregated group.
@@ -31,6 +31,8 @@ type Storage struct {
 
 	scheme     *runtime.Scheme
 	authorizer authorizer.Authorizer
+
+	agents, tiers, policies *txn.Reader
 }
 
 // NewStorage builds the storage. rights says who may use a TrustTier.
@@ -44,7 +46,10 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, rights
 		return nil, err
 	}
 	s.Agents.BeginCreate, s.Agents.BeginUpdate = s.beginCreateAgent, s.beginUpdateAgent
-	return s, nil
+	s.agents, errs[0] = txn.NewReader(s.Agents, getter)
+	s.tiers, errs[1] = txn.NewReader(s.Tiers, getter)
+	s.policies, errs[2] = txn.NewReader(s.Policies, getter)
+	return s, errors.Join(errs...)
 }
 
 func (s *Storage) beginCreateAgent(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
@@ -75,32 +80,33 @@ func (s *Storage) requireUse(ctx context.Context, agent *sandbox.Agent) error {
 		fmt.Sprintf("you may not use TrustTier %s: ask for use on %s/%s in namespace %s", tier, resource, tier, request.NamespaceValue(ctx)))
 }
 
-// Read reads from etcd what governs the sessions of an Agent, in the namespace of ctx.
-func (s *Storage) Read(ctx context.Context, agent string) (out agentsession.Governance, err error) {
-	var group errgroup.Group
-	clusterWide := request.WithNamespace(ctx, metav1.NamespaceNone)
-	group.Go(func() (err error) {
-		out.Policy, err = find[v1alpha1.SovereigntyPolicy](clusterWide, s.scheme, s.Policies, v1alpha1.SovereigntyPolicyName)
-		return err
-	})
-	if out.Agent, err = find[v1alpha1.Agent](ctx, s.scheme, s.Agents, agent); out.Agent != nil {
-		out.Tier, err = find[v1alpha1.TrustTier](clusterWide, s.scheme, s.Tiers, out.Agent.Spec.TrustTierRef.Name)
+// Read reads what governs the sessions of an Agent in the namespace of ctx, as txn.Reader does.
+func (s *Storage) Read(ctx context.Context, agent, version string) (out agentsession.Governance, _ []txn.Condition, _ error) {
+	in, clusterWide := &reading{scheme: s.scheme, version: version}, request.WithNamespace(ctx, metav1.NamespaceNone)
+	if out.Agent = find[v1alpha1.Agent](ctx, in, s.agents, agent); out.Agent != nil {
+		out.Tier = find[v1alpha1.TrustTier](clusterWide, in, s.tiers, out.Agent.Spec.TrustTierRef.Name)
+		out.Policy = find[v1alpha1.SovereigntyPolicy](clusterWide, in, s.policies, v1alpha1.SovereigntyPolicyName)
 	}
-	err = cmp.Or(err, group.Wait())
-	return out, err
+	return out, in.unchanged, in.err
+}
+
+// reading gathers the conditions of several reads, and their first error.
+type reading struct {
+	scheme    *runtime.Scheme
+	version   string
+	unchanged []txn.Condition
+	err       error
 }
 
 // find gives nil if there is no such object.
-func find[T any](ctx context.Context, scheme *runtime.Scheme, store *genericregistry.Store, name string) (*T, error) {
-	switch found, err := store.Get(ctx, name, &metav1.GetOptions{}); {
-	case apierrors.IsNotFound(err):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	default:
-		out := new(T)
-		return out, scheme.Convert(found, out, nil)
+func find[T any](ctx context.Context, in *reading, from *txn.Reader, name string) (out *T) {
+	found, unchanged, err := from.Read(ctx, name, in.version)
+	if found != nil {
+		out = new(T)
+		err = in.scheme.Convert(found, out, nil)
 	}
+	in.unchanged, in.err = append(in.unchanged, unchanged...), cmp.Or(in.err, err)
+	return out
 }
 
 // KnownRevocations lists the revocations in this replica's watch cache, which etcd tells within milliseconds. They must not be changed.

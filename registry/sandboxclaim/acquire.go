@@ -47,7 +47,7 @@ type AcquireREST struct {
 	workspaces  Workspaces
 }
 
-// ClassFinder reads the class that a claim of this namespace refers to, fromCache or fromStore; nil if there is none. The conditions are true while
+// ClassFinder reads the class that a claim of this namespace refers to, txn.FromCache or txn.FromStore; nil if there is none. The conditions are true while
 // the class is as it was read.
 type ClassFinder func(ctx context.Context, namespace string, ref v1alpha1.ClassReference, version string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error)
 

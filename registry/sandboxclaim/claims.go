@@ -65,12 +65,6 @@ func (c *claims) get(ctx context.Context, name string) (*sandbox.SandboxClaim, e
 	return obj.(*sandbox.SandboxClaim), nil
 }
 
-// The resourceVersion of a read.
-const (
-	fromCache = "0" // as this replica's watch cache has it
-	fromStore = ""  // as etcd has it now
-)
-
 // bySession lists a runtime's claims of a session.
 func (c *claims) bySession(ctx context.Context, runtimeName, session, version string) (*sandbox.SandboxClaimList, error) {
 	selector := fields.AndSelectors(

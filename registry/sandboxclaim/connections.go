@@ -89,7 +89,7 @@ func (a *acquisition) addSubjects(ctx context.Context, bindings []v1alpha1.Conne
 
 // SessionOf gives the session of a claim, as far as this replica's cache knows it.
 func (s *Storage) SessionOf(ctx context.Context, namespace, name string) string {
-	claim, err := s.Claims.Get(request.WithNamespace(ctx, namespace), name, &metav1.GetOptions{ResourceVersion: fromCache})
+	claim, err := s.Claims.Get(request.WithNamespace(ctx, namespace), name, &metav1.GetOptions{ResourceVersion: txn.FromCache})
 	if err != nil {
 		return ""
 	}

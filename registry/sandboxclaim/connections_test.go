@@ -24,7 +24,7 @@ func connection(_ context.Context, name, version string) (*v1alpha1.Connection, 
 	c := &v1alpha1.Connection{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	c.Spec.Hosts, c.Spec.Env = []string{"a.example.com"}, []v1alpha1.EnvVar{{Name: name}}
 	switch {
-	case name == "missing" && version == fromCache:
+	case name == "missing" && version == txn.FromCache:
 		return c, []txn.Condition{clientv3.Compare(clientv3.ModRevision("a Connection that was deleted"), "=", 1)}, nil
 	case name == "missing":
 		return nil, nil, nil

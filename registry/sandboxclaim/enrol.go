@@ -95,7 +95,7 @@ func (e *enrolment) authorize(ctx context.Context) error {
 		return err
 	}
 	var read evidence
-	c, refused := connections.ToSignIn(e.spec.Connection, remembering(ctx, &read, e.connections, fromStore))
+	c, refused := connections.ToSignIn(e.spec.Connection, remembering(ctx, &read, e.connections, txn.FromStore))
 	switch {
 	case read.err != nil:
 		return read.err
@@ -189,7 +189,7 @@ func isOf(claim *sandbox.SandboxClaim, user delegation.SignedIn) bool {
 func (e *enrolment) create(ctx context.Context) (*sandbox.SandboxClaim, error) {
 	fresh := e.newClaim()
 	spec := &versionedClaim(fresh).Spec
-	class, _, err := e.classes(ctx, fresh.Namespace, spec.ClassRef, fromStore)
+	class, _, err := e.classes(ctx, fresh.Namespace, spec.ClassRef, txn.FromStore)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 const image = "example.test/shell:1"
@@ -165,7 +166,7 @@ func TestAcquire_TheFreeSandboxIsTaken_TheNextIsBound(t *testing.T) {
 }
 
 func (w *world) wanted() *v1alpha1.SandboxSpec {
-	class, _, err := w.class(w.t.Context(), namespace, v1alpha1.ClassReference{Name: shell.Name, Kind: v1alpha1.ClusterSandboxClassKind}, fromStore)
+	class, _, err := w.class(w.t.Context(), namespace, v1alpha1.ClassReference{Name: shell.Name, Kind: v1alpha1.ClusterSandboxClassKind}, txn.FromStore)
 	require.NoError(w.t, err)
 	return &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: "my-agent"}, Sandbox: "shell",

@@ -167,7 +167,7 @@ type store struct {
 
 func (s *store) Get(ctx context.Context, key string, opts storage.GetOptions, out runtime.Object) error {
 	defer happens(&s.reads.afterGet)
-	if opts.ResourceVersion == fromStore {
+	if opts.ResourceVersion == txn.FromStore {
 		s.reads.ofEtcd.Add(1)
 	} else if s.reads.lagging.Load() {
 		return storage.NewKeyNotFoundError(key, 0)
@@ -177,7 +177,7 @@ func (s *store) Get(ctx context.Context, key string, opts storage.GetOptions, ou
 
 func (s *store) GetList(ctx context.Context, key string, opts storage.ListOptions, out runtime.Object) error {
 	defer happens(&s.reads.afterList)
-	if opts.ResourceVersion == fromStore {
+	if opts.ResourceVersion == txn.FromStore {
 		s.reads.ofEtcd.Add(1)
 	}
 	return s.Interface.GetList(ctx, key, opts, out)
@@ -234,7 +234,7 @@ func (w *world) ServiceAccount(_ context.Context, r *omniav1alpha1.AgentRuntime)
 // class is a ClassFinder.
 func (w *world) class(_ context.Context, _ string, ref v1alpha1.ClassReference, version string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
 	image, unchanged := w.classes[sandbox.ClassReference{Name: ref.Name, Kind: sandbox.ClassKind(ref.Kind)}], []txn.Condition(nil)
-	if version == fromCache && w.cachedImage != "" {
+	if version == txn.FromCache && w.cachedImage != "" {
 		image, unchanged = w.cachedImage, []txn.Condition{clientv3.Compare(clientv3.ModRevision("a class that has changed"), "=", 1)}
 	}
 	if image == "" {

@@ -84,7 +84,7 @@ func (w *world) isGone(name string) bool {
 // record gives a claim's WorkspaceDirectory; nil if there is none.
 func (w *world) record(name string) *sandbox.WorkspaceDirectory {
 	w.t.Helper()
-	record, _, err := w.Acquire.workspaces.Directories.Read(w.agent(), name, fromStore)
+	record, _, err := w.Acquire.workspaces.Directories.Read(w.agent(), name, txn.FromStore)
 	require.NoError(w.t, err)
 	return record
 }

@@ -27,10 +27,10 @@ import (
 // are counted again. That ends when the session is full.
 func (a *acquisition) createWithinLimits(ctx context.Context, fresh *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
 	search := a.searchFree(fresh)
-	for version := fromCache; ; {
+	for version := txn.FromCache; ; {
 		next, err := a.prepare(ctx, search, fresh, version)
-		if err != nil && version == fromCache {
-			version = fromStore // this replica's cache may still have a claim or a record that is gone
+		if err != nil && version == txn.FromCache {
+			version = txn.FromStore // this replica's cache may still have a claim or a record that is gone
 			continue
 		}
 		if err != nil {
@@ -49,7 +49,7 @@ func (a *acquisition) createWithinLimits(ctx context.Context, fresh *sandbox.San
 		if !errors.Is(err, txn.ErrCondition) {
 			return nil, err
 		}
-		version = fromStore
+		version = txn.FromStore
 	}
 }
 
@@ -169,7 +169,7 @@ func (a *acquisition) limitsNow(ctx context.Context, claim *sandbox.SandboxClaim
 // stillFull counts the claims of a Queued claim's session again, and gives the limit that is reached. If none is, the controller is about to admit
 // the claim, or this replica does not know yet that a limit was lowered.
 func (a *acquisition) stillFull(ctx context.Context, claim *sandbox.SandboxClaim) (lifecycle.Limit, error) {
-	use, _, err := a.countSession(ctx, fromStore)
+	use, _, err := a.countSession(ctx, txn.FromStore)
 	return lifecycle.FullLimit(use, a.limitsNow(ctx, claim)), err
 }
 

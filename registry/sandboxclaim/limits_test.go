@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // sessionLimits are the limits for which a claim may be Queued, but for which an acquire does not wait.
@@ -165,7 +166,7 @@ func TestAcquireOnTwoReplicas_ASessionNeverHoldsMoreThanItsLimits(t *testing.T) 
 					})
 				}
 				all.Wait()
-				claims, err := w.writes.bySession(w.agent(), "my-agent", session, fromStore)
+				claims, err := w.writes.bySession(w.agent(), "my-agent", session, txn.FromStore)
 				require.NoError(t, err)
 				require.Equal(t, limit, len(claims.Items), "claims of session %s", session)
 			}

@@ -23,6 +23,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // ReleaseREST serves sandboxclaims/{name}/release, which says that a conversation has ended, or that it goes on after all.
@@ -91,7 +92,7 @@ func (r *ReleaseREST) find(ctx context.Context, name string, body *sandbox.Sandb
 		if err != nil {
 			return nil, nil, err
 		}
-		claims, err := r.claims.bySession(ctx, body.Spec.AgentRuntime, body.Spec.SessionID, fromStore)
+		claims, err := r.claims.bySession(ctx, body.Spec.AgentRuntime, body.Spec.SessionID, txn.FromStore)
 		if err != nil {
 			return nil, nil, err
 		}

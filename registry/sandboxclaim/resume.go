@@ -7,6 +7,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // resume cancels the release of the session's other claims, if the call asks for that and the conversation's end was reported. own is released, or
@@ -36,7 +37,7 @@ func inUse(claim *sandbox.SandboxClaim) bool {
 
 // otherClaims reads the session's other claims. The cache says which there are, so that a new session costs no read of etcd.
 func (a *acquisition) otherClaims(ctx context.Context) ([]*sandbox.SandboxClaim, error) {
-	cached, err := a.claims.bySession(ctx, a.key.runtime, a.key.session, fromCache)
+	cached, err := a.claims.bySession(ctx, a.key.runtime, a.key.session, txn.FromCache)
 	if err != nil {
 		return nil, err
 	}

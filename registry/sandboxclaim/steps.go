@@ -218,7 +218,7 @@ func (a *acquisition) read(ctx context.Context) (*sandbox.SandboxClaim, error) {
 		return watched, nil
 	}
 	if first && !a.mustExist && !a.dryRun {
-		if _, err := a.claims.store.Get(asClaims(ctx), a.name, &metav1.GetOptions{ResourceVersion: fromCache}); apierrors.IsNotFound(err) {
+		if _, err := a.claims.store.Get(asClaims(ctx), a.name, &metav1.GetOptions{ResourceVersion: txn.FromCache}); apierrors.IsNotFound(err) {
 			return nil, err
 		}
 	}
@@ -269,7 +269,7 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 	switch reason := v1alpha1.ReadyCondition(claim.Status.Conditions).Reason; {
 	case reason == v1alpha1.ReasonClassNotFound:
 		var class *v1alpha1.SandboxClassSpec
-		class, _, err = a.classes(ctx, claim.Namespace, lifecycle.ClassOf(a.sandbox), fromStore)
+		class, _, err = a.classes(ctx, claim.Namespace, lifecycle.ClassOf(a.sandbox), txn.FromStore)
 		facts.ClassExists = class != nil
 	case heldBySession(claim):
 		facts.Full, err = a.stillFull(ctx, claim)

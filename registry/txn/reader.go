@@ -13,6 +13,12 @@ import (
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 )
 
+// The resourceVersion of a read.
+const (
+	FromCache = "0" // as this replica's watch cache has it
+	FromStore = ""  // as etcd has it now
+)
+
 // Reader reads the objects of a registry for a transaction that depends on them, and does not write them.
 type Reader struct {
 	store  *genericregistry.Store

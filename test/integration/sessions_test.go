@@ -127,7 +127,7 @@ func TestSession_AppliedTogetherInAnyOrder_Runs(t *testing.T) {
 	c, namespace := shared.cluster, shared.cluster.Namespace(t)
 	for order, first := range map[string]string{
 		"sat": v1alpha1.ReasonWaitingForAgent, "sta": v1alpha1.ReasonWaitingForAgent, "tsa": v1alpha1.ReasonWaitingForAgent,
-		"ast": v1alpha1.ReasonWaitingForTier, "ats": v1alpha1.ReasonAccepted, "tas": v1alpha1.ReasonAccepted,
+		"ast": v1alpha1.ReasonWaitingForTier, "ats": v1alpha1.ReasonCreating, "tas": v1alpha1.ReasonCreating,
 	} {
 		session, tier := framework.MakeSession(order, namespace, order), framework.MakeTier(namespace+order, framework.FakeTier)
 		for _, kind := range order {

@@ -119,7 +119,8 @@ func (f withAgents) remove(ctx context.Context, key string, objects ...framework
 func (f withAgents) verdict(ctx context.Context) (report.Section, error) {
 	const ours, floor = "dry-run create of an AgentSession", "dry-run create of a SandboxClass"
 	section := report.Section{ID: "session-verdict", Title: "What the verdict adds to a create",
-		About: "Dry runs, so that no write and no controller is measured. A SandboxClass is only validated. The difference includes the session's larger answer."}
+		About: "Dry runs, so that no write and no controller is measured. A SandboxClass is only validated. The difference includes the session's larger answer. " +
+			"It leaves out the three comparisons that the verdict adds to the write's transaction."}
 	api, dry := f.agent.SandboxV1alpha1(), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}
 	session, class := framework.MakeSession("dry", f.namespace, onFake), framework.MakeClass("dry").OnFakeNodes().In(f.namespace)
 	times, err := measure.InTurns(ctx, warmWarmUp, f.turns(verdictTurns),
