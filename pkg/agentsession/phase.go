@@ -6,6 +6,7 @@ import (
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -87,6 +88,14 @@ func follow(s *v1alpha1.AgentSession, f Facts) Verdict {
 		return resuming(waits.Message)
 	}
 	return verdict(status.Phase, waits.Reason, "%s", waits.Message)
+}
+
+// SetBootstrap records the pod that has fetched a session. If the session has waited for nothing else, it is Running from the same write on.
+func SetBootstrap(s *v1alpha1.AgentSession, pod string, uid types.UID, f Facts) {
+	s.Status.Bootstrap = &v1alpha1.SessionBootstrap{Pod: pod, PodUID: uid, BootstrappedAt: *Stamp(f.Now)}
+	if v, step := Next(s, f); s.Status.Phase == v1alpha1.SessionProvisioning && v.Phase == v1alpha1.SessionRunning && step == StepNone {
+		SetStatus(s, v, f)
+	}
 }
 
 // Stops says whether the status asks that the session's pod goes.

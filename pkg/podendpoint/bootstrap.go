@@ -44,17 +44,17 @@ func (e *Endpoint) bootstrap(r *http.Request, pod caller) (any, error) {
 
 // deliver records the pod by compare and swap before it gives it anything.
 func (e *Endpoint) deliver(ctx context.Context, pod caller, renew bool) (*agentapi.Bootstrap, error) {
-	before, err := e.deliverable(ctx, pod)
+	before, facts, err := e.deliverable(ctx, pod)
 	if err != nil {
 		return nil, err
 	}
 	s, out := before.DeepCopy(), &agentapi.Bootstrap{Session: agentsession.Describe(before)}
 	first := s.Status.Bootstrap == nil || s.Status.Bootstrap.PodUID != pod.uid
 	failure := e.fill(ctx, out, s, first, renew)
-	if now := e.Clock.Now(); failure != nil {
-		agentsession.SetNoToken(s, v1alpha1.ReasonTokenPending, failure.Error(), now)
-	} else if agentsession.SetTokenReady(s, now); first {
-		s.Status.Bootstrap = &v1alpha1.SessionBootstrap{Pod: pod.name, PodUID: pod.uid, BootstrappedAt: *agentsession.Stamp(now)}
+	if facts.Now = e.Clock.Now(); failure != nil {
+		agentsession.SetNoToken(s, v1alpha1.ReasonTokenPending, failure.Error(), facts.Now)
+	} else if agentsession.SetTokenReady(s, facts.Now); first {
+		agentsession.SetBootstrap(s, pod.name, pod.uid, facts)
 	}
 	if !equality.Semantic.DeepEqual(&before.Status, &s.Status) {
 		_, err = e.Own.SandboxV1alpha1().AgentSessions(s.Namespace).UpdateStatus(ctx, s, metav1.UpdateOptions{})
@@ -62,24 +62,24 @@ func (e *Endpoint) deliver(ctx context.Context, pod caller, renew bool) (*agenta
 	return out, cmp.Or(failure, err)
 }
 
-// deliverable reads the pod's session, if the pod may have it now.
-func (e *Endpoint) deliverable(ctx context.Context, pod caller) (*v1alpha1.AgentSession, error) {
-	s, err := e.sessionOf(ctx, pod)
+// deliverable reads the pod's session and its facts, if the pod may have it now.
+func (e *Endpoint) deliverable(ctx context.Context, pod caller) (_ *v1alpha1.AgentSession, facts agentsession.Facts, _ error) {
+	s, box, err := e.sessionOf(ctx, pod)
 	if err != nil {
-		return nil, err
+		return nil, facts, err
 	}
 	revocations, err := e.Revocations(ctx)
 	switch revocation := agentsession.RevocationOf(s, revocations); {
 	case err != nil:
-		return nil, err
+		return nil, facts, err
 	case !agentsession.InClaimMode(s):
-		return nil, refusal{http.StatusConflict, "already_bootstrapped: in direct mode, the session is in " + agentapi.SessionDir}
+		return nil, facts, refusal{http.StatusConflict, "already_bootstrapped: in direct mode, the session is in " + agentapi.SessionDir}
 	case revocation.Exists():
-		return nil, refusal{http.StatusForbidden, "a revocation blocks the session"}
+		return nil, facts, refusal{http.StatusForbidden, "a revocation blocks the session"}
 	case !agentsession.MayRun(s, e.Clock.Now()), s.Status.Run.Agent.Attested && agentsession.TokenReady(s).Status != metav1.ConditionTrue:
-		return nil, errNoSession // the leader is about to stop the pod, or to give it a release
+		return nil, facts, errNoSession // the leader is about to stop the pod, or to give it a release
 	}
-	return s, nil
+	return s, agentsession.Facts{Sandbox: box, Exit: box.Status.Exit, Revocations: revocations}, nil
 }
 
 // fill adds the input, and a token or the release. The status describes only a token that was due, because the pod may ask five times a second.

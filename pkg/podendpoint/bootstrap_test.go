@@ -41,6 +41,7 @@ func (w *agentWorld) Mint(context.Context, agentapi.Grant) (broker.Minted, error
 func newAgentWorld(t *testing.T, change func(*agentWorld)) (*agentWorld, *Endpoint) {
 	w := &agentWorld{}
 	w.session, w.box = sessiontest.Started("a", sessiontest.ClaimMode)
+	w.box.Status.Phase, w.box.Status.PodName = v1alpha1.SandboxReady, "pod"
 	w.box.Status.PodUID, w.pod = "uid", caller{namespace: w.box.Namespace, name: "pod", uid: "uid", sandbox: w.box.Name}
 	change(w)
 	own := ownfake.NewSimpleClientset(w.session)
@@ -63,6 +64,11 @@ func TestBootstrap(t *testing.T) {
 		"a renewal": {func(w *agentWorld) {
 			w.query, w.session.Status.Bootstrap = "renew=true", &v1alpha1.SessionBootstrap{PodUID: "uid"}
 		}, `200 .*false},"token":"minted"}`},
+		"not ready yet": {func(w *agentWorld) { w.box.Status.Phase = v1alpha1.SandboxPending }, "200"},
+		"resumed": {func(w *agentWorld) {
+			w.session.Status.Phase = v1alpha1.SessionSuspended
+			agentsession.SetCondition(w.session, v1alpha1.ConditionReady, false, v1alpha1.ReasonResuming, "", sessiontest.Began)
+		}, "200"},
 		"free":            {func(w *agentWorld) { w.box.Spec.ClaimRef = nil }, "204"},
 		"half bound":      {func(w *agentWorld) { w.session.Status.SandboxName = "" }, "204"},
 		"a bad wait":      {func(w *agentWorld) { w.query = "wait=long" }, "400"},
@@ -87,6 +93,7 @@ func TestBootstrap(t *testing.T) {
 			stored, err := e.Own.SandboxV1alpha1().AgentSessions(w.box.Namespace).Get(t.Context(), "a", metav1.GetOptions{})
 			require.NoError(t, err)
 			assert.Equal(t, response.Code == http.StatusOK, stored.Status.Bootstrap != nil)
+			assert.Equal(t, name == "its pod", stored.Status.Phase == v1alpha1.SessionRunning, "all else is for the leader to write")
 			assert.Equal(t, w.down != nil, agentsession.TokenReady(stored).Reason == v1alpha1.ReasonTokenPending)
 		})
 	}

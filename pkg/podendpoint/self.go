@@ -54,43 +54,43 @@ func forSandbox(serve func(*http.Request, caller) (any, error)) http.HandlerFunc
 }
 
 // sessionOf follows a pod to its Sandbox, and that to its session, by live reads. Only the pod that the Sandbox has recorded gets there.
-func (e *Endpoint) sessionOf(ctx context.Context, pod caller) (*v1alpha1.AgentSession, error) {
+func (e *Endpoint) sessionOf(ctx context.Context, pod caller) (*v1alpha1.AgentSession, *v1alpha1.Sandbox, error) {
 	if pod.sandbox == "" {
-		return nil, errNoAgent
+		return nil, nil, errNoAgent
 	}
 	box, err := e.Own.SandboxV1alpha1().Sandboxes(pod.namespace).Get(ctx, pod.sandbox, metav1.GetOptions{})
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, nil, err
 	case box.Spec.Agent == nil:
-		return nil, errNoAgent
+		return nil, nil, errNoAgent
 	case box.DeletionTimestamp != nil:
-		return nil, errEnded
+		return nil, nil, errEnded
 	case box.Status.PodUID == "" && box.Status.PodName == pod.name: // a webhook has removed its scheduling gate
-		return nil, errNoSession
+		return nil, nil, errNoSession
 	case box.Status.PodUID != pod.uid:
-		return nil, errOtherPod
+		return nil, nil, errOtherPod
 	case box.Spec.ClaimRef == nil:
-		return nil, errNoSession
+		return nil, nil, errNoSession
 	}
 	s, err := e.Own.SandboxV1alpha1().AgentSessions(pod.namespace).Get(ctx, box.Spec.ClaimRef.Name, metav1.GetOptions{})
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, nil, err
 	case !box.IsFor(s), s.Ended():
-		return nil, errEnded
+		return nil, nil, errEnded
 	case box.Suspends(): // after 410 the agent would exit, which would count as the end of its run
-		return nil, errNoSession
+		return nil, nil, errNoSession
 	case s.Status.SandboxName == "" && agentsession.InClaimMode(s):
-		return nil, errNoSession
+		return nil, nil, errNoSession
 	case s.Status.SandboxName != "" && s.Status.SandboxName != box.Name:
-		return nil, errOtherPod
+		return nil, nil, errOtherPod
 	}
-	return s, nil
+	return s, box, nil
 }
 
 func (e *Endpoint) result(r *http.Request, pod caller) (any, error) {
-	s, err := e.sessionOf(r.Context(), pod)
+	s, _, err := e.sessionOf(r.Context(), pod)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (e *Endpoint) result(r *http.Request, pod caller) (any, error) {
 }
 
 func (e *Endpoint) activity(r *http.Request, pod caller) (any, error) {
-	s, err := e.sessionOf(r.Context(), pod)
+	s, _, err := e.sessionOf(r.Context(), pod)
 	if err != nil {
 		return nil, err
 	}

@@ -138,18 +138,24 @@ func TestSession_AppliedTogetherInAnyOrder_Runs(t *testing.T) {
 	}
 }
 
+// reasonsTold waits until a session has so many Events, and gives their reasons as kubectl orders them.
+func (w *world) reasonsTold(t *testing.T, session string, many int) []string {
+	t.Helper()
+	return framework.Eventually(t, framework.Shortly, "all Events are there", func(ctx context.Context) (reasons []string, err error) {
+		table, err := w.Kubectl(ctx, "--namespace", w.namespace, "events", "--for=agentsession/"+session, "--no-headers")
+		for line := range strings.Lines(table) {
+			reasons = append(reasons, strings.Fields(line)[2])
+		}
+		return reasons, err
+	}, func(reasons []string) bool { return len(reasons) >= many })
+}
+
 func TestSession_Events_TellItsLifeInOrder(t *testing.T) {
 	t.Parallel()
 	w := newSessionWorld(t)
 	w.exit(w.session("s", framework.Running), 0)
 	want := []string{"Accepted", "TokenMinted", "SandboxCreated", "Running", "Completed"}
-	assert.Equal(t, want, framework.Eventually(t, framework.Shortly, "all Events are there", func(ctx context.Context) (reasons []string, err error) {
-		table, err := w.Kubectl(ctx, "--namespace", w.namespace, "events", "--for=agentsession/s", "--no-headers")
-		for line := range strings.Lines(table) {
-			reasons = append(reasons, strings.Fields(line)[2])
-		}
-		return reasons, err
-	}, func(reasons []string) bool { return len(reasons) >= len(want) }))
+	assert.Equal(t, want, w.reasonsTold(t, "s", len(want)))
 	assert.Regexp(t, `NAME +AGENT +USER +PHASE +OUTCOME +READY-IN +AGE\ns +coder +\S+ +Completed +Succeeded +[\d.]+s `, w.kubectl(t, "get", "ags"))
 }
 
@@ -189,6 +195,7 @@ func TestSession_TwoPodsRaceForIt_OnlyItsOwnGetsIt(t *testing.T) {
 	status := w.Session(t, w.namespace, s.Name, framework.Running).Status
 	assert.Equal(t, own.UID, status.Bootstrap.PodUID)
 	assert.Equal(t, status.Bootstrap.BootstrappedAt, *status.ReadyAt)
+	assert.Equal(t, []string{"Accepted", "SandboxCreated", "Running"}, w.reasonsTold(t, s.Name, 3), "the leader tells what the pod endpoint has written")
 	assert.Regexp(t, "^200 ", w.asPod(own).Bootstrap(t.Context(), w.servers.List[0]), "the same pod may ask again")
 	assert.Empty(t, w.kubectl(t, "get", "secrets", "--output=name"))
 }

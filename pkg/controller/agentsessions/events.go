@@ -10,6 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
@@ -56,10 +58,27 @@ func (p *pass) tell(revocation agentsession.Revocation) {
 	if revocation.Exists() && !slices.ContainsFunc(was.Conditions, mentions) && slices.ContainsFunc(is.Conditions, mentions) && is.Outcome == nil {
 		p.event(corev1.EventTypeWarning, v1alpha1.ReasonRevoked, revocation.String())
 	}
-	if was.ReadyAt == nil && is.ReadyAt != nil {
-		p.event(corev1.EventTypeNormal, v1alpha1.ReasonRunning, fmt.Sprintf("the agent ran %s after its admission", is.ReadyIn.Round(time.Millisecond)))
-	}
+	p.tellReady(p.before, p.session)
 	p.tellPhase(was, is)
+}
+
+// tellReady records an Event and the time that it took, if the agent has begun to run.
+func (r *Reconciler) tellReady(before, after *v1alpha1.AgentSession) {
+	if is := &after.Status; before.Status.ReadyAt == nil && is.ReadyAt != nil {
+		readySeconds.WithLabelValues(is.Run.TrustTier, string(is.Run.Mode)).Observe(is.ReadyIn.Seconds())
+		r.Events.Tell(setup.Event{Regarding: setup.Ref(after), Type: corev1.EventTypeNormal, Reason: v1alpha1.ReasonRunning, Action: setup.ActionReconcile,
+			Note: fmt.Sprintf("the agent ran %s after its admission", is.ReadyIn.Round(time.Millisecond))})
+	}
+}
+
+// tellBootstraps passes all events. It tells of the sessions that the pod endpoint has made Running, for which this controller writes nothing.
+func (r *Reconciler) tellBootstraps() predicate.TypedPredicate[*v1alpha1.AgentSession] {
+	return predicate.TypedFuncs[*v1alpha1.AgentSession]{UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.AgentSession]) bool {
+		if !equality.Semantic.DeepEqual(e.ObjectOld.Status.Bootstrap, e.ObjectNew.Status.Bootstrap) {
+			r.tellReady(e.ObjectOld, e.ObjectNew)
+		}
+		return true
+	}}
 }
 
 // tellViolations records each violation that Audit mode lets pass. They differ in a field path, because the recorder would merge them otherwise.

@@ -37,12 +37,9 @@ func init() {
 	usageReports.WithLabelValues(string(v1alpha1.UsageLost))
 }
 
-// observe counts a change that was written.
+// observe counts an end or a usage report that was written.
 func observe(before, after *v1alpha1.AgentSession) {
 	was, is := &before.Status, &after.Status
-	if was.ReadyAt == nil && is.ReadyAt != nil {
-		readySeconds.WithLabelValues(is.Run.TrustTier, string(is.Run.Mode)).Observe(is.ReadyIn.Seconds())
-	}
 	switch {
 	case !after.Ended():
 	case !before.Ended() || was.ObservedGeneration == 0:
