@@ -128,6 +128,9 @@ func (e *enrolment) answer(r *request) reply {
 
 func (e *enrolment) done(r *request) error {
 	const asksForPassword = `() => [...document.querySelectorAll("input[type=password]")].some(field => field.checkVisibility())`
+	if e.tabs.current().Dialog != nil { // the page answers nothing meanwhile
+		return errors.New("the site waits for an answer to its dialog")
+	}
 	if !r.Accept {
 		if asks, _ := evaluate[bool](e.tabs.current().ctx, asksForPassword, nil); asks { // a page that does not answer asks for nothing
 			return errStillAsks

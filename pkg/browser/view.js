@@ -76,6 +76,7 @@ function show(news) {
   const next = JSON.stringify([news.dialog, news.failed && !news.loading && host]);
   if (next === pageNotice) return;
   pageNotice = next;
+  $("done").disabled = Boolean(news.dialog);
   if (news.dialog) {
     const answer = (accept) => () => call("dialog", {accept, text: $("answer").value});
     const cancel = news.dialog.type === "alert" ? [] : [["Cancel", answer(false)]];

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -180,22 +181,29 @@ func (s *signIn) showView(status v1alpha1.SandboxEnrolStatus, listener net.Liste
 			}
 		}
 	}}
+	// The browser is given another path, which leads to the view only once: other users can read its arguments.
+	once, used := "/"+rand.Text(), atomic.Bool{}
 	web := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if call, known := strings.CutPrefix(r.URL.Path, secret); !known || !viewCalls.MatchString(call) {
+		switch call, known := strings.CutPrefix(r.URL.Path, secret); {
+		case known && viewCalls.MatchString(call):
+			proxy.ServeHTTP(w, r)
+		case r.URL.Path != once:
 			http.Error(w, "open the address that kubectl sandbox enrol has printed", http.StatusNotFound)
-			return
+		case used.CompareAndSwap(false, true):
+			http.Redirect(w, r, secret, http.StatusSeeOther)
+		default:
+			http.Error(w, "this link was opened before: if not by you, press Ctrl-C in the terminal, and enrol again with --open=false", http.StatusGone)
 		}
-		proxy.ServeHTTP(w, r)
 	})}
 	ctx, stop := context.WithCancel(context.Background())
 	go func() { _ = graceful.Serve(ctx, web, listener, time.Second) }() // the person sees if it fails
-	address := "http://" + listener.Addr().String() + secret
+	address := "http://" + listener.Addr().String()
 	if !listener.Addr().(*net.TCPAddr).IP.IsLoopback() {
 		fmt.Fprintln(s.ErrOut, "Warning: other machines can reach this address, and what you type is sent there without TLS.")
 	}
-	fmt.Fprintf(s.Out, "Sign in on this page by %s, and press Done. Ctrl-C cancels.\n\n  %s\n\n", status.ExpiresAt.Local().Format("15:04"), address)
+	fmt.Fprintf(s.Out, "Sign in on this page by %s, and press Done. Ctrl-C cancels.\n\n  %s\n\n", status.ExpiresAt.Local().Format("15:04"), address+secret)
 	if s.open {
-		go func() { _ = s.execute(opener(address)) }() // without a desktop, the person has the address
+		go func() { _ = s.execute(opener(address + once)) }() // without a desktop, the person has the address
 	}
 	return stop, nil
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -66,24 +67,36 @@ func TestEnrol_ThePageReachesOnlyItsView(t *testing.T) {
 	defer api.Close()
 	var out strings.Builder
 	s := &signIn{plugin: &plugin{IOStreams: genericiooptions.IOStreams{Out: &out}, config: &rest.Config{Host: api.URL + "/cluster", BearerToken: "own"}}}
+	opened := make(chan string, 1)
+	s.open, s.execute = true, func(cmd *exec.Cmd) error { opened <- cmd.Args[len(cmd.Args)-1]; return nil }
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	stop, err := s.showView(v1alpha1.SandboxEnrolStatus{ViewPath: "/proxy/view/", ExpiresAt: &metav1.MicroTime{}}, listener)
 	require.NoError(t, err)
 	defer stop()
 	page := regexp.MustCompile(`http://\S+`).FindString(out.String())
+	link := <-opened
+	assert.NotContains(t, link, page, "other users can read a command's arguments")
+	assert.Equal(t, "/cluster/proxy/view/ Bearer own", getAsAdmin(t, link))
+	assert.Contains(t, getAsAdmin(t, link), "this link was opened before")
 	const refused = "open the address that kubectl sandbox enrol has printed\n"
 	for url, want := range map[string]string{
 		page: "/cluster/proxy/view/ Bearer own", page + "input?a=b": "/cluster/proxy/view/input Bearer own",
 		page + "../../api": refused, page + "%2e%2e/api": refused, page + "..%2fapi": refused, "http://" + listener.Addr().String() + "/api": refused,
 	} {
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-		require.NoError(t, err)
-		request.Header.Set("Impersonate-User", "admin")
-		answer, err := http.DefaultClient.Do(request)
-		require.NoError(t, err)
-		text, _ := io.ReadAll(answer.Body)
-		require.NoError(t, answer.Body.Close())
-		assert.Equal(t, want, string(text), url)
+		assert.Equal(t, want, getAsAdmin(t, url), url)
 	}
+}
+
+// getAsAdmin gets a page, and tries to pass for somebody else.
+func getAsAdmin(t *testing.T, url string) string {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	require.NoError(t, err)
+	request.Header.Set("Impersonate-User", "admin")
+	answer, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	text, _ := io.ReadAll(answer.Body)
+	require.NoError(t, answer.Body.Close())
+	return string(text)
 }

@@ -88,7 +88,9 @@ func TestView_WindowsDialogsAndOtherHosts_AreShownAndLeft(t *testing.T) {
 	p.Sees("Your address?")
 	p.Types("me")
 	p.Looks("dialog")
+	p.Awaits(`document.getElementById("done").disabled`)
 	p.Types(kb.Enter)
+	p.Awaits(`!document.getElementById("done").disabled`)
 	p.Sees("/login#me")
 
 	_, p = w.open("https://" + doubles.ForumHost + "/long")
