@@ -126,6 +126,7 @@ func firstRan(s *v1alpha1.AgentSession, v Verdict, f Facts) time.Time {
 	case v.Phase == v1alpha1.SessionRunning:
 		return f.Now
 	case f.Sandbox == nil || InClaimMode(s) || v.Phase == v1alpha1.SessionProvisioning && v.Outcome == nil:
+	case s.Status.Run.Agent.Attested && s.Status.Run.Agent.Wrapped && !released(s) && !succeeded(f.Exit): // only the wrapper has run
 	case f.Sandbox.Status.ReadyAt != nil:
 		return f.Sandbox.Status.ReadyAt.Time
 	case f.Exit != nil && f.Exit.StartedAt != nil:

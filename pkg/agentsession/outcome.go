@@ -46,7 +46,7 @@ func End(s *v1alpha1.AgentSession, f Facts) (Verdict, bool) {
 		return revoked(revocation, exit), true
 	case expired && inTime(s.Status.ExpiresAt.Time):
 		return expiry(s), true
-	case f.Refusal != nil: // the pod may have ended because of it
+	case f.Refusal != nil && (!released(s) || !succeeded(exit)): // any other end may be because of it
 		return NotAttested(f.Refusal).Verdict, true
 	case exit != nil && inTime(exit.At.Time):
 		v = exited(s, exit)
@@ -62,6 +62,15 @@ func End(s *v1alpha1.AgentSession, f Facts) (Verdict, bool) {
 		v.Outcome.Result, v.Outcome.Reason, v.Outcome.Message = own.Result, v1alpha1.ReasonAgentReported, own.Message
 	}
 	return v, true
+}
+
+// released says whether the attestation service has accepted the evidence of the session's pod.
+func released(s *v1alpha1.AgentSession) bool {
+	return s.Status.Release != nil && s.Status.Release.Released
+}
+
+func succeeded(exit *v1alpha1.SandboxExit) bool {
+	return exit != nil && exit.Code != nil && *exit.Code == 0
 }
 
 // exitOf also counts a run as lost of which nobody can tell whether it began.

@@ -79,7 +79,7 @@ func follow(s *v1alpha1.AgentSession, f Facts) Verdict {
 		waits = TokenReady(s)
 	case InClaimMode(s) && (status.Bootstrap == nil || status.Bootstrap.Pod != pod):
 		waits.Reason, waits.Message = v1alpha1.ReasonBootstrapping, fmt.Sprintf("pod %s has not fetched the session from the pod endpoint yet", pod)
-	case status.Run.Agent.Attested && (status.Release == nil || !status.Release.Released):
+	case status.Run.Agent.Attested && !released(s):
 		waits.Reason, waits.Message = v1alpha1.ReasonAttestationGated, fmt.Sprintf("the attestation service has not accepted evidence of pod %s yet", pod)
 	default:
 		return running(f)

@@ -12,7 +12,11 @@ import (
 // Waits says whether a session is neither admitted nor ended.
 func Waits(s *v1alpha1.AgentSession) bool { return s.Status.StartedAt == nil && !s.Ended() }
 
-// Receive sets the status of a new session. It admits the session if its Agent has no limit, because then there is no queue to join.
+// Enqueue sets the status of a new session, and leaves its admission to Admit.
+func Enqueue(s *v1alpha1.AgentSession, by Governance, f Facts) { SetStatus(s, Govern(s, by, f), f) }
+
+// Receive does the same, but admits the session if its Agent has no limit, because then there is no queue to join. The session must be stored only while
+// that is true.
 func Receive(s *v1alpha1.AgentSession, by Governance, f Facts) {
 	v := Govern(s, by, f)
 	if v.Reason == v1alpha1.ReasonAccepted && by.Agent.Spec.MaxConcurrentSessions == nil && !s.Spec.Suspend && !RevocationOf(s, f.Revocations).Exists() {

@@ -75,7 +75,7 @@ func (c *Config) New() (*Server, error) {
 	}
 	s.pods = podendpoint.New(podendpoint.Config{
 		Host: c.Host, Own: own, Keys: c.Keys.Ring, SessionOf: claims.SessionOf,
-		Sessions: c.Sessions, IssuerHost: c.IssuerHost, Revocations: s.governance.KnownRevocations, Clock: c.Clock,
+		Sessions: c.Sessions, IssuerHost: c.IssuerHost, Revocations: s.governance.KnownRevocations, Clock: c.Clock, StoreSince: c.StoreSince,
 	})
 	return s, nil
 }

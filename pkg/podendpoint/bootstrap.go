@@ -69,6 +69,8 @@ func (e *Endpoint) deliverable(ctx context.Context, pod caller) (_ *v1alpha1.Age
 		return nil, facts, err
 	}
 	revocations, err := e.Revocations(ctx)
+	facts = agentsession.Facts{Sandbox: box, Exit: box.Status.Exit, Revocations: revocations, StoreSince: e.StoreSince, Now: e.Clock.Now()}
+	_, ends := agentsession.End(s, facts)
 	switch revocation := agentsession.RevocationOf(s, revocations); {
 	case err != nil:
 		return nil, facts, err
@@ -76,10 +78,10 @@ func (e *Endpoint) deliverable(ctx context.Context, pod caller) (_ *v1alpha1.Age
 		return nil, facts, refusal{http.StatusConflict, "already_bootstrapped: in direct mode, the session is in " + agentapi.SessionDir}
 	case revocation.Exists():
 		return nil, facts, refusal{http.StatusForbidden, "a revocation blocks the session"}
-	case !agentsession.MayRun(s, e.Clock.Now()), s.Status.Run.Agent.Attested && agentsession.TokenReady(s).Status != metav1.ConditionTrue:
+	case ends, !agentsession.MayRun(s, facts.Now), s.Status.Run.Agent.Attested && agentsession.TokenReady(s).Status != metav1.ConditionTrue:
 		return nil, facts, errNoSession // the leader is about to stop the pod, or to give it a release
 	}
-	return s, agentsession.Facts{Sandbox: box, Exit: box.Status.Exit, Revocations: revocations}, nil
+	return s, facts, nil
 }
 
 // fill adds the input, and a token or the release. The status describes only a token that was due, because the pod may ask five times a second.

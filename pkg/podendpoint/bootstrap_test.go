@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,7 @@ type agentWorld struct {
 	revocations []v1alpha1.AgentRevocation
 	down        error
 	query       string
+	storeSince  time.Time
 }
 
 func (w *agentWorld) Mint(context.Context, agentapi.Grant) (broker.Minted, error) {
@@ -46,7 +48,7 @@ func newAgentWorld(t *testing.T, change func(*agentWorld)) (*agentWorld, *Endpoi
 	change(w)
 	own := ownfake.NewSimpleClientset(w.session)
 	require.NoError(t, own.Tracker().Create(v1alpha1.SchemeGroupVersion.WithResource("sandboxes"), w.box, w.box.Namespace))
-	return w, New(Config{Own: own, Sessions: setup.Sessions{Broker: w}, Clock: clocktesting.NewFakeClock(sessiontest.Began),
+	return w, New(Config{Own: own, Sessions: setup.Sessions{Broker: w}, Clock: clocktesting.NewFakeClock(sessiontest.Began), StoreSince: w.storeSince,
 		Revocations: func(context.Context) ([]v1alpha1.AgentRevocation, error) { return w.revocations, nil }})
 }
 
@@ -71,6 +73,7 @@ func TestBootstrap(t *testing.T) {
 		}, "200"},
 		"free":            {func(w *agentWorld) { w.box.Spec.ClaimRef = nil }, "204"},
 		"half bound":      {func(w *agentWorld) { w.session.Status.SandboxName = "" }, "204"},
+		"from a snapshot": {func(w *agentWorld) { w.storeSince = sessiontest.Began.Add(time.Hour) }, "204"},
 		"a bad wait":      {func(w *agentWorld) { w.query = "wait=long" }, "400"},
 		"no agent":        {func(w *agentWorld) { w.box.Spec.Agent = nil }, "403"},
 		"blocked":         {blocked, "403"},

@@ -49,6 +49,8 @@ type Config struct {
 	// Revocations gives all AgentRevocations from memory.
 	Revocations func(context.Context) ([]v1alpha1.AgentRevocation, error)
 	Clock       clock.PassiveClock
+	// StoreSince is when the store was accepted in place of another; the zero time if it was not.
+	StoreSince time.Time
 }
 
 // Endpoint is the pod endpoint of one replica.

@@ -31,6 +31,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession/sessiontest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/wrapper"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
@@ -129,7 +130,7 @@ func TestCreate_JudgesAndWarns(t *testing.T) {
 	assert.Regexp(t, "^TTLClamped: .*\nScopeEscalation: .*\nSovereigntyViolation: .*$", strings.Join(w.warnings, "\n"))
 	assert.Equal(t, &sandbox.Principal{User: "bob", Groups: []string{"dev"}, VerifiedBy: "requester"}, w.session("a").Status.Principal)
 	assert.Equal(t, []string{v1alpha1.FinalizerSession}, w.session("a").Finalizers)
-	for name, want := range map[string][]any{"a": {"coder", "bob", "Provisioning", "-", "-"}, "c": {"coder", "bob", "Failed", "Failed", "-"}} {
+	for name, want := range map[string][]any{"a": {"coder", "bob", "Pending", "-", "-"}, "c": {"coder", "bob", "Failed", "Failed", "-"}} {
 		table, err := w.ConvertToTable(t.Context(), w.session(name), nil)
 		require.NoError(t, err)
 		assert.Equal(t, want, table.Rows[0].Cells[1:6])
@@ -150,6 +151,7 @@ func TestCreate_WhatGovernsChangesBeforeTheWrite_TheVerdictGoesByTheChange(t *te
 				by, _, err := w.config.Governance.Read(w.request("agents", ""), "coder", txn.FromCache)
 				return err == nil && by.Tier != nil && len(by.Agent.Spec.Scopes) > 0
 			}, time.Minute, time.Millisecond)
+			w.space.maxCount = 1 // a second try is not counted again
 			change := sync.OnceValue(func() error { return w.put(tt.kind, tt.object, tt.spec) })
 			created := w.create("a", func(context.Context, runtime.Object) error { return change() })
 			assert.Equal(t, tt.want, v1alpha1.ReadyCondition(created.Status.Conditions).Reason)
@@ -193,7 +195,8 @@ func TestBadInput_NamesItsField(t *testing.T) {
 			"userAssertionRef: {name: a/b}": "userAssertionRef.name", "fork: {sessionName: default}": "fork.sessionName", "fork: {}": "fork.sessionName",
 			"input: {task: " + long + "}": "input.task", `input: {task: "\0"}`: "input.task", "input: {task: a, configMapRef: {name: a}}": "input.task",
 			"input: {env: [{name: OMNIA_API}]}": "input.env[0].name", "input: {env: [{name: A}, {name: A}]}": "input.env[1].name",
-			`input: {env: [{name: A, value: "\0"}]}`: "input.env[0].value", "input: {env: [{name: A, value: " + long + "}]}": "input.env",
+			"input: {env: [{name: " + wrapper.EvidenceVariable + "}]}": "input.env[0].name",
+			`input: {env: [{name: A, value: "\0"}]}`:                   "input.env[0].value", "input: {env: [{name: A, value: " + long + "}]}": "input.env",
 		},
 		"Agent": {
 			"image: A": "image", "resources: {}": "resources.limits", "trustTierRef: {}": "trustTierRef.name", "scopes: ['a:*']": "scopes[0]", "idleTimeout: 1s": "idleTimeout",

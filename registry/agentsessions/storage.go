@@ -75,7 +75,7 @@ func NewREST(c Config) (*REST, error) {
 		UpdateStrategy:            rules,
 		DeleteStrategy:            rules,
 		ResetFieldsStrategy:       rules,
-		BeginCreate:               r.beginCreate,
+		BeginCreate:               r.beginApply,
 		TableConvertor:            tableConvertor{},
 	}
 	if err := r.CompleteWithOptions(&generic.StoreOptions{RESTOptions: c.RESTOptions, AttrFunc: sharing.Attributes(getAttrs)}); err != nil {
@@ -99,27 +99,30 @@ var errWarned = errors.New("the verdict has a warning")
 // what etcd has. So is one with a warning, because that could not be taken back.
 func (r *REST) Create(ctx context.Context, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
 	var unchanged []txn.Condition
-	byCaches := *r.joined
-	byCaches.BeginCreate = func(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (_ genericregistry.FinishFunc, err error) {
+	store, version, counted := *r.joined, txn.FromCache, false
+	store.BeginCreate = func(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (_ genericregistry.FinishFunc, err error) {
 		s := obj.(*sandbox.AgentSession)
-		if unchanged, err = r.judge(ctx, s, txn.FromCache); err != nil {
-			return nil, err
-		} else if len(warningsOf(s)) > 0 {
-			return nil, errWarned
+		switch unchanged, err = r.judge(ctx, s, version, agentsession.Receive); {
+		case err != nil:
+		case version == txn.FromCache && len(warningsOf(s)) > 0:
+			err = errWarned
+		case !counted:
+			counted, err = true, r.space.take(ctx, s)
 		}
-		return func(context.Context, bool) {}, r.space.take(ctx, s)
+		return func(context.Context, bool) {}, err
 	}
-	created, err := byCaches.Create(txn.With(ctx, txn.Join{Only: func(string) []txn.Condition { return unchanged }}), obj.DeepCopyObject(), admit, options)
-	if errors.Is(err, errWarned) || errors.Is(err, txn.ErrCondition) {
-		return r.Store.Create(ctx, obj, admit, options)
+	for ; ; version = txn.FromStore {
+		created, err := store.Create(txn.With(ctx, txn.Join{Only: func(string) []txn.Condition { return unchanged }}), obj.DeepCopyObject(), admit, options)
+		if !errors.Is(err, errWarned) && !errors.Is(err, txn.ErrCondition) {
+			return created, err
+		}
 	}
-	return created, err
 }
 
-// beginCreate judges a session by what etcd has, also in a server-side apply.
-func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
+// beginApply judges a session that a server-side apply creates. That write has no conditions, so it goes by what etcd has, and admits nothing.
+func (r *REST) beginApply(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
 	s := obj.(*sandbox.AgentSession)
-	if _, err := r.judge(ctx, s, txn.FromStore); err != nil {
+	if _, err := r.judge(ctx, s, txn.FromStore, agentsession.Enqueue); err != nil {
 		return nil, err
 	}
 	return func(context.Context, bool) {}, r.space.take(ctx, s)
@@ -127,7 +130,8 @@ func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.Cr
 
 // judge gives a new session its principal and its verdict. A refused one is stored as Failed, so that the attempt is on record. The conditions are true
 // while its Agent, tier and policy are as they were read.
-func (r *REST) judge(ctx context.Context, hub *sandbox.AgentSession, version string) ([]txn.Condition, error) {
+func (r *REST) judge(ctx context.Context, hub *sandbox.AgentSession, version string,
+	decide func(*v1alpha1.AgentSession, agentsession.Governance, agentsession.Facts)) ([]txn.Condition, error) {
 	now := r.config.Clock.Now()
 	hub.Generation, hub.Status = 1, sandbox.AgentSessionStatus{QueuedAt: agentsession.Stamp(now)}
 	hub.Namespace, hub.DeletionTimestamp = cmp.Or(hub.Namespace, request.NamespaceValue(ctx)), nil
@@ -144,7 +148,7 @@ func (r *REST) judge(ctx context.Context, hub *sandbox.AgentSession, version str
 		return nil, err
 	}
 	by.DefaultTTL = r.config.DefaultTTL
-	agentsession.Receive(s, by, agentsession.Facts{Revocations: revocations, Now: now})
+	decide(s, by, agentsession.Facts{Revocations: revocations, Now: now})
 	if err := v1alpha1.Convert_v1alpha1_AgentSession_To_sandbox_AgentSession(s, hub, nil); err != nil {
 		return nil, fmt.Errorf("converting an AgentSession: %w", err)
 	}

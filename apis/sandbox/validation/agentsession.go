@@ -95,6 +95,9 @@ func validateInput(input *sandbox.SessionInput, at *field.Path) field.ErrorList 
 	case strings.ContainsRune(input.Task, 0):
 		errs = append(errs, field.Forbidden(task, "must be text: drop its NUL characters"))
 	}
+	if i := slices.IndexFunc(input.Env, func(e sandbox.EnvVar) bool { return e.Name == "ATTEST_EVIDENCE_URL" }); i >= 0 {
+		errs = append(errs, field.Forbidden(at.Child("env").Index(i).Child("name"), "only the Agent may name the source of a pod's evidence: set it there"))
+	}
 	if len(encoded(input.Env)) > v1alpha1.MaxTaskBytes {
 		errs = append(errs, field.TooLong(at.Child("env"), "", v1alpha1.MaxTaskBytes))
 	}

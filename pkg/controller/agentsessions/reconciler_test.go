@@ -255,6 +255,27 @@ func TestClaimMode_TakesOneFreeSandbox_EvenIfTheLeaderDiesAfterIt(t *testing.T) 
 	assert.Empty(t, w.host.Actions())
 }
 
+func TestRevocation_WhileThePodFetchesTheSession_ItsUsageIsDue(t *testing.T) {
+	w := newWorld(t, sessiontest.ClaimMode)
+	w.r.Sessions.Usage = usage.New(w.serve(), "")
+	w.admit("a")
+	w.expect("a", "Provisioning")
+	w.ready("a")
+	w.expect("a", "Provisioning Bootstrapping")
+	w.revoke(v1alpha1.RevocationTerminate)
+	w.Before["patch status AgentSession"] = func(client.Object) {
+		clear(w.Before)
+		box := w.box("a")
+		setuptest.Update(w.World, "a", &v1alpha1.AgentSession{}, func(s *v1alpha1.AgentSession) {
+			agentsession.SetBootstrap(s, box.Status.PodName, "uid", agentsession.Facts{Sandbox: box, Now: w.Now.Now()})
+		})
+	}
+	_, _, err := w.Reconcile(w.r, "a")
+	require.NoError(t, err)
+	w.expect("a", "Failed Revoked")
+	assert.Equal(t, v1alpha1.UsagePending, w.session("a").Status.Outcome.UsageReport)
+}
+
 func TestAttestation(t *testing.T) {
 	w := newWorld(t, sessiontest.Attested)
 	w.r.Sessions.Attest, w.r.Sessions.AttestPodURL = attest.New(w.serve(), ""), sessiontest.Setting().AttestURL
@@ -280,17 +301,34 @@ func TestAttestation(t *testing.T) {
 	assert.Zero(t, w.minted)
 }
 
-func TestAttestation_RefusedAtARenewal_FailsTheSession(t *testing.T) {
-	w := newWorld(t, sessiontest.Attested)
-	w.r.Sessions.Attest, w.r.Sessions.AttestPodURL = attest.New(w.serve(), ""), sessiontest.Setting().AttestURL
-	w.answer("POST /v1/releases", `{"id":"r"}`)
-	w.answer("GET /v1/releases/r", `{"state":"Released"}`)
-	w.admit("a")
-	w.expect("a", "Provisioning")
-	w.ready("a")
-	assert.Equal(t, renewalPoll, w.expect("a", "Running"))
-	w.answer("GET /v1/releases/r", `{"state":"Refused","message":"debug mode"}`)
-	w.expect("a", "Failed AttestationFailed: .*debug mode")
+func TestAttestation_IsRefused(t *testing.T) {
+	for name, tt := range map[string]struct {
+		state, want string
+		exits       bool
+	}{
+		"at the start":      {"Pending", "Failed AttestationFailed: .*debug mode", false},
+		"at a renewal":      {"Released", "Failed AttestationFailed: .*debug mode", false},
+		"after its success": {"Released", "Completed Finished", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, sessiontest.Attested, func(g *agentsession.Governance) {
+				g.Agent.Spec.Bootstrap, g.Agent.Spec.Command = v1alpha1.BootstrapWrapper, []string{"agent"}
+			})
+			w.r.Sessions.Attest, w.r.Sessions.AttestPodURL = attest.New(w.serve(), ""), sessiontest.Setting().AttestURL
+			w.answer("POST /v1/releases", `{"id":"r"}`)
+			w.answer("GET /v1/releases/r", `{"state":"`+tt.state+`"}`)
+			w.admit("a")
+			w.expect("a", "Provisioning")
+			w.ready("a")
+			assert.Equal(t, tt.state == "Released", w.expect("a", "") == renewalPoll)
+			if tt.exits {
+				w.exit("a")
+			}
+			w.answer("GET /v1/releases/r", `{"state":"Refused","message":"debug mode"}`)
+			w.expect("a", tt.want)
+			assert.Equal(t, tt.state == "Released", w.session("a").Status.ReadyAt != nil, "a wrapper starts no agent without a token")
+		})
+	}
 }
 
 func TestUsage(t *testing.T) {

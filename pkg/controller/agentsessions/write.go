@@ -24,7 +24,8 @@ func (p *pass) write(ctx context.Context) error {
 		return nil
 	}
 	patch := ifUnchanged(p.before)
-	if agentsession.Stops(s) && (revocation.Exists() && revocation.Action != v1alpha1.RevocationBlock || agentsession.Reason(s) == v1alpha1.ReasonExpired) {
+	forced := revocation.Exists() && revocation.Action != v1alpha1.RevocationBlock || agentsession.Reason(s) == v1alpha1.ReasonExpired
+	if agentsession.Stops(s) && forced && !mayBeFetched(p.before) {
 		patch = ifSame(p.before) // otherwise whoever changes the session all the time would keep it running
 	}
 	if err := p.written(s, p.Own.Status().Patch(ctx, s, patch)); err != nil {
@@ -34,6 +35,11 @@ func (p *pass) write(ctx context.Context) error {
 	observe(p.before, s)
 	p.before = s.DeepCopy()
 	return nil
+}
+
+// mayBeFetched says whether the pod endpoint may have made a session Running since it was read. Its end must then be decided again, to count its usage.
+func mayBeFetched(s *v1alpha1.AgentSession) bool {
+	return s.Status.SandboxName != "" && agentsession.InClaimMode(s) && s.Status.Bootstrap == nil
 }
 
 // setSuspend sets spec.suspend for a revocation, so that lifting it resumes nobody. If that fails, the session is suspended all the same.
