@@ -64,7 +64,7 @@ func Send(request *http.Request, roots *x509.CertPool) ([]byte, error) {
 	defer func() { _ = response.Body.Close() }()
 	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
 	if response.StatusCode/100 != 2 {
-		return nil, &Refusal{response.StatusCode, fmt.Sprintf("%.500s", bytes.TrimSpace(answer))}
+		return nil, fmt.Errorf("%s %s: %w", request.Method, request.URL.Path, &Refusal{response.StatusCode, fmt.Sprintf("%.500s", bytes.TrimSpace(answer))})
 	}
 	return answer, err
 }

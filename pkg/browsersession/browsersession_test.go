@@ -46,5 +46,5 @@ func TestFetch_AsksAgainWhileTheServerSaysSo_AndFollowsNoLink(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "/v1/connections/forum/session Bearer token", string(text))
 	assert.NoFileExists(t, elsewhere)
-	assert.ErrorContains(t, Fetch(t.Context(), id, server.URL, "forum", file), "the server answered 404")
+	assert.ErrorContains(t, Fetch(t.Context(), id, server.URL, "forum", file), "GET /v1/connections/forum/session: the server answered 404")
 }
