@@ -19,8 +19,10 @@ func Enqueue(s *v1alpha1.AgentSession, by Governance, f Facts) { SetStatus(s, Go
 // that is true.
 func Receive(s *v1alpha1.AgentSession, by Governance, f Facts) {
 	v := Govern(s, by, f)
-	if v.Reason == v1alpha1.ReasonAccepted && by.Agent.Spec.MaxConcurrentSessions == nil && !s.Spec.Suspend && !RevocationOf(s, f.Revocations).Exists() {
-		v = creating()
+	if v.Reason == v1alpha1.ReasonAccepted && by.Agent.Spec.MaxConcurrentSessions == nil {
+		if admitted := turn(s, by.Agent, 0, RevocationOf(s, f.Revocations)); admitted.Phase == v1alpha1.SessionProvisioning {
+			v = admitted
+		}
 	}
 	SetStatus(s, v, f)
 }
