@@ -1,7 +1,6 @@
 package governance
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,15 +86,14 @@ func (s *Storage) Read(ctx context.Context, agent, version string) (out agentses
 		out.Tier = find[v1alpha1.TrustTier](clusterWide, in, s.tiers, out.Agent.Spec.TrustTierRef.Name)
 		out.Policy = find[v1alpha1.SovereigntyPolicy](clusterWide, in, s.policies, v1alpha1.SovereigntyPolicyName)
 	}
-	return out, in.unchanged, in.err
+	return out, in.Unchanged, in.Err
 }
 
-// reading gathers the conditions of several reads, and their first error.
+// reading is several reads at one resourceVersion.
 type reading struct {
-	scheme    *runtime.Scheme
-	version   string
-	unchanged []txn.Condition
-	err       error
+	txn.Evidence
+	scheme  *runtime.Scheme
+	version string
 }
 
 // find gives nil if there is no such object.
@@ -105,7 +103,7 @@ func find[T any](ctx context.Context, in *reading, from *txn.Reader, name string
 		out = new(T)
 		err = in.scheme.Convert(found, out, nil)
 	}
-	in.unchanged, in.err = append(in.unchanged, unchanged...), cmp.Or(in.err, err)
+	in.Add(unchanged, err)
 	return out
 }
 

@@ -1,7 +1,6 @@
 package sandboxclaim
 
 import (
-	"cmp"
 	"context"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -31,7 +30,7 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 		return nil, unchanged, err
 	}
 	bindings := connections.Resolve(class, a.owner, a.sandbox)
-	read := &evidence{unchanged: unchanged}
+	read := &txn.Evidence{Unchanged: unchanged}
 	find := remembering(ctx, read, a.connections, version)
 	egress, refused := connections.Bind(class, bindings, find, a.keys().Newest())
 	if refused == nil {
@@ -41,8 +40,8 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 		refused = connections.Sessions{Find: remembering(ctx, read, a.sessions, version), Keys: a.keys(), Now: a.clock.Now()}.Add(egress, class, bindings, find)
 	}
 	switch {
-	case read.err != nil:
-		return nil, nil, read.err
+	case read.Err != nil:
+		return nil, nil, read.Err
 	case refused != nil:
 		return nil, nil, refusal.New(refused.Reason, a.name, "%s", refused.Message)
 	}
@@ -51,22 +50,17 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 	}
 	want := lifecycle.SpecFor(versionedClaim(fresh), class)
 	want.Egress = egress
-	return want, read.unchanged, nil
-}
-
-// evidence has what a transaction must demand of the objects that were read for it, and the first error.
-type evidence struct {
-	unchanged []txn.Condition
-	err       error
+	return want, read.Unchanged, nil
 }
 
 // remembering makes a finder that reads each object once.
-func remembering[T any](ctx context.Context, into *evidence, find func(context.Context, string, string) (*T, []txn.Condition, error), version string) func(string) *T {
+func remembering[T any](ctx context.Context, into *txn.Evidence, find func(context.Context, string, string) (*T, []txn.Condition, error), version string) func(string) *T {
 	known := map[string]*T{}
 	return func(name string) *T {
 		if _, ok := known[name]; !ok {
 			found, same, err := find(ctx, name, version)
-			known[name], into.unchanged, into.err = found, append(into.unchanged, same...), cmp.Or(into.err, err)
+			known[name] = found
+			into.Add(same, err)
 		}
 		return known[name]
 	}

@@ -94,11 +94,11 @@ func (e *enrolment) authorize(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var read evidence
+	var read txn.Evidence
 	c, refused := connections.ToSignIn(e.spec.Connection, remembering(ctx, &read, e.connections, txn.FromStore))
 	switch {
-	case read.err != nil:
-		return read.err
+	case read.Err != nil:
+		return read.Err
 	case refused != nil:
 		return refusal.New(refused.Reason, "", "%s", refused.Message)
 	case c.Spec.PerUser:

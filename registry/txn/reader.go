@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -18,6 +19,17 @@ const (
 	FromCache = "0" // as this replica's watch cache has it
 	FromStore = ""  // as etcd has it now
 )
+
+// Evidence has what a transaction must demand of the objects that were read for it, and the first error of those reads.
+type Evidence struct {
+	Unchanged []Condition
+	Err       error
+}
+
+// Add adds the result of one read.
+func (e *Evidence) Add(unchanged []Condition, err error) {
+	e.Unchanged, e.Err = append(e.Unchanged, unchanged...), cmp.Or(e.Err, err)
+}
 
 // Reader reads the objects of a registry for a transaction that depends on them, and does not write them.
 type Reader struct {
