@@ -89,6 +89,8 @@ func TestView_WindowsDialogsAndOtherHosts_AreShownAndLeft(t *testing.T) {
 	p.Types("me")
 	p.Looks("dialog")
 	p.Awaits(`document.getElementById("done").disabled`)
+	// A page that has not heard of the dialog yet would send this.
+	p.Awaits(`(window.sent ??= call("done", {accept: true}).then((reply) => window.refused = reply.error), window.refused?.includes("dialog"))`)
 	p.Types(kb.Enter)
 	p.Awaits(`!document.getElementById("done").disabled`)
 	p.Sees("/login#me")
