@@ -15,7 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 const (
@@ -69,7 +69,7 @@ func limitCallers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		info, ok := request.RequestInfoFrom(r.Context())
 		switch {
-		case !ok || sandboxes.IsByServer(r.Context()):
+		case !ok || access.IsByServer(r.Context()):
 		case info.Verb == "watch":
 			user, _ := request.UserFrom(r.Context())
 			if !open.Take(user.GetName()) {

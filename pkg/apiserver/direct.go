@@ -13,7 +13,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/request/x509"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // The Kubernetes API server limits its callers. But whoever reaches the server's port can also connect directly, without any credentials. So direct
@@ -48,7 +48,7 @@ func limitRate() func(from string) bool {
 func limitDirect(next http.Handler, places int, proxy *authenticatorfactory.RequestHeaderConfig) http.Handler {
 	served, isFrontProxy := fairshare.New[string](places), frontProxyCheck(proxy)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if sandboxes.IsByServer(r.Context()) || isFrontProxy(r) {
+		if access.IsByServer(r.Context()) || isFrontProxy(r) {
 			next.ServeHTTP(w, r)
 			return
 		}

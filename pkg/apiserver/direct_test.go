@@ -13,7 +13,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/authentication/request/headerrequest"
 
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // trusts is a front proxy's CA that is loaded.
@@ -44,7 +44,7 @@ func TestLimitDirect_OneAddress_HasItsShare(t *testing.T) {
 			request.TLS.PeerCertificates = []*x509.Certificate{certificate.Leaf}
 		}
 		if own {
-			request = request.WithContext(sandboxes.ByServer(request.Context()))
+			request = request.WithContext(access.ByServer(request.Context()))
 		}
 		code := make(chan int, 1)
 		go func() {

@@ -4,7 +4,7 @@ import (
 	"crypto/subtle"
 	"net/http"
 
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // markOwnRequests marks the requests of the server's controllers, which alone may write Sandboxes. It recognizes them by the loopback
@@ -13,7 +13,7 @@ func markOwnRequests(next http.Handler, token string) http.Handler {
 	own := []byte("Bearer " + token)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if token != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), own) == 1 {
-			r = r.WithContext(sandboxes.ByServer(r.Context()))
+			r = r.WithContext(access.ByServer(r.Context()))
 		}
 		next.ServeHTTP(w, r)
 	})

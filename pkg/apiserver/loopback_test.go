@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"k8s.io/apiserver/pkg/authentication/user"
 
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 func TestMarkOwnRequests_OnlyThoseWithTheLoopbackToken(t *testing.T) {
@@ -31,7 +31,7 @@ func TestMarkOwnRequests_OnlyThoseWithTheLoopbackToken(t *testing.T) {
 			markOwnRequests(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = r.Context() }), tt.loopback).ServeHTTP(nil, request)
 			want := request.Context()
 			if tt.own {
-				want = sandboxes.ByServer(want)
+				want = access.ByServer(want)
 			}
 			assert.Equal(t, want, got)
 		})

@@ -1,4 +1,5 @@
-// Package access asks whether the writer of an object has a further right, because the server will act on what the object names. It never reads that itself.
+// Package access says whether a request is the server's own, and asks whether any other writer of an object has a further right, because the server will act
+// on what the object names. It never reads that itself.
 package access
 
 import (
@@ -12,6 +13,16 @@ import (
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/endpoints/request"
 )
+
+type byServerKey struct{}
+
+// ByServer marks a request as the server's own. A user name would not be enough, because it can be impersonated.
+func ByServer(ctx context.Context) context.Context {
+	return context.WithValue(ctx, byServerKey{}, true)
+}
+
+// IsByServer says whether ByServer marked the request.
+func IsByServer(ctx context.Context) bool { return ctx.Value(byServerKey{}) != nil }
 
 // Review asks on behalf of a write of one object.
 type Review struct {

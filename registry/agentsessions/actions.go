@@ -15,8 +15,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 )
 
 // ActionREST serves agentsessions/activity or agentsessions/result. Each writes one field of the status, so a gateway needs no right to change sessions.
@@ -63,7 +63,7 @@ func (r *ActionREST) Create(ctx context.Context, name string, body runtime.Objec
 	ctx = request.WithRequestInfo(ctx, &request.RequestInfo{ // by which the store chooses its validation
 		IsResourceRequest: true, APIGroup: resource.Group, APIVersion: v1alpha1.SchemeGroupVersion.Version, Resource: resource.Resource, Subresource: "status",
 	})
-	if _, _, err := r.status.Update(sandboxes.ByServer(ctx), name, record, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{DryRun: options.DryRun}); err != nil {
+	if _, _, err := r.status.Update(access.ByServer(ctx), name, record, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{DryRun: options.DryRun}); err != nil {
 		return nil, err
 	}
 	return body, nil

@@ -32,9 +32,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/wrapper"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -243,7 +243,7 @@ func TestUpdate_OfADeletedSession_KeepsItsFinalizerUntilItsUsageIsReported(t *te
 		deleted := &sandbox.AgentSession{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: &metav1.Time{}}, Status: tt.status}
 		byUser, byServer := deleted.DeepCopy(), deleted.DeepCopy()
 		strategy{}.PrepareForUpdate(t.Context(), byUser, deleted)
-		strategy{}.PrepareForUpdate(sandboxes.ByServer(t.Context()), byServer, deleted)
+		strategy{}.PrepareForUpdate(access.ByServer(t.Context()), byServer, deleted)
 		assert.Equal(t, tt.kept, len(byUser.Finalizers) > 0, name)
 		assert.Empty(t, byServer.Finalizers, name)
 	}

@@ -26,7 +26,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -85,7 +84,7 @@ func NewREST(c Config) (*REST, error) {
 	r.space = space{sessions: r.Store, clock: c.Clock, maxCount: maxSessions, maxBytes: maxBytes, tallies: lru.New(talliedNamespaces)}
 	statusStore := *r.Store
 	statusStore.UpdateStrategy, statusStore.ResetFieldsStrategy, statusStore.BeginUpdate = statusStrategy{rules}, statusStrategy{rules}, beginStatusUpdate
-	r.Status = &status.REST{Store: &statusStore, Untracked: sandboxes.IsByServer}
+	r.Status = &status.REST{Store: &statusStore}
 	r.Activity, r.Result = &ActionREST{&sandbox.AgentSessionActivity{}, &statusStore, c.Clock}, &ActionREST{&sandbox.AgentSessionResult{}, &statusStore, c.Clock}
 	var err error
 	r.joined, err = txn.Over(r.Store, c.RESTOptions, c.Etcd)

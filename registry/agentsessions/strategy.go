@@ -28,7 +28,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 )
 
@@ -80,7 +80,7 @@ func (st strategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object
 	if s.Status, s.Spec.User = before.Status, cmp.Or(s.Spec.User, before.Spec.User); s.Spec.Suspend != before.Spec.Suspend {
 		s.Generation++
 	}
-	if before.DeletionTimestamp == nil || owesUsage(before) && !sandboxes.IsByServer(ctx) {
+	if before.DeletionTimestamp == nil || owesUsage(before) && !access.IsByServer(ctx) {
 		st.PrepareForCreate(ctx, obj)
 	}
 }
@@ -93,7 +93,7 @@ func owesUsage(s *sandbox.AgentSession) bool {
 
 // ValidateUpdate lets the server pass. Otherwise metadata at their limit would keep it from setting spec.suspend.
 func (strategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) field.ErrorList {
-	if sandboxes.IsByServer(ctx) {
+	if access.IsByServer(ctx) {
 		return nil
 	}
 	return validation.ValidateAgentSessionUpdate(obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession))
@@ -130,7 +130,7 @@ func (statusStrategy) ValidateUpdate(_ context.Context, obj, old runtime.Object)
 
 // beginStatusUpdate refuses all others, because tokens are minted from the status.
 func beginStatusUpdate(ctx context.Context, obj, _ runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
-	if !sandboxes.IsByServer(ctx) {
+	if !access.IsByServer(ctx) {
 		return nil, apierrors.NewForbidden(resource, obj.(*sandbox.AgentSession).Name, errors.New("the server alone writes a session's status: use the subresources activity and result"))
 	}
 	return func(context.Context, bool) {}, nil

@@ -23,8 +23,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 )
 
 // kind is what the kinds differ in.
@@ -63,7 +63,7 @@ func (r *REST) ShortNames() []string { return []string{r.shortName} }
 
 // own gives the context for the server's own use of this resource, during a request for another.
 func (r *REST) own(ctx context.Context) context.Context {
-	return request.WithRequestInfo(sandboxes.ByServer(ctx), &request.RequestInfo{
+	return request.WithRequestInfo(access.ByServer(ctx), &request.RequestInfo{
 		IsResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: v1alpha1.SchemeGroupVersion.Version,
 		Resource: r.DefaultQualifiedResource.Resource, Namespace: request.NamespaceValue(ctx),
 	})
@@ -120,14 +120,14 @@ func (strategy[T]) AllowCreateOnUpdate(context.Context) bool      { return false
 func (strategy[T]) AllowUnconditionalUpdate(context.Context) bool { return false }
 
 func (s strategy[T]) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
-	return s.allowIf(sandboxes.IsByServer(ctx), obj)
+	return s.allowIf(access.IsByServer(ctx), obj)
 }
 
 // beginUpdate lets others change the metadata alone.
 func (s strategy[T]) beginUpdate(ctx context.Context, obj, old runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 	_, spec, status := s.parts(obj.(T))
 	_, oldSpec, oldStatus := s.parts(old.(T))
-	return s.allowIf(sandboxes.IsByServer(ctx) || equality.Semantic.DeepEqual(spec, oldSpec) && equality.Semantic.DeepEqual(status, oldStatus), obj)
+	return s.allowIf(access.IsByServer(ctx) || equality.Semantic.DeepEqual(spec, oldSpec) && equality.Semantic.DeepEqual(status, oldStatus), obj)
 }
 
 func (s strategy[T]) allowIf(allowed bool, obj runtime.Object) (genericregistry.FinishFunc, error) {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -36,7 +36,7 @@ func withFree(t *testing.T, names ...string) *world {
 // stands creates a Sandbox that is Ready, and free unless a change binds it.
 func (w *world) stands(name string, changes ...func(*sandbox.SandboxSpec)) {
 	w.t.Helper()
-	ctx := sandboxes.ByServer(asClaims(w.agent()))
+	ctx := access.ByServer(asClaims(w.agent()))
 	box := &sandbox.Sandbox{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: sandbox.SandboxSpec{
 		AgentRuntimeRef: &sandbox.AgentRuntimeReference{Name: "my-agent"}, Sandbox: "shell", PoolName: "shell", ClassRef: shell, Class: sandbox.SandboxClassSpec{Image: image},
 	}}

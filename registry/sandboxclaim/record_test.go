@@ -14,7 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 var projectEnded = refused{410, "SandboxEnded", "it mounted project a: declare that mount again, or declare scratch"}
@@ -127,7 +127,7 @@ func TestRecord_ScratchIsDeclaredOverIt_KeepsTheSessionsFiles(t *testing.T) {
 
 func (w *world) updates(record *sandbox.WorkspaceDirectory) {
 	w.t.Helper()
-	_, _, err := w.Acquire.workspaces.Directories.Update(sandboxes.ByServer(asClaims(w.agent())), record.Name, rest.DefaultUpdatedObjectInfo(record),
+	_, _, err := w.Acquire.workspaces.Directories.Update(access.ByServer(asClaims(w.agent())), record.Name, rest.DefaultUpdatedObjectInfo(record),
 		nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	require.NoError(w.t, err)
 }

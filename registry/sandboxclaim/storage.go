@@ -19,7 +19,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -115,7 +114,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 	}
 	return &Storage{
 		Claims: &REST{store},
-		Status: &status.REST{Store: &statusStore, Untracked: sandboxes.IsByServer},
+		Status: &status.REST{Store: &statusStore},
 		Acquire: &AcquireREST{
 			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
 			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, sessions: cfg.Sessions, keys: cfg.Keys,

@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/watching"
 )
@@ -106,7 +107,7 @@ func (f *Free) Bind(ctx context.Context, box *v1alpha1.Sandbox, to sandbox.Claim
 	if err := v1alpha1.Convert_v1alpha1_Sandbox_To_sandbox_Sandbox(box, hub, nil); err != nil {
 		return fmt.Errorf("converting a Sandbox: %w", err)
 	}
-	_, _, err := f.joined.Update(txn.WithStored(ByServer(ctx), hub), box.Name, info, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+	_, _, err := f.joined.Update(txn.WithStored(access.ByServer(ctx), hub), box.Name, info, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	if apierrors.IsNotFound(err) {
 		return ErrTaken
 	}

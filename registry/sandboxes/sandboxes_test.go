@@ -22,6 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -54,7 +55,7 @@ func newWorld(t *testing.T) *world {
 	t.Cleanup(storage.Sandboxes.Destroy)
 	ctx := request.WithRequestInfo(t.Context(), &request.RequestInfo{IsResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: "v1alpha1"})
 	ctx = request.WithNamespace(ctx, "agents")
-	return &world{t, storage, sandboxes.ByServer(ctx), ctx}
+	return &world{t, storage, access.ByServer(ctx), ctx}
 }
 
 // free is a Sandbox that no claim is bound to.

@@ -28,18 +28,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 )
-
-type byServerKey struct{}
-
-// ByServer marks a request as the server's own. A user name would not be enough, because it can be impersonated.
-func ByServer(ctx context.Context) context.Context {
-	return context.WithValue(ctx, byServerKey{}, true)
-}
-
-// IsByServer says whether ByServer marked the request.
-func IsByServer(ctx context.Context) bool { return ctx.Value(byServerKey{}) != nil }
 
 type strategy struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
@@ -107,7 +98,7 @@ func (strategy) AllowCreateOnUpdate(context.Context) bool      { return false }
 func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
 
 func beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
-	if !IsByServer(ctx) {
+	if !access.IsByServer(ctx) {
 		return nil, onlyByServer(obj.(*sandbox.Sandbox).Name, "the server alone creates Sandboxes: acquire one by sandboxclaims/-/acquire")
 	}
 	return func(context.Context, bool) {}, nil
@@ -116,7 +107,7 @@ func beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOption
 // beginUpdate lets others change the labels, annotations and finalizers, but not the spec.
 func beginUpdate(ctx context.Context, obj, old runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 	box, before := obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox)
-	if !IsByServer(ctx) && !apiequality.Semantic.DeepEqual(box.Spec, before.Spec) {
+	if !access.IsByServer(ctx) && !apiequality.Semantic.DeepEqual(box.Spec, before.Spec) {
 		return nil, onlyByServer(box.Name, "the server alone writes a Sandbox's spec: change its class, then delete the Sandbox, and its claim gets a new one")
 	}
 	return func(context.Context, bool) {}, nil
@@ -124,7 +115,7 @@ func beginUpdate(ctx context.Context, obj, old runtime.Object, _ *metav1.UpdateO
 
 func beginStatusUpdate(ctx context.Context, obj, old runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 	box, before := obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox)
-	if !IsByServer(ctx) && !apiequality.Semantic.DeepEqual(box.Status, before.Status) {
+	if !access.IsByServer(ctx) && !apiequality.Semantic.DeepEqual(box.Status, before.Status) {
 		return nil, onlyByServer(box.Name, "the server alone writes a Sandbox's status")
 	}
 	return func(context.Context, bool) {}, nil

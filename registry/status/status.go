@@ -11,13 +11,12 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // REST serves the status subresource from a store whose strategy lets only the status be written.
 type REST struct {
 	Store *genericregistry.Store
-	// Untracked says which requests leave the managed fields as they are; nil if none does. Working them out slows each write down.
-	Untracked func(context.Context) bool
 }
 
 var (
@@ -34,9 +33,9 @@ func (r *REST) Get(ctx context.Context, name string, options *metav1.GetOptions)
 	return r.Store.Get(ctx, name, options)
 }
 
-// Update never creates an object.
+// Update never creates an object. The server's own writes leave the managed fields as they are, because working them out slows each write down.
 func (r *REST) Update(ctx context.Context, name string, info rest.UpdatedObjectInfo, createValidation rest.ValidateObjectFunc, updateValidation rest.ValidateObjectUpdateFunc, _ bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
-	if r.Untracked != nil && r.Untracked(ctx) {
+	if access.IsByServer(ctx) {
 		info = untracked{info}
 	}
 	return r.Store.Update(ctx, name, info, createValidation, updateValidation, false, options)

@@ -34,6 +34,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
@@ -79,7 +80,7 @@ func newWorld(t *testing.T) *world {
 	w.joinedClaims, w.joinedBoxes = w.over(store, client, w.claims), w.over(store, client, w.boxes)
 
 	ctx := request.WithRequestInfo(t.Context(), &request.RequestInfo{IsResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: "v1alpha1"})
-	w.ctx = sandboxes.ByServer(request.WithNamespace(ctx, "agents"))
+	w.ctx = access.ByServer(request.WithNamespace(ctx, "agents"))
 	fresh := &sandbox.Sandbox{ObjectMeta: metav1.ObjectMeta{Name: box, Labels: map[string]string{counter: "0"}}, Spec: sandbox.SandboxSpec{ClassRef: shell}}
 	_, err = w.boxes.Create(w.ctx, fresh, rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
 	require.NoError(t, err)
