@@ -82,11 +82,13 @@ func (w *work) isNeededBy(owner client.Object) bool {
 
 // claimOf reads the claim or the session that a Sandbox is bound to. It returns nil if that no longer exists, even if there is another of its name.
 func claimOf(ctx context.Context, by client.Reader, s *v1alpha1.Sandbox) (client.Object, error) {
-	var owner client.Object = &v1alpha1.SandboxClaim{}
-	if s.Spec.ClaimRef.Kind == v1alpha1.AgentSessionKind {
-		owner = &v1alpha1.AgentSession{}
+	var owner client.Object = &v1alpha1.AgentSession{}
+	options := []client.GetOption{client.UnsafeDisableDeepCopy}
+	if s.Spec.ClaimRef.Kind != v1alpha1.AgentSessionKind {
+		// A new Sandbox would wait for the write that makes its claim Pending. An earlier state does no harm, because a claim's end is final.
+		owner, options = &v1alpha1.SandboxClaim{}, append(options, client.DisableReadYourWritesConsistency)
 	}
-	err := by.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Spec.ClaimRef.Name}, owner, client.UnsafeDisableDeepCopy)
+	err := by.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Spec.ClaimRef.Name}, owner, options...)
 	if err != nil || !s.IsFor(owner) {
 		return nil, client.IgnoreNotFound(err)
 	}
