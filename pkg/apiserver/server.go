@@ -121,6 +121,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
+	boxes.Status.BindClaim = claims.BindClaim
 	s.waiters, s.free, s.versions = claims.Waiters, boxes.Free, workspaces.Versions
 	maps.Copy(resources, map[string]rest.Storage{
 		"sandboxclaims":         claims.Claims,

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -218,4 +219,16 @@ func Follow(s *v1alpha1.Sandbox) Verdict {
 		return creating()
 	}
 	return pending(ready.Reason, ready.Message)
+}
+
+// BoundWith says whether a claim becomes Bound in the write that makes its Sandbox Ready. It does if it waits for its first sandbox, and nothing else changes:
+// other changes may have an Event, which only the claim's controller records.
+func BoundWith(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
+	waits := claim.Status.Phase == v1alpha1.PhasePending && claim.Status.BoundAt == nil && claim.DeletionTimestamp == nil && claim.Spec.Enrolment == nil
+	if !waits || !s.IsFor(claim) || claim.Status.SandboxName != s.Name || !Follows(claim, s) || Follow(s).Phase != v1alpha1.PhaseBound {
+		return false
+	}
+	copied := slices.Clone(claim.Status.Conditions)
+	CopyIsolationTo(&copied, claim.Generation, s)
+	return slices.Equal(copied, claim.Status.Conditions)
 }

@@ -115,6 +115,37 @@ func TestStarting(t *testing.T) {
 	}
 }
 
+func TestBoundWith(t *testing.T) {
+	type change = func(*v1alpha1.SandboxClaim, *v1alpha1.Sandbox)
+	weakened := metav1.Condition{Type: v1alpha1.ConditionIsolationWeakened, Status: metav1.ConditionTrue, Reason: "Wider", LastTransitionTime: metav1.Time{Time: now}}
+	boundAfter := func(change change) bool {
+		c := &v1alpha1.SandboxClaim{ObjectMeta: metav1.ObjectMeta{Name: "a", UID: "a"}, Status: v1alpha1.SandboxClaimStatus{Phase: v1alpha1.PhasePending, SandboxName: "box"}}
+		s := reporting(v1alpha1.SandboxReady, v1alpha1.ReasonSandboxReady, 0)
+		s.Spec.ClaimRef = &v1alpha1.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: c.Name, UID: c.UID}
+		change(c, s)
+		return BoundWith(c, s)
+	}
+	assert.True(t, boundAfter(func(*v1alpha1.SandboxClaim, *v1alpha1.Sandbox) {}))
+	assert.True(t, boundAfter(func(c *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
+		c.Status.Conditions, s.Status.Conditions = []metav1.Condition{weakened}, append(s.Status.Conditions, weakened)
+	}), "the claim has been told of the isolation already")
+	for name, change := range map[string]change{
+		"the Sandbox is not Ready":       func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) { s.Status.Phase = v1alpha1.SandboxPending },
+		"the Sandbox is being deleted":   func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) { beingDeleted(s) },
+		"the Sandbox is another claim's": func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) { s.Spec.ClaimRef.UID = "b" },
+		"the isolation is news": func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
+			s.Status.Conditions = append(s.Status.Conditions, weakened)
+		},
+		"the claim names another":    func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Status.SandboxName = "other" },
+		"the claim has failed":       func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Status.Phase = v1alpha1.PhaseFailed },
+		"the claim was Bound before": func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Status.BoundAt = at(-time.Hour) },
+		"the claim is being deleted": func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.DeletionTimestamp = &metav1.Time{Time: now} },
+		"the claim is an enrolment":  func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Spec.Enrolment = &v1alpha1.Enrolment{} },
+	} {
+		assert.False(t, boundAfter(change), name)
+	}
+}
+
 func TestFollow(t *testing.T) {
 	ends := beingDeleted(reporting(v1alpha1.SandboxReady, v1alpha1.ReasonSandboxReady, 0))
 	tests := map[string]struct {

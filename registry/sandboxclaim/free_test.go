@@ -36,6 +36,14 @@ func withFree(t *testing.T, names ...string) *world {
 // stands creates a Sandbox that is Ready, and free unless a change binds it.
 func (w *world) stands(name string, changes ...func(*sandbox.SandboxSpec)) {
 	w.t.Helper()
+	w.starts(name, changes...)
+	box := w.getsReady(name)
+	require.Eventually(w.t, func() bool { return box.Spec.ClaimRef != nil || w.boxes.Free.Any(namespace, "my-agent", "shell") }, patience, time.Millisecond)
+}
+
+// starts creates a Sandbox, and waits until this replica's cache has it.
+func (w *world) starts(name string, changes ...func(*sandbox.SandboxSpec)) {
+	w.t.Helper()
 	ctx := access.ByServer(asClaims(w.agent()))
 	box := &sandbox.Sandbox{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: sandbox.SandboxSpec{
 		AgentRuntimeRef: &sandbox.AgentRuntimeReference{Name: "my-agent"}, Sandbox: "shell", PoolName: "shell", ClassRef: shell, Class: sandbox.SandboxClassSpec{Image: image},
@@ -45,6 +53,15 @@ func (w *world) stands(name string, changes ...func(*sandbox.SandboxSpec)) {
 	}
 	_, err := w.boxes.Sandboxes.Create(ctx, box, rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
 	require.NoError(w.t, err)
+	require.Eventually(w.t, func() bool {
+		_, err := w.boxes.Sandboxes.Get(ctx, name, &metav1.GetOptions{ResourceVersion: txn.FromCache})
+		return err == nil
+	}, patience, time.Millisecond)
+}
+
+// getsReady writes a Sandbox's status as the controller does.
+func (w *world) getsReady(name string) *sandbox.Sandbox {
+	w.t.Helper()
 	ready := rest.DefaultUpdatedObjectInfo(nil, func(_ context.Context, _, old runtime.Object) (runtime.Object, error) {
 		next := old.DeepCopyObject().(*sandbox.Sandbox)
 		next.Status.Phase, next.Status.Addresses = sandbox.SandboxReady, map[string]string{"mcp": name + ":8080"}
@@ -52,9 +69,9 @@ func (w *world) stands(name string, changes ...func(*sandbox.SandboxSpec)) {
 		next.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonSandboxReady, LastTransitionTime: metav1.Time{Time: began}}}
 		return next, nil
 	})
-	_, _, err = w.boxes.Status.Update(ctx, name, ready, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+	box, _, err := w.boxes.Status.Update(access.ByServer(asClaims(w.agent())), name, ready, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	require.NoError(w.t, err)
-	require.Eventually(w.t, func() bool { return box.Spec.ClaimRef != nil || w.boxes.Free.Any(namespace, "my-agent", "shell") }, patience, time.Millisecond)
+	return box.(*sandbox.Sandbox)
 }
 
 // boundTo gives the UID of the claim that a Sandbox is bound to; empty if it is free.

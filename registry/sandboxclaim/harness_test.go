@@ -125,7 +125,7 @@ func (w *world) serve(maxWaiters int) {
 		Workspaces: w.newWorkspaces(client), Keys: func() keys.Ring { return keys.Ring{{}} },
 	})
 	require.NoError(w.t, err)
-	w.Storage = storage
+	w.Storage, w.boxes.Status.BindClaim = storage, storage.BindClaim
 	w.t.Cleanup(storage.Claims.Destroy)
 	// If the store were not ready at its first list, the waiters' reflector would wait for a second.
 	require.Eventually(w.t, func() bool {

@@ -67,11 +67,11 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 }
 
 // bindTo sets the status that the controllers give a claim whose Sandbox is Ready, so that they need not write it.
-func bindTo(claim *sandbox.SandboxClaim, free *v1alpha1.Sandbox, now metav1.MicroTime) {
+func bindTo(claim *sandbox.SandboxClaim, ready *v1alpha1.Sandbox, now metav1.MicroTime) {
 	versioned := versionedClaim(claim)
-	lifecycle.NameSandbox(versioned, free)
-	lifecycle.CopyIsolation(versioned, free)
-	lifecycle.SetStatus(versioned, lifecycle.Follow(free), now)
+	lifecycle.NameSandbox(versioned, ready)
+	lifecycle.CopyIsolation(versioned, ready)
+	lifecycle.SetStatus(versioned, lifecycle.Follow(ready), now)
 	copyStatus(versioned, claim)
 }
 

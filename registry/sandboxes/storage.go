@@ -20,7 +20,7 @@ import (
 // Storage serves Sandbox and its subresources.
 type Storage struct {
 	Sandboxes *REST
-	Status    *status.REST
+	Status    *StatusREST
 	Scale     *ScaleREST
 	Free      *Free // must run while the server serves
 }
@@ -63,5 +63,10 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, etcd *
 	if err != nil {
 		return nil, err
 	}
-	return &Storage{Sandboxes: &REST{store}, Status: &status.REST{Store: &statusStore}, Scale: &ScaleREST{store}, Free: newFree(store, joined, storeSince)}, nil
+	joinedStatus := statusStore
+	joinedStatus.Storage = joined.Storage
+	return &Storage{
+		Sandboxes: &REST{store}, Scale: &ScaleREST{store}, Free: newFree(store, joined, storeSince),
+		Status: &StatusREST{REST: status.REST{Store: &statusStore}, joined: status.REST{Store: &joinedStatus}},
+	}, nil
 }

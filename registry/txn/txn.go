@@ -1,5 +1,6 @@
 // Package txn makes the writes of two registries in one transaction of etcd, or one write under further conditions. Either everything is written
-// or nothing. Each write goes through its own registry, with its strategy, validation and encoding. The package refuses to retry a write.
+// or nothing, unless Join.OrAlone says otherwise. Each write goes through its own registry, with its strategy, validation and encoding. The package refuses to
+// retry a transaction.
 //
 // A registry's create and update both call OptimisticPut of etcd's client. The put of the first write waits while Join.Also makes the second write
 // through its registry, and the put of the second write then sends both.
@@ -39,6 +40,8 @@ type Join struct {
 	Also func(context.Context) error
 	// Only gives further conditions. It gets the etcd key of the first write, and may be nil.
 	Only func(key string) []Condition
+	// OrAlone has an update made alone if Also fails.
+	OrAlone bool
 
 	failed error // why an object was not created, if etcd has not failed
 }
@@ -73,7 +76,9 @@ type joining struct {
 func (c joining) OptimisticPut(ctx context.Context, key string, value []byte, revision int64, opts kubernetes.PutOptions) (kubernetes.PutResponse, error) {
 	switch at := ctx.Value(joinKey{}).(type) {
 	case *Join:
-		return c.first(ctx, at, put{key, value, revision})
+		if answer, err := c.first(ctx, at, put{key, value, revision}); err == nil || !at.OrAlone {
+			return answer, err
+		}
 	case *firstPut:
 		return c.commit(ctx, at, put{key, value, revision})
 	}

@@ -59,10 +59,10 @@ func TestTraces_OfAnAcquireThatAnAdministratorHasTraced_ReachFromTheRequestUntil
 		return shared.traces.Trace(id), nil
 	}, func(trace []otlptest.Span) bool {
 		_, acquired := spanOf(trace, spans.Acquire)
-		bound := slices.ContainsFunc(trace, func(s otlptest.Span) bool {
-			return s.Name == spans.Reconcile && s.Attributes["sandbox.omnia.claim.phase"] == "Bound"
+		ready := slices.ContainsFunc(trace, func(s otlptest.Span) bool {
+			return s.Name == spans.ReconcileSandbox && s.Attributes["sandbox.omnia.claim.phase"] == "Ready"
 		})
-		return acquired && bound && slices.ContainsFunc(trace, func(s otlptest.Span) bool { return s.Parent == askedFor })
+		return acquired && ready && slices.ContainsFunc(trace, func(s otlptest.Span) bool { return s.Parent == askedFor })
 	})
 	byID := map[string]otlptest.Span{}
 	for _, span := range trace {
@@ -77,13 +77,13 @@ func TestTraces_OfAnAcquireThatAnAdministratorHasTraced_ReachFromTheRequestUntil
 	}
 	assert.Equal(t, "POST /apis/sandbox.omnia/v1alpha1/namespaces/{:namespace}/sandboxclaims/{:name}/acquire", request.Name)
 	assert.Equal(t, askedFor, request.Parent, "the caller's own span")
-	for _, step := range []string{spans.CreateClaim, spans.WaitUntilBound, spans.Place, spans.ReconcileSandbox, spans.Reconcile} {
+	for _, step := range []string{spans.CreateClaim, spans.WaitUntilBound, spans.Place, spans.ReconcileSandbox} {
 		span, there := spanOf(trace, step)
 		require.True(t, there, step)
 		assert.Equal(t, acquire.ID, span.Parent, step)
 	}
 	for step, above := range map[string]string{
-		spans.Apply + " Pod": spans.ReconcileSandbox, spans.WriteStatus: spans.Reconcile,
+		spans.Apply + " Pod": spans.ReconcileSandbox, spans.WriteStatus: spans.ReconcileSandbox,
 		"HTTP POST": spans.Apply + " Pod", // to the host's API
 	} {
 		assert.True(t, slices.ContainsFunc(trace, func(s otlptest.Span) bool { return s.Name == step && byID[s.Parent].Name == above }), "%s, below %s", step, above)

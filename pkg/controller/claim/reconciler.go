@@ -67,9 +67,9 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	s, err := sandboxOf(ctx, r.Own, claim)
+	claim, s, err := r.withSandbox(ctx, claim)
 	if err != nil {
-		return reconcile.Result{}, err
+		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
 	expiry, _ := r.due(claim, s, runtime)
 	if expiry.Delete {
@@ -113,6 +113,23 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 
 func runtimeOf(claim *v1alpha1.SandboxClaim) types.NamespacedName {
 	return types.NamespacedName{Namespace: claim.Namespace, Name: claim.RuntimeName()}
+}
+
+// withSandbox returns a claim and its Sandbox. One transaction makes the two Bound and Ready, and each has a cache of its own. If only one of them
+// shows it, the other is read live.
+func (r *Reconciler) withSandbox(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.SandboxClaim, *v1alpha1.Sandbox, error) {
+	s, err := sandboxOf(ctx, r.Own, claim)
+	switch {
+	case s == nil:
+	case claim.Status.Phase == v1alpha1.PhaseBound && s.Status.ReadyAt == nil:
+		s, err = sandboxOf(ctx, r.Own.Live, claim)
+	case lifecycle.BoundWith(claim, s):
+		live := &v1alpha1.SandboxClaim{}
+		if err = r.Own.Live.Get(ctx, client.ObjectKeyFromObject(claim), live); err == nil && s.IsFor(live) && live.Status.Phase == v1alpha1.PhaseBound {
+			claim = live
+		}
+	}
+	return claim, s, err
 }
 
 // sandboxOf reads the Sandbox that the claim is bound to. It returns nil if there is none: controller/places then writes the claim's status.

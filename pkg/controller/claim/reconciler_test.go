@@ -42,7 +42,11 @@ func TestClaim_FollowsItsSandbox(t *testing.T) {
 		w.reports(step.phase, step.reason, step.more...)
 		did, _, err := w.look()
 		require.NoError(t, err)
-		assert.Equal(t, []string{writeStatus}, did)
+		if i == 1 { // the Sandbox's write might have made it Bound
+			assert.Equal(t, []string{"read SandboxClaim", writeStatus}, did)
+		} else {
+			assert.Equal(t, []string{writeStatus}, did)
+		}
 		status := w.status()
 		assert.Equal(t, step.want, status.Phase)
 		assert.Equal(t, step.reason, w.ready().Reason)
@@ -76,6 +80,23 @@ func TestClaim_WithoutItsSandbox_IsNotChanged(t *testing.T) {
 			did, _, err := w.look()
 			require.NoError(t, err)
 			assert.Empty(t, did, "controller/places writes its status")
+		})
+	}
+}
+
+func TestClaim_BoundWithItsSandbox_OneCacheLags_NothingIsWritten(t *testing.T) {
+	for _, kind := range []string{"SandboxClaim", "Sandbox"} {
+		t.Run(kind, func(t *testing.T) {
+			w, before := boundWorld(t), newWorld(t)
+			name, lagging := "a", client.Object(&v1alpha1.SandboxClaim{})
+			if kind == "Sandbox" {
+				name, lagging = w.sandbox, &v1alpha1.Sandbox{}
+			}
+			require.True(t, before.Read(name, lagging))
+			w.Lags[kind+" "+name] = lagging
+			did, _, err := w.look()
+			require.NoError(t, err)
+			assert.NotContains(t, did, writeStatus)
 		})
 	}
 }

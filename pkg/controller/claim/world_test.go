@@ -56,6 +56,9 @@ func (w *world) reports(phase v1alpha1.SandboxPhase, reason string, more ...meta
 	w.Helper()
 	setuptest.Update(w.World, w.sandbox, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) {
 		s.Status.Phase, s.Status.Addresses = phase, map[string]string{"mcp": "10.0.0.1:8080"}
+		if phase == v1alpha1.SandboxReady {
+			s.Status.ReadyAt = &metav1.MicroTime{Time: setuptest.Began}
+		}
 		s.Status.Conditions = append(more, metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: reason, Message: "as the Sandbox says"})
 	})
 }

@@ -1,6 +1,6 @@
 // Package sandboxes creates, repairs and deletes the objects of each Sandbox in the host cluster, and replaces a pod that is lost.
 // pkg/hostobjects builds the objects, and pkg/lifecycle decides in which phase the Sandbox is. The package does not decide which claims get a
-// Sandbox (controller/places does), and never writes claims.
+// Sandbox (controller/places does), and sends no write to a claim.
 package sandboxes
 
 import (
