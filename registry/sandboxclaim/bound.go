@@ -33,9 +33,7 @@ func (s *Storage) BindClaim(ctx context.Context, ready *v1alpha1.Sandbox) error 
 		bindTo(next, ready, metav1.MicroTime{Time: c.clock.Now()})
 		return next, nil
 	})
-	joined := *c.status
-	joined.Storage = c.joined.Storage
-	bound, _, err := joined.Update(txn.WithStored(ctx, cached.DeepCopyObject()), name, info, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+	bound, _, err := c.joinedStatus.Update(txn.WithStored(ctx, cached.DeepCopyObject()), name, info, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	if err == nil {
 		metrics.ObserveBound(&v1alpha1.SandboxClaimStatus{}, &versionedClaim(bound.(*sandbox.SandboxClaim)).Status)
 	}

@@ -32,7 +32,7 @@ const fieldManagerName = "sandbox-apiserver"
 // claims reads and writes claims for the actions. It does for them what the API's handlers do for other requests: admission and managed fields.
 type claims struct {
 	store, status        *genericregistry.Store
-	joined               *genericregistry.Store // for writes under conditions (registry/txn)
+	joined, joinedStatus *genericregistry.Store // for writes under conditions (registry/txn)
 	clock                clock.Clock
 	scheme               *runtime.Scheme
 	admission            admission.Interface

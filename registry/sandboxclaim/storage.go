@@ -107,9 +107,13 @@ func NewStorage(cfg Config) (*Storage, error) {
 	statusStore := *store
 	statusStore.UpdateStrategy = statusStrategy{rules}
 	statusStore.ResetFieldsStrategy = statusStrategy{rules}
+	joinedStatus, err := txn.Over(&statusStore, cfg.RESTOptions, cfg.Etcd)
+	if err != nil {
+		return nil, err
+	}
 
 	writes := &claims{
-		store: store, status: &statusStore, joined: joined, clock: cfg.Clock,
+		store: store, status: &statusStore, joined: joined, joinedStatus: joinedStatus, clock: cfg.Clock,
 		admission: admission.WithAudit(cfg.Admission), interfaces: admission.NewObjectInterfacesFromScheme(cfg.Scheme), scheme: cfg.Scheme,
 	}
 	return &Storage{

@@ -63,10 +63,12 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, etcd *
 	if err != nil {
 		return nil, err
 	}
-	joinedStatus := statusStore
-	joinedStatus.Storage = joined.Storage
+	joinedStatus, err := txn.Over(&statusStore, getter, etcd)
+	if err != nil {
+		return nil, err
+	}
 	return &Storage{
 		Sandboxes: &REST{store}, Scale: &ScaleREST{store}, Free: newFree(store, joined, storeSince),
-		Status: &StatusREST{REST: status.REST{Store: &statusStore}, joined: status.REST{Store: &joinedStatus}},
+		Status: &StatusREST{REST: status.REST{Store: &statusStore}, joined: status.REST{Store: joinedStatus}},
 	}, nil
 }
