@@ -320,8 +320,9 @@ func TestAttestation_IsRefused(t *testing.T) {
 			w.admit("a")
 			w.expect("a", "Provisioning")
 			w.ready("a")
+			assert.Equal(t, tt.state == "Released", w.expect("a", "") == renewalPoll)
 			if tt.state == "Released" {
-				assert.Equal(t, renewalPoll, w.expect("a", "Running"))
+				w.expect("a", "Running")
 			}
 			if tt.exits {
 				w.exit("a")
