@@ -3,6 +3,7 @@ package apiserver
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
@@ -49,11 +50,29 @@ func (o *Options) authorizer() (authorizer.Authorizer, error) {
 		union.NamedAuthorizer{AuthorizerName: "always-allow-groups", Authorizer: authorizerfactory.NewPrivilegedGroups(options.AlwaysAllowGroups...)},
 		union.NamedAuthorizer{AuthorizerName: "always-allow-paths", Authorizer: paths},
 		union.NamedAuthorizer{AuthorizerName: "anonymous", Authorizer: anonymous},
-		union.NamedAuthorizer{AuthorizerName: "host", Authorizer: authorizer.AuthorizerFunc(
-			func(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-				return asked.Authorize(ctx, withoutSelectors{a})
-			})},
+		union.NamedAuthorizer{AuthorizerName: "host", Authorizer: askOnce(asked)},
 	)
+}
+
+// askOnce has a request wait while a like one asks the host, so that it finds the answer in the cache. Otherwise each call of a burst would ask, because
+// the cache is empty until the first answer. Every request gets its answer from cached itself: none is given that of another, nor its error.
+func askOnce(cached authorizer.Authorizer) authorizer.AuthorizerFunc {
+	type question struct{ user, verb, namespace, resource, subresource, name string }
+	var asking sync.Map // of question to a channel that is closed when it is answered
+	return func(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+		asked, answered := question{a.GetUser().GetName(), a.GetVerb(), a.GetNamespace(), a.GetResource(), a.GetSubresource(), a.GetName()}, make(chan struct{})
+		if first, waits := asking.LoadOrStore(asked, answered); waits {
+			select {
+			case <-first.(chan struct{}):
+			case <-ctx.Done():
+				return authorizer.DecisionNoOpinion, "", ctx.Err()
+			}
+		} else {
+			defer close(answered)
+			defer asking.Delete(asked)
+		}
+		return cached.Authorize(ctx, withoutSelectors{a})
+	}
 }
 
 // withoutSelectors leaves out the selectors of a list. The host's answers are remembered by all attributes, and selectors may be long and always new.
