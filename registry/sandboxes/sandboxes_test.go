@@ -17,6 +17,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 	clocktesting "k8s.io/utils/clock/testing"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -178,6 +179,31 @@ func TestUpdate_ByTheServer_BindsASandboxOnceAndForGood(t *testing.T) {
 	} {
 		_, err = w.update(w.byServer, change)
 		assert.Truef(t, apierrors.IsInvalid(err), "%s: %v", what, err)
+	}
+}
+
+func TestUpdate_OnlyABindingLeavesTheConditionsUpToDate(t *testing.T) {
+	bind := func(box *sandbox.Sandbox) { box.Spec.ClaimRef = claimRef("a") }
+	changeGrace := func(box *sandbox.Sandbox) { box.Spec.TerminationGracePeriodSeconds = ptr.To[int64](1) }
+	for what, tt := range map[string]struct {
+		updates              []func(*sandbox.Sandbox)
+		generation, observed int64
+	}{
+		"a binding":                      {[]func(*sandbox.Sandbox){bind}, 2, 2},
+		"a binding with another change":  {[]func(*sandbox.Sandbox){func(box *sandbox.Sandbox) { bind(box); changeGrace(box) }}, 2, 1},
+		"a binding after another change": {[]func(*sandbox.Sandbox){changeGrace, bind}, 3, 1},
+	} {
+		t.Run(what, func(t *testing.T) {
+			w := newWorld(t)
+			got := w.created(free(name))
+			for _, change := range tt.updates {
+				var err error
+				got, err = w.update(w.byServer, change)
+				require.NoError(t, err)
+			}
+			assert.Equal(t, tt.generation, got.Generation)
+			assert.Equal(t, tt.observed, v1alpha1.ReadyCondition(got.Status.Conditions).ObservedGeneration)
+		})
 	}
 }
 

@@ -75,13 +75,25 @@ func (strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList 
 	return validation.ValidateSandbox(obj.(*sandbox.Sandbox))
 }
 
-// PrepareForUpdate keeps the status, and increments the generation if the spec changes.
+// PrepareForUpdate keeps the status, and increments the generation if the spec changes. No condition depends on who has the Sandbox, so those that were
+// up to date stay so when it is bound. That saves each warm acquire a second write.
 func (strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	box, before := obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox)
 	box.Status = before.Status
 	box.Generation = before.Generation
-	if !apiequality.Semantic.DeepEqual(box.Spec, before.Spec) {
+	unbound := box.Spec
+	unbound.ClaimRef = before.Spec.ClaimRef
+	switch {
+	case !apiequality.Semantic.DeepEqual(unbound, before.Spec):
 		box.Generation++
+	case !ptr.Equal(box.Spec.ClaimRef, before.Spec.ClaimRef):
+		box.Generation++
+		box.Status.Conditions = slices.Clone(before.Status.Conditions)
+		for i := range box.Status.Conditions {
+			if condition := &box.Status.Conditions[i]; condition.ObservedGeneration == before.Generation {
+				condition.ObservedGeneration = box.Generation
+			}
+		}
 	}
 }
 

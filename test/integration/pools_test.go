@@ -75,10 +75,13 @@ func TestPool_IsScaledByKubectl_AndAnAcquireTakesWhatStands(t *testing.T) {
 	assert.NotEmpty(t, got.Addresses["mcp"])
 	s.full(3)
 
-	// Nobody but acquire wrote the claim: the controllers found it as they would have written it.
+	// Nobody but acquire wrote the claim and its Sandbox: the controllers found them as they would have written them.
 	again, err := s.Sandbox.SandboxV1alpha1().SandboxClaims(s.namespace).Get(t.Context(), got.ClaimName, metav1.GetOptions{})
 	require.NoError(t, err)
 	assert.Equal(t, claim.ResourceVersion, again.ResourceVersion)
+	box, err := s.Sandbox.SandboxV1alpha1().Sandboxes(s.namespace).Get(t.Context(), claim.Status.SandboxName, metav1.GetOptions{})
+	require.NoError(t, err)
+	assert.Equal(t, claim.ResourceVersion, box.ResourceVersion, "one transaction wrote both")
 
 	s.kubectl(t, "scale", "sbp/shell", "--replicas=0")
 	s.full(0)

@@ -53,8 +53,8 @@ func WatchBatched[T client.Object](in cache.Cache, object T, requests func(conte
 	}, passes)
 }
 
-// TakenDelay is how long a reconcile is put off after a free Sandbox was bound. Nobody waits for it, and it would write a status while the caller is
-// still being answered.
+// TakenDelay is how long a reconcile is put off after a free Sandbox was bound. Nobody waits for it, and it would take processor time while the
+// caller is still being answered.
 const TakenDelay = 250 * time.Millisecond
 
 // Taken passes only free Sandboxes that get a claim or a session.
