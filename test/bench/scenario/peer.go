@@ -136,8 +136,8 @@ func (m maker) oneAfterTheOther(ctx context.Context, prefix string, many int) (m
 // times measures how long a sandbox takes under each demand.
 func (c comparison) times(ctx context.Context) (rows []report.Row, err error) {
 	for _, d := range []demand{
-		{"one, on an idle cluster", 1, 2, 20, maker.atOnce},
-		{"one after the other", 10, 1, 12, maker.oneAfterTheOther},
+		{"one, on an idle cluster", 1, 2, 40, maker.atOnce},
+		{"one after the other", 10, 1, 24, maker.oneAfterTheOther},
 		{"20 at once", 20, 0, 3, maker.atOnce},
 		{"100 at once", 100, 0, 1, maker.atOnce},
 		{"200 at once", 200, 0, 1, maker.atOnce},

@@ -12,15 +12,19 @@ import (
 
 const (
 	warmTurns, warmWarmUp = 40, 5
+	// warmBurstTurns is how often each burst is played. One burst lasts less than a second, so whatever else the machine does then would decide its figure.
+	warmBurstTurns = 5
 
 	theWarm = "acquire of a free sandbox"
 )
 
-// warmBursts are how many free sandboxes are asked for at once, and within how many milliseconds a share of them is to be Bound on two cores.
-var warmBursts = []struct {
+// warmBurst is how many free sandboxes are asked for at once, and within how many milliseconds a share of them is to be Bound on two cores.
+type warmBurst struct {
 	many          int
 	share, within float64
-}{{100, 0.99, 500}, {200, 1, 1500}}
+}
+
+var warmBursts = []warmBurst{{100, 0.99, 500}, {200, 1, 1500}}
 
 // warm is a field with a pool, and with one claim that is there to be read.
 type warm struct {
@@ -73,27 +77,42 @@ func (w warm) bursts(ctx context.Context) (report.Section, error) {
 	section := report.Section{ID: "warm-burst", Title: "Acquires of sandboxes that stand free, many at once",
 		About: "Each of another session, all at the same moment, by one ServiceAccount, for as many sandboxes as stand free. The floor is as many GETs of a claim."}
 	for _, burst := range warmBursts {
-		if err := w.settle(ctx, burst.many, 1); err != nil {
-			return section, err
-		}
-		floor, err := measure.Open(ctx, measure.AtOnce(burst.many), w.get)
-		if err != nil {
-			return section, err
-		}
-		prefix, what := numbered("burst", burst.many), fmt.Sprintf("%s, %d at once", theWarm, burst.many)
-		load, err := w.arrive(ctx, prefix, measure.AtOnce(burst.many))
-		if err != nil {
-			return section, err
-		}
-		section.Rows = append(section.Rows, beside(what, load.Times, theGet, floor.Times, targets{})...)
-		section.Rows = append(section.Rows, report.Row{What: what, Measure: fmt.Sprintf("%.0f %% Bound after", 100*burst.share), Unit: report.Milliseconds,
-			Value: measure.Milliseconds(load.Times.At(burst.share)), Target: report.AtMost(burst.within)})
-		section.Plots = append(section.Plots, distribution(what, line{w.name, load.Times}, line{theGet, floor.Times}))
-		if err := w.clear(ctx, prefix, burst.many); err != nil {
+		if err := w.addBurst(ctx, &section, burst); err != nil {
 			return section, err
 		}
 	}
 	return section, nil
+}
+
+// addBurst plays a burst several times, each from a pool that has just been filled, and adds its figures to the section.
+func (w warm) addBurst(ctx context.Context, section *report.Section, burst warmBurst) error {
+	var acquires, gets, boundAfter measure.Times
+	for turn := range w.turns(warmBurstTurns) {
+		if err := w.settle(ctx, burst.many, 1); err != nil {
+			return err
+		}
+		floor, err := measure.Open(ctx, measure.AtOnce(burst.many), w.get)
+		if err != nil {
+			return err
+		}
+		prefix := numbered(numbered("burst", burst.many), turn)
+		load, err := w.arrive(ctx, prefix, measure.AtOnce(burst.many))
+		if err != nil {
+			return err
+		}
+		acquires, gets, boundAfter = append(acquires, load.Times...), append(gets, floor.Times...), append(boundAfter, load.Times.At(burst.share))
+		if err := w.clear(ctx, prefix, burst.many); err != nil {
+			return err
+		}
+	}
+	what, bound := fmt.Sprintf("%s, %d at once", theWarm, burst.many), fmt.Sprintf("%.0f %% Bound after", 100*burst.share)
+	section.Rows = append(section.Rows, beside(what, acquires, theGet, gets, targets{})...)
+	section.Rows = append(section.Rows,
+		report.Row{What: what, Measure: fmt.Sprintf("%s, median of %d bursts", bound, len(boundAfter)), Unit: report.Milliseconds,
+			Value: measure.Milliseconds(boundAfter.At(0.5)), Target: report.AtMost(burst.within)},
+		report.Row{What: what, Measure: bound + ", slowest burst", Unit: report.Milliseconds, Value: measure.Milliseconds(boundAfter.At(1))})
+	section.Plots = append(section.Plots, distribution(what, line{w.name, acquires}, line{theGet, gets}))
+	return nil
 }
 
 // warmAcquiresOf measures acquires from two pools, of which the special one has a feature.
