@@ -57,10 +57,9 @@ func (o *Options) authorizer() (authorizer.Authorizer, error) {
 // askOnce has a request wait while a like one asks the host, so that it finds the answer in the cache. Otherwise each call of a burst would ask, because
 // the cache is empty until the first answer. Every request gets its answer from cached itself: none is given that of another, nor its error.
 func askOnce(cached authorizer.Authorizer) authorizer.AuthorizerFunc {
-	type question struct{ user, verb, namespace, resource, subresource, name string }
-	var asking sync.Map // of question to a channel that is closed when it is answered
+	var asking sync.Map // of each question to a channel that is closed when it is answered
 	return func(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-		asked, answered := question{a.GetUser().GetName(), a.GetVerb(), a.GetNamespace(), a.GetResource(), a.GetSubresource(), a.GetName()}, make(chan struct{})
+		asked, answered := question(a), make(chan struct{})
 		if first, waits := asking.LoadOrStore(asked, answered); waits {
 			select {
 			case <-first.(chan struct{}):
@@ -73,6 +72,13 @@ func askOnce(cached authorizer.Authorizer) authorizer.AuthorizerFunc {
 		}
 		return cached.Authorize(ctx, withoutSelectors{a})
 	}
+}
+
+// question has what the host is asked about a request. The pods of one ServiceAccount differ in the user's extra.
+func question(a authorizer.Attributes) string {
+	caller := a.GetUser()
+	return fmt.Sprintf("%q", []any{caller.GetName(), caller.GetUID(), caller.GetGroups(), caller.GetExtra(), a.GetVerb(), a.GetAPIGroup(), a.GetAPIVersion(),
+		a.GetNamespace(), a.GetResource(), a.GetSubresource(), a.GetName(), a.GetPath()})
 }
 
 // withoutSelectors leaves out the selectors of a list. The host's answers are remembered by all attributes, and selectors may be long and always new.

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 )
@@ -72,6 +73,13 @@ func TestAskOnce_ABurstAsksTheHostOnce_AndHoldsUpNobodyElse(t *testing.T) {
 		assert.Equal(t, verdict{decision: authorizer.DecisionDeny}, <-other)
 		assert.EqualValues(t, 2, host.reviews.Load())
 	})
+}
+
+func TestQuestion_OfAnotherPodOfTheServiceAccount_IsAnother(t *testing.T) {
+	of := func(pod string) string {
+		return question(authorizer.AttributesRecord{User: &user.DefaultInfo{Name: "agent", Extra: map[string][]string{serviceaccount.PodNameKey: {pod}}}})
+	}
+	assert.NotEqual(t, of("a"), of("b"))
 }
 
 func TestAskOnce_ACallerHangsUp_TheOthersAreAnswered(t *testing.T) {
