@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
@@ -62,8 +63,8 @@ func readyFirst(s *v1alpha1.Sandbox, listed bool) int {
 	return setup.NormalPriority
 }
 
-// affectsClaim passes changes of a Sandbox's status, and its deletion. A new Sandbox changes nothing for its claim, unless the watch was
-// interrupted and the Sandbox already has another status.
+// affectsClaim passes changes of a Sandbox's status, its deletion, and its binding, which the cache of claims may have shown first. A new Sandbox changes
+// nothing for its claim, unless the watch was interrupted and the Sandbox already has another status.
 func affectsClaim() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	return predicate.TypedFuncs[*v1alpha1.Sandbox]{
 		CreateFunc: func(e event.TypedCreateEvent[*v1alpha1.Sandbox]) bool {
@@ -71,7 +72,7 @@ func affectsClaim() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 		},
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
 			before, after := e.ObjectOld, e.ObjectNew
-			return after.DeletionTimestamp != nil || !equality.Semantic.DeepEqual(before.Status, after.Status)
+			return after.DeletionTimestamp != nil || !ptr.Equal(before.Spec.ClaimRef, after.Spec.ClaimRef) || !equality.Semantic.DeepEqual(before.Status, after.Status)
 		},
 	}
 }
