@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
@@ -28,16 +29,16 @@ const (
 	handedOn = time.Minute
 )
 
-// acquireIn acquires in a trace of the caller's, and gives the trace and the claim, which is Bound.
-func (w *world) acquireIn(set versioned.Interface, session string) (string, *v1alpha1.SandboxClaim) {
+// acquireIn acquires in a trace of the caller's, and gives the trace and the claim's name.
+func (w *world) acquireIn(set versioned.Interface, acquire *v1alpha1.SandboxAcquire) (trace, claim string) {
 	w.t.Helper()
-	trace := strings.ReplaceAll(uuid.NewString(), "-", "")
-	body, err := json.Marshal(framework.MakeAcquire(runtimeName, session, handle))
+	trace = strings.ReplaceAll(uuid.NewString(), "-", "")
+	body, err := json.Marshal(acquire)
 	require.NoError(w.t, err)
 	answer := &v1alpha1.SandboxAcquire{}
 	require.NoError(w.t, set.SandboxV1alpha1().RESTClient().Post().Namespace(w.namespace).Resource("sandboxclaims").Name(v1alpha1.AnyClaim).SubResource("acquire").
 		SetHeader("Traceparent", fmt.Sprintf("00-%s-%s-01", trace, askedFor)).SetHeader("Content-Type", "application/json").Body(body).Do(w.t.Context()).Into(answer))
-	return trace, w.Claim(w.t, w.namespace, answer.Status.ClaimName, framework.Bound)
+	return trace, answer.Status.ClaimName
 }
 
 // spanOf finds the span of a name, the last one where there are several.
@@ -52,8 +53,9 @@ func spanOf(trace []otlptest.Span, name string) (otlptest.Span, bool) {
 
 func TestTraces_OfAnAcquireThatAnAdministratorHasTraced_ReachFromTheRequestUntilBound(t *testing.T) {
 	w := newWorld(t, onFakeNodes)
-	foreign, untraced := w.acquireIn(w.agent, "an-agent")
-	id, claim := w.acquireIn(w.Sandbox, "an-administrator")
+	foreign, ofAgent := w.acquireIn(w.agent, framework.MakeAcquire(runtimeName, "an-agent", handle))
+	id, name := w.acquireIn(w.Sandbox, framework.MakeAcquire(runtimeName, "an-administrator", handle))
+	untraced, claim := w.Claim(t, w.namespace, ofAgent, framework.Bound), w.Claim(t, w.namespace, name, framework.Bound)
 
 	trace := framework.Eventually(t, handedOn, "the collector has the trace", func(context.Context) ([]otlptest.Span, error) {
 		return shared.traces.Trace(id), nil
@@ -98,4 +100,20 @@ func TestTraces_OfAnAcquireThatAnAdministratorHasTraced_ReachFromTheRequestUntil
 
 	assert.Empty(t, untraced.Annotations, "an agent has nothing traced by asking for it")
 	assert.Empty(t, shared.traces.Trace(foreign))
+}
+
+func TestTraces_OfAnAcquireThatIsHeldUp_SayWhy(t *testing.T) {
+	w := newWorld(t, unplaceable)
+	body := framework.MakeAcquire(runtimeName, "an-administrator", handle)
+	body.Spec.WaitSeconds = ptr.To[int32](0)
+	id, _ := w.acquireIn(w.Sandbox, body)
+
+	framework.Eventually(t, handedOn, "the claim's reconcile is below the acquire, with the reason", func(context.Context) ([]otlptest.Span, error) {
+		return shared.traces.Trace(id), nil
+	}, func(trace []otlptest.Span) bool {
+		acquire, acquired := spanOf(trace, spans.Acquire)
+		return acquired && slices.ContainsFunc(trace, func(s otlptest.Span) bool {
+			return s.Name == spans.Reconcile && s.Parent == acquire.ID && s.Attributes["sandbox.omnia.claim.reason"] == v1alpha1.ReasonUnschedulable
+		})
+	})
 }
