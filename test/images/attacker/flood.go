@@ -112,12 +112,12 @@ func (s *apiServer) hold(beginning string) func(context.Context, *flood.Sender) 
 		}
 		answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		switch {
+		case ctx.Err() != nil: // also with an answer: a server refuses the request that our own close cuts short
+			sender.Count(heldToTheEnd)
 		case err == nil:
 			sender.Count(strconv.Itoa(answer.StatusCode))
 			_ = answer.Body.Close()
 			_, _ = io.Copy(io.Discard, conn) // The server may still wait for the rest of the request.
-		case ctx.Err() != nil:
-			sender.Count(heldToTheEnd)
 		default:
 			sender.Count(closedByServer)
 		}
