@@ -96,11 +96,11 @@ func (w warm) addBurst(ctx context.Context, section *report.Section, burst warmB
 			return err
 		}
 		prefix := numbered(numbered("burst", burst.many), turn)
-		load, err := w.arrive(ctx, prefix, measure.AtOnce(burst.many))
+		took, err := w.atOnce(ctx, prefix, burst.many)
 		if err != nil {
 			return err
 		}
-		acquires, gets, boundAfter = append(acquires, load.Times...), append(gets, floor.Times...), append(boundAfter, load.Times.At(burst.share))
+		acquires, gets, boundAfter = append(acquires, took...), append(gets, floor.Times...), append(boundAfter, took.At(burst.share))
 		if err := w.clear(ctx, prefix, burst.many); err != nil {
 			return err
 		}
