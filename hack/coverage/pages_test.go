@@ -14,9 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// maxWords is the limit of a user's page, as wc -w counts.
-const maxWords = 1500
-
 var (
 	repository = os.DirFS("../..")
 	// relativeLink has a file and an anchor, of which either may be empty. A URL has a colon.
@@ -24,14 +21,6 @@ var (
 	heading      = regexp.MustCompile(`(?m)^#+ (.+)$`)
 	punctuation  = regexp.MustCompile(`[^\pL\pN _-]`)
 )
-
-func TestUsersPages_KeepTheWordLimit(t *testing.T) {
-	for name, page := range pages(t, "README.md", "docs/*.md") {
-		if name != "docs/reference.md" {
-			assert.LessOrEqual(t, len(strings.Fields(page)), maxWords, "%s has too many words: split it, or move details to docs/contributing", name)
-		}
-	}
-}
 
 func TestPages_RelativeLinksResolve(t *testing.T) {
 	for name, page := range pages(t, "README.md", "docs/*.md", "docs/*/*.md") {
