@@ -44,6 +44,7 @@ type SandboxAcquireStatus struct {
 	Mount             *SandboxMount
 	Created           bool
 	WokenAt           *metav1.MicroTime
+	LastDisruption    *Disruption
 	Reason            string
 	Message           string
 	RetryAfterSeconds int32
@@ -59,9 +60,10 @@ type SandboxTouch struct {
 }
 
 type SandboxTouchSpec struct {
-	UID         types.UID
-	KeepRelease bool
-	FindPod     bool
+	UID                types.UID
+	KeepRelease        bool
+	FindPod            bool
+	ReportedDisruption *metav1.MicroTime
 }
 
 type SandboxTouchStatus struct {
@@ -70,6 +72,7 @@ type SandboxTouchStatus struct {
 	LastUsedAt        *metav1.MicroTime
 	RenewAfterSeconds int32
 	PodAddresses      map[string]string
+	LastDisruption    *Disruption
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

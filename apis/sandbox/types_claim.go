@@ -97,6 +97,7 @@ type SandboxClaimStatus struct {
 	Phase              Phase
 	Addresses          map[string]string
 	SandboxName        string
+	SandboxUID         types.UID
 	QueuedAt           *metav1.MicroTime
 	BoundAt            *metav1.MicroTime
 	WokenAt            *metav1.MicroTime
@@ -110,7 +111,16 @@ type SandboxClaimStatus struct {
 	LastSyncedVersion  string
 	LastSyncedAt       *metav1.MicroTime
 	SyncError          string
+	LastDisruption     *Disruption
 	Conditions         []metav1.Condition
+}
+
+type Disruption struct {
+	Reason   string
+	Message  string
+	Kept     []string
+	At       metav1.MicroTime
+	Reported bool
 }
 
 type WaitLease struct {

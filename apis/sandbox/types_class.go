@@ -48,6 +48,8 @@ type SandboxClassSpec struct {
 	ImagePullPolicy  corev1.PullPolicy
 	Args             []string
 	Env              []EnvVar
+	User             *ClassUser
+	WorkingDir       string
 	Ports            []ClassPort
 	ToolServer       *ToolServer
 	Readiness        *Readiness
@@ -75,8 +77,16 @@ type ClassPort struct {
 	Port int32
 }
 
+type ClassUser struct {
+	Name string
+	UID  *int64
+}
+
 type ToolServer struct {
-	Port string
+	Port                  string
+	Shell                 string
+	MaxOutputBytes        int32
+	DefaultTimeoutSeconds int32
 }
 
 type Readiness struct {

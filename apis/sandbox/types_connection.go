@@ -38,6 +38,7 @@ type BrowserSession struct {
 
 type ConnectionAccess struct {
 	Hosts             []string
+	AllPublicHosts    bool
 	Port              int32
 	TLS               TLSMode
 	Requests          []RequestRule

@@ -55,17 +55,19 @@ const (
 )
 
 type SandboxStatus struct {
-	Phase         SandboxPhase
-	Addresses     map[string]string
-	PodName       string
-	PodUID        types.UID
-	StartedAt     *metav1.Time
-	Exit          *SandboxExit
-	NodeName      string
-	PodIPs        []string
-	EgressAddress string
-	ReadyAt       *metav1.MicroTime
-	Conditions    []metav1.Condition
+	Phase          SandboxPhase
+	Addresses      map[string]string
+	PodName        string
+	PodUID         types.UID
+	StartedAt      *metav1.Time
+	Exit           *SandboxExit
+	NodeName       string
+	PodIPs         []string
+	EgressAddress  string
+	ReadyAt        *metav1.MicroTime
+	Restarts       *int32
+	LastDisruption *Disruption
+	Conditions     []metav1.Condition
 }
 
 type OperatingMode string

@@ -65,6 +65,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ClassReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassSession"):
 		return &sandboxv1alpha1.ClassSessionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ClassUser"):
+		return &sandboxv1alpha1.ClassUserApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClusterSandboxClass"):
 		return &sandboxv1alpha1.ClusterSandboxClassApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClusterSandboxClassSpec"):
@@ -85,6 +87,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ConnectionStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Credential"):
 		return &sandboxv1alpha1.CredentialApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("Disruption"):
+		return &sandboxv1alpha1.DisruptionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Egress"):
 		return &sandboxv1alpha1.EgressApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Enrolment"):

@@ -50,6 +50,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ClassPort{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassPort(ref),
 		v1alpha1.ClassReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassReference(ref),
 		v1alpha1.ClassSession{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassSession(ref),
+		v1alpha1.ClassUser{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassUser(ref),
 		v1alpha1.ClusterSandboxClass{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClass(ref),
 		v1alpha1.ClusterSandboxClassList{}.OpenAPIModelName():          schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassList(ref),
 		v1alpha1.ClusterSandboxClassSpec{}.OpenAPIModelName():          schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref),
@@ -65,6 +66,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Credential{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref),
 		v1alpha1.Declaration{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_Declaration(ref),
 		v1alpha1.DeclaredMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref),
+		v1alpha1.Disruption{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref),
 		v1alpha1.Egress{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_Egress(ref),
 		v1alpha1.Enrolment{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Enrolment(ref),
 		v1alpha1.EnvVar{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_EnvVar(ref),
@@ -1506,7 +1508,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it. They are required, unless allPublicHosts is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1516,6 +1518,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 									},
 								},
 							},
+						},
+					},
+					"allPublicHosts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It allows neither credentials nor browserSession.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 					"port": {
@@ -1552,13 +1561,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.",
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or allPublicHosts the default is Keep.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 				},
-				Required: []string{"name", "uid", "hosts"},
+				Required: []string{"name", "uid"},
 			},
 		},
 		Dependencies: []string{
@@ -1883,6 +1892,33 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassSession(ref common.Refere
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassUser(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ClassUser is the user of a sandbox. Its group has the same ID.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the user's name in a class with toolServer (at most 32 characters). The name root means the user ID 0. Unset means the name that the image has for the user ID, or else sandbox.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid is the user ID (0 to 65535). Unset means 65532, or 0 for root. A class with a workspace must use 65532. Root runs only in a user namespace of its own, and has no capabilities.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClass(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -2038,6 +2074,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 									},
 								},
 							},
+						},
+					},
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is who the sandbox's processes run as. Unset means the user ID 65532.",
+							Ref:         ref(v1alpha1.ClassUser{}.OpenAPIModelName()),
+						},
+					},
+					"workingDir": {
+						SchemaProps: spec.SchemaProps{
+							Description: "workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with toolServer the workspace, else the first scratch volume, else /tmp.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"ports": {
@@ -2211,7 +2260,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
+			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
 	}
 }
 
@@ -2280,7 +2329,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it. They are required, unless allPublicHosts is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2290,6 +2339,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 									},
 								},
 							},
+						},
+					},
+					"allPublicHosts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It allows neither credentials nor browserSession.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 					"port": {
@@ -2326,13 +2382,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.",
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or allPublicHosts the default is Keep.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 				},
-				Required: []string{"hosts"},
 			},
 		},
 		Dependencies: []string{
@@ -2617,7 +2672,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it. They are required, unless allPublicHosts is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2627,6 +2682,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 									},
 								},
 							},
+						},
+					},
+					"allPublicHosts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It allows neither credentials nor browserSession.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 					"port": {
@@ -2663,7 +2725,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.",
+							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or allPublicHosts the default is Keep.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2728,7 +2790,6 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 						},
 					},
 				},
-				Required: []string{"hosts"},
 			},
 		},
 		Dependencies: []string{
@@ -2904,6 +2965,70 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref common.Refer
 				Required: []string{"role"},
 			},
 		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Disruption is an event that ended all processes of a sandbox, and removed its files except for those in the folders that were kept.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is Restarted, OutOfMemory, Evicted, PodLost, Suspended, SandboxReplaced or ClaimEnded.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says what happened.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"kept": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "kept are the folders whose files survived.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"at": {
+						SchemaProps: spec.SchemaProps{
+							Description: "at is when the server noticed it. It identifies the disruption.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"reported": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reported is true once a touch has said that the agent was told.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"reason", "message", "at"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -4121,6 +4246,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
+					"lastDisruption": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastDisruption is the claim's. Unless it is reported, tell the agent, and then touch the claim with reportedDisruption.",
+							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
+						},
+					},
 					"reason": {
 						SchemaProps: spec.SchemaProps{
 							Description: "reason is the reason of the claim's Ready condition.",
@@ -4147,7 +4278,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.SandboxMount{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -4510,6 +4641,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Format:      "",
 						},
 					},
+					"sandboxUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sandboxUID distinguishes that Sandbox from an earlier one of the same name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"queuedAt": {
 						SchemaProps: spec.SchemaProps{
 							Description: "queuedAt is when the claim was created. Claims are admitted in this order, and by UID where it is the same.",
@@ -4593,6 +4731,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Format:      "",
 						},
 					},
+					"lastDisruption": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.",
+							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -4605,7 +4749,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions are Ready, ProvenanceVerified on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.",
+							Description: "conditions are Ready, ProvenanceVerified and ConnectionsIgnored on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4620,7 +4764,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -4779,6 +4923,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 									},
 								},
 							},
+						},
+					},
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is who the sandbox's processes run as. Unset means the user ID 65532.",
+							Ref:         ref(v1alpha1.ClassUser{}.OpenAPIModelName()),
+						},
+					},
+					"workingDir": {
+						SchemaProps: spec.SchemaProps{
+							Description: "workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with toolServer the workspace, else the first scratch volume, else /tmp.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"ports": {
@@ -4946,7 +5103,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
+			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
 	}
 }
 
@@ -5998,6 +6155,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
+					"restarts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "restarts is how often the container of its current pod has been restarted; unset until that pod was ready.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"lastDisruption": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastDisruption is the most recent loss of its processes or files since it was bound to its claim.",
+							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -6025,7 +6195,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.SandboxExit{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxExit{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -6383,9 +6553,17 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref common.Re
 							Format:      "",
 						},
 					},
+					"reportedDisruption": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reportedDisruption marks the claim's lastDisruption as reported, if this is its time.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -6438,11 +6616,17 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 							},
 						},
 					},
+					"lastDisruption": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastDisruption is the claim's.",
+							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -7192,6 +7376,27 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 							Description: "port is the name of the port at which it serves /mcp and /healthz. Unset means the first port.",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+					"shell": {
+						SchemaProps: spec.SchemaProps{
+							Description: "shell is the name or the absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is unset, or the image does not have it, /bin/sh runs them.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"maxOutputBytes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). Of longer output, a command's result has the beginning and the end, and names a file with all of it. Unset means the last MiB of each stream, and no file.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"defaultTimeoutSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "defaultTimeoutSeconds is when a command is killed if its call sets no timeout (1 to 3600). Unset means 60. Many MCP clients give up after 60 seconds, so a smaller value lets them receive the output.",
+							Type:        []string{"integer"},
+							Format:      "int32",
 						},
 					},
 				},

@@ -21,6 +21,11 @@ func IsHost(name string) bool {
 	return len(name) <= 253 && len(labels) >= 2 && labels[len(labels)-1][0] >= 'a'
 }
 
+// IsClusterName reports whether only a cluster or a machine itself resolves a name.
+func IsClusterName(name string) bool {
+	return Covers([]string{"*.svc", "cluster.local", "*.cluster.local", "*.localhost"}, name)
+}
+
 // Covers says whether one of the patterns matches a host, or all that another pattern matches.
 func Covers(patterns []string, host string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {

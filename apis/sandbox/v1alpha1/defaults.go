@@ -52,6 +52,9 @@ func SetDefaults_ConnectionSpec(spec *ConnectionSpec) {
 	if spec.BrowserSession != nil {
 		spec.TLS, spec.ClientCredentials = cmp.Or(spec.TLS, TLSPassthrough), cmp.Or(spec.ClientCredentials, ClientCredentialsKeep)
 	}
+	if spec.AllPublicHosts {
+		spec.ClientCredentials = cmp.Or(spec.ClientCredentials, ClientCredentialsKeep)
+	}
 }
 
 func SetDefaults_ConnectionAccess(access *ConnectionAccess) {

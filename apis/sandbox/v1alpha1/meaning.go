@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -122,6 +123,8 @@ func AgentLabels(runtime string) labels.Set {
 	}
 }
 
+var warningsWhileTrue = []string{ConditionIsolationWeakened, ConditionInsecureEgressTestHosts, ConditionConnectionsIgnored}
+
 // Warnings are the conditions of a claim that a person should know of in any phase, each with the word for it as its type.
 func Warnings(conditions []metav1.Condition) []metav1.Condition {
 	var out []metav1.Condition
@@ -130,9 +133,42 @@ func Warnings(conditions []metav1.Condition) []metav1.Condition {
 		case c.Type == ConditionEgressResolved && c.Status == metav1.ConditionFalse:
 			c.Type, c.Status = "EgressUnresolved", metav1.ConditionTrue
 			out = append(out, c)
-		case (c.Type == ConditionIsolationWeakened || c.Type == ConditionInsecureEgressTestHosts) && c.Status == metav1.ConditionTrue:
+		case slices.Contains(warningsWhileTrue, c.Type) && c.Status == metav1.ConditionTrue:
 			out = append(out, c)
 		}
 	}
 	return out
+}
+
+// UID returns the user ID that the class's sandboxes run as.
+func (s *SandboxClassSpec) UID() int64 {
+	switch user := ptr.Deref(s.User, ClassUser{}); {
+	case user.UID != nil:
+		return *user.UID
+	case user.Name == RootUser:
+		return 0
+	}
+	return DefaultUID
+}
+
+// RunsAsRoot reports whether the class's sandboxes run with the user ID 0.
+func (s *SandboxClassSpec) RunsAsRoot() bool { return s.UID() == 0 }
+
+// Same reports whether both are the same disruption, or both are nil.
+func (d *Disruption) Same(other *Disruption) bool {
+	if d == nil || other == nil {
+		return d == other
+	}
+	return d.At.UnixMicro() == other.At.UnixMicro()
+}
+
+// Unreported reports whether there is a disruption that the agent has not been told about.
+func (d *Disruption) Unreported() bool { return d != nil && !d.Reported }
+
+// Notice says what happened and what is gone, in words for a person or a model.
+func (d *Disruption) Notice() string {
+	if len(d.Kept) == 0 {
+		return d.Message + " All processes and files from before are gone."
+	}
+	return d.Message + " All processes from before are gone, and so are the files outside of " + strings.Join(d.Kept, ", ") + "."
 }

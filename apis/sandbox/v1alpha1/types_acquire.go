@@ -121,6 +121,10 @@ type SandboxAcquireStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	WokenAt *metav1.MicroTime `json:"wokenAt,omitempty"`
+	// lastDisruption is the claim's. Unless it is reported, tell the agent, and then touch the claim with reportedDisruption.
+	// +optional
+	// +k8s:opaqueType
+	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
 	// reason is the reason of the claim's Ready condition.
 	// +optional
 	Reason string `json:"reason,omitempty"`
@@ -162,6 +166,9 @@ type SandboxTouchSpec struct {
 	// findPod asks for status.podAddresses. The touch is refused with NotBound if the claim has no ready pod.
 	// +optional
 	FindPod bool `json:"findPod,omitempty"`
+	// reportedDisruption marks the claim's lastDisruption as reported, if this is its time.
+	// +optional
+	ReportedDisruption *metav1.MicroTime `json:"reportedDisruption,omitempty"`
 }
 
 // SandboxTouchStatus is a touch's answer.
@@ -181,6 +188,9 @@ type SandboxTouchStatus struct {
 	// podAddresses has the pod's own host:port for each port, if findPod is set. Dial at once and do not keep them: another pod may get the IP.
 	// +optional
 	PodAddresses map[string]string `json:"podAddresses,omitempty"`
+	// lastDisruption is the claim's.
+	// +optional
+	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
 }
 
 // +k8s:validation-gen=false

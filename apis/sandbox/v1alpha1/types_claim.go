@@ -222,6 +222,9 @@ type SandboxClaimStatus struct {
 	// sandboxName is the name of the Sandbox that the claim is bound to.
 	// +optional
 	SandboxName string `json:"sandboxName,omitempty"`
+	// sandboxUID distinguishes that Sandbox from an earlier one of the same name.
+	// +optional
+	SandboxUID types.UID `json:"sandboxUID,omitempty"`
 	// queuedAt is when the claim was created. Claims are admitted in this order, and by UID where it is the same.
 	// +optional
 	// +k8s:opaqueType
@@ -270,7 +273,11 @@ type SandboxClaimStatus struct {
 	// syncError is why the most recent promotion failed, if it did.
 	// +optional
 	SyncError string `json:"syncError,omitempty"`
-	// conditions are Ready, ProvenanceVerified on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.
+	// lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.
+	// +optional
+	// +k8s:opaqueType
+	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
+	// conditions are Ready, ProvenanceVerified and ConnectionsIgnored on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -278,6 +285,24 @@ type SandboxClaimStatus struct {
 	// +patchMergeKey=type
 	// +k8s:eachVal=+k8s:opaqueType
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
+}
+
+// Disruption is an event that ended all processes of a sandbox, and removed its files except for those in the folders that were kept.
+type Disruption struct {
+	// reason is Restarted, OutOfMemory, Evicted, PodLost, Suspended, SandboxReplaced or ClaimEnded.
+	Reason string `json:"reason"`
+	// message says what happened.
+	Message string `json:"message"`
+	// kept are the folders whose files survived.
+	// +optional
+	// +listType=atomic
+	Kept []string `json:"kept,omitempty"`
+	// at is when the server noticed it. It identifies the disruption.
+	// +k8s:opaqueType
+	At metav1.MicroTime `json:"at"`
+	// reported is true once a touch has said that the agent was told.
+	// +optional
+	Reported bool `json:"reported,omitempty"`
 }
 
 // WaitLease says until when somebody waits for a claim.

@@ -102,6 +102,15 @@ type SandboxClassSpec struct {
 	// +k8s:listType=map
 	// +k8s:listMapKey=name
 	Env []EnvVar `json:"env,omitempty"`
+	// user is who the sandbox's processes run as. Unset means the user ID 65532.
+	// +optional
+	// +k8s:optional
+	User *ClassUser `json:"user,omitempty"`
+	// workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with
+	// toolServer the workspace, else the first scratch volume, else /tmp.
+	// +optional
+	// +k8s:maxLength=1024
+	WorkingDir string `json:"workingDir,omitempty"`
 	// ports are what a ToolRegistry handler addresses by name (1 to 8). Immutable.
 	// +listType=map
 	// +listMapKey=name
@@ -113,6 +122,7 @@ type SandboxClassSpec struct {
 	// toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file
 	// requests by MCP. args must be empty with it.
 	// +optional
+	// +k8s:optional
 	ToolServer *ToolServer `json:"toolServer,omitempty"`
 	// readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.
 	// +optional
@@ -187,6 +197,26 @@ type EnvVar struct {
 	Value string `json:"value,omitempty"`
 }
 
+// ClassUser is the user of a sandbox. Its group has the same ID.
+type ClassUser struct {
+	// name is the user's name in a class with toolServer (at most 32 characters). The name root means the user ID 0. Unset means the name that
+	// the image has for the user ID, or else sandbox.
+	// +optional
+	// +k8s:maxLength=32
+	Name string `json:"name,omitempty"`
+	// uid is the user ID (0 to 65535). Unset means 65532, or 0 for root. A class with a workspace must use 65532. Root runs only in a user
+	// namespace of its own, and has no capabilities.
+	// +optional
+	UID *int64 `json:"uid,omitempty"`
+}
+
+const (
+	// DefaultUID is the user ID of a sandbox whose class names none, and of every sandbox with a workspace.
+	DefaultUID int64 = 65532
+	// RootUser is the name of the user with the ID 0.
+	RootUser = "root"
+)
+
 // ClassPort is a port that the sandbox serves.
 type ClassPort struct {
 	// name is the port's key in status.addresses: an IANA service name of at most 15 characters.
@@ -202,6 +232,19 @@ type ToolServer struct {
 	// port is the name of the port at which it serves /mcp and /healthz. Unset means the first port.
 	// +optional
 	Port string `json:"port,omitempty"`
+	// shell is the name or the absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is unset, or
+	// the image does not have it, /bin/sh runs them.
+	// +optional
+	// +k8s:maxLength=256
+	Shell string `json:"shell,omitempty"`
+	// maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). Of longer output, a command's
+	// result has the beginning and the end, and names a file with all of it. Unset means the last MiB of each stream, and no file.
+	// +optional
+	MaxOutputBytes int32 `json:"maxOutputBytes,omitempty"`
+	// defaultTimeoutSeconds is when a command is killed if its call sets no timeout (1 to 3600). Unset means 60. Many MCP clients give up after
+	// 60 seconds, so a smaller value lets them receive the output.
+	// +optional
+	DefaultTimeoutSeconds int32 `json:"defaultTimeoutSeconds,omitempty"`
 }
 
 // The volume that holds the tool server and the trusted certificates, and where it is mounted. A class with toolServer or connections may use neither
@@ -211,11 +254,15 @@ const (
 	ToolsPath   = "/.omnia"
 )
 
-// The containers of a sandbox's pod. It has the init container only if there is something to prepare or to wait for.
+// ToolsProgram is the path of sandbox-tools in a sandbox.
+const ToolsProgram = ToolsPath + "/sandbox-tools"
+
+// The containers of a sandbox's pod. It has init containers only if there is something to prepare or to wait for.
 const (
 	SandboxContainer = "sandbox"
 	AgentContainer   = "agent" // in place of SandboxContainer, in the pod of an AgentSession
 	PrepareContainer = "prepare"
+	UserContainer    = "add-user" // adds the sandbox's user to a copy of the image's /etc/passwd
 )
 
 // Readiness is a readiness probe. It runs every second from the start of the pod, and fails after ten failures in a row.

@@ -85,9 +85,15 @@ type BrowserSession struct {
 // ConnectionAccess is what a Connection allows.
 type ConnectionAccess struct {
 	// hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.
+	// They are required, unless allPublicHosts is set.
+	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
-	Hosts []string `json:"hosts"`
+	Hosts []string `json:"hosts,omitempty"`
+	// allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the
+	// sandbox names. It allows neither credentials nor browserSession.
+	// +optional
+	AllPublicHosts bool `json:"allPublicHosts,omitempty"`
 	// port is the hosts' port, by default 443. The proxy always speaks TLS to it.
 	// +optional
 	// +k8s:minimum=1
@@ -101,7 +107,8 @@ type ConnectionAccess struct {
 	// +listType=atomic
 	// +k8s:maxItems=32
 	Requests []RequestRule `json:"requests,omitempty"`
-	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.
+	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or
+	// allPublicHosts the default is Keep.
 	// +optional
 	ClientCredentials ClientCredentials `json:"clientCredentials,omitempty"`
 }

@@ -167,6 +167,13 @@ type SandboxStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	ReadyAt *metav1.MicroTime `json:"readyAt,omitempty"`
+	// restarts is how often the container of its current pod has been restarted; unset until that pod was ready.
+	// +optional
+	Restarts *int32 `json:"restarts,omitempty"`
+	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
+	// +optional
+	// +k8s:opaqueType
+	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
 	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them.
 	// +optional
 	// +listType=map

@@ -36,9 +36,11 @@ const (
 	AnnotationKeep = "sandbox.omnia/keep"
 	// AnnotationWorksFor is on a workspace pod: the UIDs of the objects that it works for, in the order of its task's paths.
 	AnnotationWorksFor = "sandbox.omnia/works-for"
+	// AnnotationExec is true on a pod in which `/.omnia/sandbox-tools exec -- COMMAND` runs a program with the tool server's environment.
+	AnnotationExec = "sandbox.omnia/exec"
 )
 
-// Condition types of claims and Sandboxes. Only claims have ProvenanceVerified.
+// Condition types of claims and Sandboxes. Only claims have ProvenanceVerified and ConnectionsIgnored.
 const (
 	// ConditionReady is true while the claim is Bound. Otherwise its reason and message say what the claim waits for, or why it failed.
 	ConditionReady = "Ready"
@@ -53,6 +55,9 @@ const (
 	// ConditionInsecureEgressTestHosts is true on a sandbox with Connections if the server runs with --insecure-egress-test-hosts. Its reason has
 	// the same name.
 	ConditionInsecureEgressTestHosts = "InsecureEgressTestHosts"
+	// ConditionConnectionsIgnored is true if the AgentRuntime or the ToolRegistry bound a Connection to a role that the class did not offer
+	// when the claim was created. Its reason is RoleNotOffered.
+	ConditionConnectionsIgnored = "ConnectionsIgnored"
 )
 
 // Reasons of the EgressResolved condition.
@@ -71,6 +76,21 @@ const (
 const (
 	ReasonPolicyAllowsMore  = "PolicyAllowsMore"  // another NetworkPolicy allows more; the message names it.
 	ReasonPolicyNotEnforced = "PolicyNotEnforced" // its NetworkPolicy was not enforced when it started, and --egress-isolation is Report.
+)
+
+// Reasons of the ConnectionsIgnored condition.
+const (
+	ReasonRoleNotOffered = "RoleNotOffered" // the class does not offer the role of a binding; the message names both.
+)
+
+// Reasons of a claim's lastDisruption. It also has Suspended.
+const (
+	ReasonRestarted       = "Restarted"       // the container's main process ended, and was started again.
+	ReasonOutOfMemory     = "OutOfMemory"     // the container was killed at its memory limit.
+	ReasonEvicted         = "Evicted"         // Kubernetes evicted the pod, for example for a full volume; the message quotes why.
+	ReasonPodLost         = "PodLost"         // the pod was deleted or ended, and was replaced.
+	ReasonSandboxReplaced = "SandboxReplaced" // the claim's Sandbox was deleted, and the claim got another.
+	ReasonClaimEnded      = "ClaimEnded"      // an earlier claim of the same session and handle ended.
 )
 
 // Reasons of the ProvenanceVerified condition.
@@ -119,6 +139,7 @@ const (
 	ReasonInvalidImageName      = "InvalidImageName"      // the class's image is not an image reference.
 	ReasonErrImageNeverPull     = "ErrImageNeverPull"     // the image is not on the node and may not be pulled.
 	ReasonPrepareFailed         = "PrepareFailed"         // the init container could not prepare the sandbox; the message is its own.
+	ReasonNoUserNamespace       = "NoUserNamespace"       // the class runs as root, and no node can give its pod a user namespace.
 	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // a mount or targetPath, and the class has no filesystem.workspace.
 	ReasonNoWorkspaceStorage    = "NoWorkspaceStorage"    // the class has a filesystem.workspace, and there is no storage for it.
 	ReasonMountNotGranted       = "MountNotGranted"       // a configured mount on a claim that acquire did not write.

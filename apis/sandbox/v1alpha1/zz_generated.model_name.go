@@ -149,6 +149,11 @@ func (in ClassSession) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ClassUser) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ClassUser"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClusterSandboxClass) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ClusterSandboxClass"
 }
@@ -221,6 +226,11 @@ func (in Declaration) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in DeclaredMount) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.DeclaredMount"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Disruption) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Disruption"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -1388,6 +1388,40 @@ func Validate_ClassSession(
 	return errs
 }
 
+// Validate_ClassUser validates an instance of ClassUser according
+// to declarative validation rules in the API schema.
+func Validate_ClassUser(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *ClassUser) (errs field.ErrorList) {
+
+	{ // field ClassUser.Name
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 32); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ClassUser) *string {
+				return &oldObj.Name
+			})
+		errs = append(errs, fn(fldPath.Child("name"), &obj.Name, oldVal, oldObj != nil)...)
+	}
+
+	// field ClassUser.UID has no validation
+	return errs
+}
+
 var symbolsForClientCredentials = sets.New(ClientCredentialsKeep, ClientCredentialsRemove)
 
 // Validate_ClientCredentials validates an instance of ClientCredentials according
@@ -1538,6 +1572,8 @@ func Validate_ConnectionAccess(
 			})
 		errs = append(errs, fn(fldPath.Child("hosts"), obj.Hosts, oldVal, oldObj != nil)...)
 	}
+
+	// field ConnectionAccess.AllPublicHosts has no validation
 
 	{ // field ConnectionAccess.Port
 		fn := func(
@@ -2903,6 +2939,7 @@ func Validate_SandboxClaimStatus(
 
 	// field SandboxClaimStatus.Addresses has no validation
 	// field SandboxClaimStatus.SandboxName has no validation
+	// field SandboxClaimStatus.SandboxUID has no validation
 	// field SandboxClaimStatus.QueuedAt has no validation
 	// field SandboxClaimStatus.BoundAt has no validation
 	// field SandboxClaimStatus.WokenAt has no validation
@@ -2946,6 +2983,7 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.LastSyncedVersion has no validation
 	// field SandboxClaimStatus.LastSyncedAt has no validation
 	// field SandboxClaimStatus.SyncError has no validation
+	// field SandboxClaimStatus.LastDisruption has no validation
 	// field SandboxClaimStatus.Conditions has no validation
 	return errs
 }
@@ -3090,6 +3128,60 @@ func Validate_SandboxClassSpec(
 		errs = append(errs, fn(fldPath.Child("env"), obj.Env, oldVal, oldObj != nil)...)
 	}
 
+	{ // field SandboxClassSpec.User
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *ClassUser,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalPointer(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ClassUser(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) *ClassUser {
+				return oldObj.User
+			})
+		errs = append(errs, fn(fldPath.Child("user"), obj.User, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SandboxClassSpec.WorkingDir
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) *string {
+				return &oldObj.WorkingDir
+			})
+		errs = append(errs, fn(fldPath.Child("workingDir"), &obj.WorkingDir, oldVal, oldObj != nil)...)
+	}
+
 	{ // field SandboxClassSpec.Ports
 		fn := func(
 			fldPath *field.Path,
@@ -3129,7 +3221,35 @@ func Validate_SandboxClassSpec(
 		errs = append(errs, fn(fldPath.Child("ports"), obj.Ports, oldVal, oldObj != nil)...)
 	}
 
-	// field SandboxClassSpec.ToolServer has no validation
+	{ // field SandboxClassSpec.ToolServer
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *ToolServer,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalPointer(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ToolServer(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) *ToolServer {
+				return oldObj.ToolServer
+			})
+		errs = append(errs, fn(fldPath.Child("toolServer"), obj.ToolServer, oldVal, oldObj != nil)...)
+	}
 
 	{ // field SandboxClassSpec.Readiness
 		fn := func(
@@ -3891,6 +4011,8 @@ func Validate_SandboxStatus(
 	// field SandboxStatus.PodIPs has no validation
 	// field SandboxStatus.EgressAddress has no validation
 	// field SandboxStatus.ReadyAt has no validation
+	// field SandboxStatus.Restarts has no validation
+	// field SandboxStatus.LastDisruption has no validation
 	// field SandboxStatus.Conditions has no validation
 	return errs
 }
@@ -4336,6 +4458,43 @@ func Validate_TLSMode(
 		errs = append(errs, e...)
 	}
 
+	return errs
+}
+
+// Validate_ToolServer validates an instance of ToolServer according
+// to declarative validation rules in the API schema.
+func Validate_ToolServer(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *ToolServer) (errs field.ErrorList) {
+
+	// field ToolServer.Port has no validation
+
+	{ // field ToolServer.Shell
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 256); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ToolServer) *string {
+				return &oldObj.Shell
+			})
+		errs = append(errs, fn(fldPath.Child("shell"), &obj.Shell, oldVal, oldObj != nil)...)
+	}
+
+	// field ToolServer.MaxOutputBytes has no validation
+	// field ToolServer.DefaultTimeoutSeconds has no validation
 	return errs
 }
 

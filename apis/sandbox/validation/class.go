@@ -81,6 +81,8 @@ func hasWorkspace(spec *sandbox.SandboxClassSpec) bool {
 func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
 	errs := validateImage(spec, at)
 	errs = append(errs, validateEnv(spec.Env, at.Child("env"))...)
+	errs = append(errs, validateUser(spec, at.Child("user"))...)
+	errs = append(errs, ValidateWorkingDir(spec.WorkingDir, at.Child("workingDir"))...)
 	errs = append(errs, validatePorts(spec.Ports, at.Child("ports"))...)
 	errs = append(errs, validateReadiness(spec, at.Child("readiness"))...)
 	errs = append(errs, validateFilesystem(spec.Filesystem, at.Child("filesystem"))...)
@@ -155,17 +157,6 @@ func validatePorts(ports []sandbox.ClassPort, at *field.Path) field.ErrorList {
 			errs = append(errs, field.Duplicate(at.Index(i).Child("port"), p.Port))
 		}
 		seen[p.Port] = true
-	}
-	return errs
-}
-
-func validateToolServer(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	if len(spec.Args) > 0 {
-		errs = append(errs, field.Forbidden(at.Child("args"), "are for the image's own program, which does not run with toolServer: drop one of the two"))
-	}
-	if port := spec.ToolServer.Port; port != "" {
-		errs = append(errs, validatePortName(spec, port, at.Child("toolServer", "port"))...)
 	}
 	return errs
 }

@@ -29,9 +29,6 @@ const (
 	maxConnectionSpec = 32 << 10
 )
 
-// clusterNames match the names that only a cluster or a machine itself resolves.
-var clusterNames = []string{"*.svc", "cluster.local", "*.cluster.local", "*.localhost"}
-
 // framingHeaders say where a request goes or ends, so no credential may set them.
 var framingHeaders = []string{"Connection", "Content-Length", "Expect", "Host", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
@@ -53,8 +50,12 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 	if text, err := json.Marshal(spec); err != nil || len(text) > maxConnectionSpec {
 		return append(errs, field.Forbidden(at, "may have 32 KiB without its caBundle: split the Connection, or use patterns for hosts and paths"))
 	}
-	if len(spec.Hosts) == 0 {
-		errs = append(errs, field.Required(at.Child("hosts"), "name at least one host, such as api.example.com"))
+	if spec.AllPublicHosts {
+		if conflicts := validateAllPublicHosts(&spec, at); len(conflicts) > 0 {
+			return append(errs, conflicts...)
+		}
+	} else if len(spec.Hosts) == 0 {
+		errs = append(errs, field.Required(at.Child("hosts"), "name at least one host, such as api.example.com, or set allPublicHosts"))
 	}
 	const unread = "cannot be set with tls: Passthrough, where the proxy reads no request: drop one of the two"
 	if spec.TLS == sandbox.TLSPassthrough && len(spec.Requests) > 0 {
@@ -80,6 +81,21 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 		validateBrowserSession(&spec, at))
 }
 
+// validateAllPublicHosts refuses the fields that need named hosts.
+func validateAllPublicHosts(spec *sandbox.ConnectionSpec, at *field.Path) field.ErrorList {
+	var errs field.ErrorList
+	if len(spec.Hosts) > 0 {
+		errs = append(errs, field.Forbidden(at.Child("hosts"), "cannot be set with allPublicHosts: drop one of the two"))
+	}
+	if len(spec.Credentials) > 0 {
+		errs = append(errs, field.Forbidden(at.Child("credentials"), "cannot be set with allPublicHosts, because any host would get them: put them into a Connection that names its hosts"))
+	}
+	if spec.BrowserSession != nil {
+		errs = append(errs, field.Forbidden(at.Child("browserSession"), "cannot be set with allPublicHosts, because the session could be sent to any host: name the site's hosts"))
+	}
+	return errs
+}
+
 func validateHosts(hosts []string, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	for i, host := range hosts {
@@ -88,7 +104,7 @@ func validateHosts(hosts []string, at *field.Path) field.ErrorList {
 		case !patterns.IsHost(name):
 			errs = append(errs, field.Invalid(at.Index(i), host,
 				"must be a DNS name in lower case, such as api.example.com or *.example.com: write no address, scheme, port or path"))
-		case patterns.Covers(clusterNames, name):
+		case patterns.IsClusterName(name):
 			errs = append(errs, field.Invalid(at.Index(i), host, "is a name within the cluster: allow a Service by the class's egress.allowedServices"))
 		case wildcard && anybodyRegistersBelow(name):
 			errs = append(errs, field.Invalid(at.Index(i), host, "anybody can register a name below this one: name the hosts themselves"))

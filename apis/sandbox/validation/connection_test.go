@@ -37,6 +37,11 @@ func TestValidateConnection(t *testing.T) {
 		`browserSession: {signedOutURLs: ["http://a.example.com", "https://u:p@a.example.com", "https://b.example.com", "https://a.example.com:1", "https://a.example.com/a,b"]}`: `
 			browserSession.signedOutURLs[0] browserSession.signedOutURLs[1] browserSession.signedOutURLs[2] browserSession.signedOutURLs[3] browserSession.signedOutURLs[4]`,
 
+		`hosts: [], allPublicHosts: true, requests: [{methods: [GET]}], env: [{name: DENO_CERT}]`: "",
+		`allPublicHosts: true`: "hosts",
+		`hosts: [], allPublicHosts: true, clientCredentials: Remove, credentials: [{type: Bearer, REF}]`: "credentials",
+		`hosts: [], allPublicHosts: true, browserSession: {signInURL: "https://a.example.com"}`:          "browserSession",
+
 		`hosts: []`: "hosts",
 		`hosts: [A.example.com, "https://a.com", "a.com:443", 10.0.0.1, "a.*.com"]`: "hosts[0] hosts[1] hosts[2] hosts[3] hosts[4]",
 		`hosts: [kubernetes.default.svc, a.b.svc.cluster.local, "*.cluster.local"]`: "hosts[0] hosts[1] hosts[2]",

@@ -45,6 +45,9 @@ func validateStatusTimes(status *sandbox.SandboxClaimStatus, at *field.Path) fie
 	if status.Wait != nil {
 		errs = append(errs, validateTime(status.Wait.RenewTime.Time, at.Child("wait", "renewTime"))...)
 	}
+	if status.LastDisruption != nil {
+		errs = append(errs, validateTime(status.LastDisruption.At.Time, at.Child("lastDisruption", "at"))...)
+	}
 	for i, c := range status.Conditions {
 		errs = append(errs, validateTime(c.LastTransitionTime.Time, at.Child("conditions").Index(i).Child("lastTransitionTime"))...)
 	}

@@ -54,6 +54,14 @@ func (b *BoundConnectionApplyConfiguration) WithHosts(values ...string) *BoundCo
 	return b
 }
 
+// WithAllPublicHosts sets the AllPublicHosts field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AllPublicHosts field is set to the value of the last call.
+func (b *BoundConnectionApplyConfiguration) WithAllPublicHosts(value bool) *BoundConnectionApplyConfiguration {
+	b.ConnectionAccessApplyConfiguration.AllPublicHosts = &value
+	return b
+}
+
 // WithPort sets the Port field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Port field is set to the value of the last call.

@@ -15,14 +15,19 @@ import (
 // ConnectionAccess is what a Connection allows.
 type ConnectionAccessApplyConfiguration struct {
 	// hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.
+	// They are required, unless allPublicHosts is set.
 	Hosts []string `json:"hosts,omitempty"`
+	// allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the
+	// sandbox names. It allows neither credentials nor browserSession.
+	AllPublicHosts *bool `json:"allPublicHosts,omitempty"`
 	// port is the hosts' port, by default 443. The proxy always speaks TLS to it.
 	Port *int32 `json:"port,omitempty"`
 	// tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.
 	TLS *sandboxv1alpha1.TLSMode `json:"tls,omitempty"`
 	// requests say what may be asked (at most 32): one of them must match. Unset allows everything.
 	Requests []RequestRuleApplyConfiguration `json:"requests,omitempty"`
-	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession the default is Keep.
+	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or
+	// allPublicHosts the default is Keep.
 	ClientCredentials *sandboxv1alpha1.ClientCredentials `json:"clientCredentials,omitempty"`
 }
 
@@ -39,6 +44,14 @@ func (b *ConnectionAccessApplyConfiguration) WithHosts(values ...string) *Connec
 	for i := range values {
 		b.Hosts = append(b.Hosts, values[i])
 	}
+	return b
+}
+
+// WithAllPublicHosts sets the AllPublicHosts field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AllPublicHosts field is set to the value of the last call.
+func (b *ConnectionAccessApplyConfiguration) WithAllPublicHosts(value bool) *ConnectionAccessApplyConfiguration {
+	b.AllPublicHosts = &value
 	return b
 }
 

@@ -43,6 +43,14 @@ func (b *ConnectionSpecApplyConfiguration) WithHosts(values ...string) *Connecti
 	return b
 }
 
+// WithAllPublicHosts sets the AllPublicHosts field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AllPublicHosts field is set to the value of the last call.
+func (b *ConnectionSpecApplyConfiguration) WithAllPublicHosts(value bool) *ConnectionSpecApplyConfiguration {
+	b.ConnectionAccessApplyConfiguration.AllPublicHosts = &value
+	return b
+}
+
 // WithPort sets the Port field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Port field is set to the value of the last call.

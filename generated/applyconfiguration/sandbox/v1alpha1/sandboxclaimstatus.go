@@ -25,6 +25,8 @@ type SandboxClaimStatusApplyConfiguration struct {
 	Addresses map[string]string `json:"addresses,omitempty"`
 	// sandboxName is the name of the Sandbox that the claim is bound to.
 	SandboxName *string `json:"sandboxName,omitempty"`
+	// sandboxUID distinguishes that Sandbox from an earlier one of the same name.
+	SandboxUID *types.UID `json:"sandboxUID,omitempty"`
 	// queuedAt is when the claim was created. Claims are admitted in this order, and by UID where it is the same.
 	QueuedAt *v1.MicroTime `json:"queuedAt,omitempty"`
 	// boundAt is when the claim first became Bound; unset if it never was.
@@ -52,7 +54,9 @@ type SandboxClaimStatusApplyConfiguration struct {
 	LastSyncedAt *v1.MicroTime `json:"lastSyncedAt,omitempty"`
 	// syncError is why the most recent promotion failed, if it did.
 	SyncError *string `json:"syncError,omitempty"`
-	// conditions are Ready, ProvenanceVerified on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.
+	// lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.
+	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
+	// conditions are Ready, ProvenanceVerified and ConnectionsIgnored on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 
@@ -97,6 +101,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithAddresses(entries map[string]
 // If called multiple times, the SandboxName field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithSandboxName(value string) *SandboxClaimStatusApplyConfiguration {
 	b.SandboxName = &value
+	return b
+}
+
+// WithSandboxUID sets the SandboxUID field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the SandboxUID field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithSandboxUID(value types.UID) *SandboxClaimStatusApplyConfiguration {
+	b.SandboxUID = &value
 	return b
 }
 
@@ -201,6 +213,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithLastSyncedAt(value v1.MicroTi
 // If called multiple times, the SyncError field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithSyncError(value string) *SandboxClaimStatusApplyConfiguration {
 	b.SyncError = &value
+	return b
+}
+
+// WithLastDisruption sets the LastDisruption field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the LastDisruption field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithLastDisruption(value *DisruptionApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
+	b.LastDisruption = value
 	return b
 }
 

@@ -24,6 +24,11 @@ type SandboxClassSpecApplyConfiguration struct {
 	// They are public, so put no secret here: whoever may view the namespace's Sandboxes can read them, and a ClusterSandboxClass's are
 	// copied into every namespace that uses it.
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
+	// user is who the sandbox's processes run as. Unset means the user ID 65532.
+	User *ClassUserApplyConfiguration `json:"user,omitempty"`
+	// workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with
+	// toolServer the workspace, else the first scratch volume, else /tmp.
+	WorkingDir *string `json:"workingDir,omitempty"`
 	// ports are what a ToolRegistry handler addresses by name (1 to 8). Immutable.
 	Ports []ClassPortApplyConfiguration `json:"ports,omitempty"`
 	// toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file
@@ -100,6 +105,22 @@ func (b *SandboxClassSpecApplyConfiguration) WithEnv(values ...*EnvVarApplyConfi
 		}
 		b.Env = append(b.Env, *values[i])
 	}
+	return b
+}
+
+// WithUser sets the User field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the User field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithUser(value *ClassUserApplyConfiguration) *SandboxClassSpecApplyConfiguration {
+	b.User = value
+	return b
+}
+
+// WithWorkingDir sets the WorkingDir field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the WorkingDir field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithWorkingDir(value string) *SandboxClassSpecApplyConfiguration {
+	b.WorkingDir = &value
 	return b
 }
 

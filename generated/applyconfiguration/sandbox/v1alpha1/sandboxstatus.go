@@ -37,6 +37,10 @@ type SandboxStatusApplyConfiguration struct {
 	EgressAddress *string `json:"egressAddress,omitempty"`
 	// readyAt is when it was first Ready; unset if it never was.
 	ReadyAt *v1.MicroTime `json:"readyAt,omitempty"`
+	// restarts is how often the container of its current pod has been restarted; unset until that pod was ready.
+	Restarts *int32 `json:"restarts,omitempty"`
+	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
+	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
 	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
@@ -132,6 +136,22 @@ func (b *SandboxStatusApplyConfiguration) WithEgressAddress(value string) *Sandb
 // If called multiple times, the ReadyAt field is set to the value of the last call.
 func (b *SandboxStatusApplyConfiguration) WithReadyAt(value v1.MicroTime) *SandboxStatusApplyConfiguration {
 	b.ReadyAt = &value
+	return b
+}
+
+// WithRestarts sets the Restarts field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Restarts field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithRestarts(value int32) *SandboxStatusApplyConfiguration {
+	b.Restarts = &value
+	return b
+}
+
+// WithLastDisruption sets the LastDisruption field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the LastDisruption field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithLastDisruption(value *DisruptionApplyConfiguration) *SandboxStatusApplyConfiguration {
+	b.LastDisruption = value
 	return b
 }
 

@@ -12,6 +12,15 @@ package v1alpha1
 type ToolServerApplyConfiguration struct {
 	// port is the name of the port at which it serves /mcp and /healthz. Unset means the first port.
 	Port *string `json:"port,omitempty"`
+	// shell is the name or the absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is unset, or
+	// the image does not have it, /bin/sh runs them.
+	Shell *string `json:"shell,omitempty"`
+	// maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). Of longer output, a command's
+	// result has the beginning and the end, and names a file with all of it. Unset means the last MiB of each stream, and no file.
+	MaxOutputBytes *int32 `json:"maxOutputBytes,omitempty"`
+	// defaultTimeoutSeconds is when a command is killed if its call sets no timeout (1 to 3600). Unset means 60. Many MCP clients give up after
+	// 60 seconds, so a smaller value lets them receive the output.
+	DefaultTimeoutSeconds *int32 `json:"defaultTimeoutSeconds,omitempty"`
 }
 
 // ToolServerApplyConfiguration constructs a declarative configuration of the ToolServer type for use with
@@ -25,5 +34,29 @@ func ToolServer() *ToolServerApplyConfiguration {
 // If called multiple times, the Port field is set to the value of the last call.
 func (b *ToolServerApplyConfiguration) WithPort(value string) *ToolServerApplyConfiguration {
 	b.Port = &value
+	return b
+}
+
+// WithShell sets the Shell field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Shell field is set to the value of the last call.
+func (b *ToolServerApplyConfiguration) WithShell(value string) *ToolServerApplyConfiguration {
+	b.Shell = &value
+	return b
+}
+
+// WithMaxOutputBytes sets the MaxOutputBytes field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the MaxOutputBytes field is set to the value of the last call.
+func (b *ToolServerApplyConfiguration) WithMaxOutputBytes(value int32) *ToolServerApplyConfiguration {
+	b.MaxOutputBytes = &value
+	return b
+}
+
+// WithDefaultTimeoutSeconds sets the DefaultTimeoutSeconds field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the DefaultTimeoutSeconds field is set to the value of the last call.
+func (b *ToolServerApplyConfiguration) WithDefaultTimeoutSeconds(value int32) *ToolServerApplyConfiguration {
+	b.DefaultTimeoutSeconds = &value
 	return b
 }
