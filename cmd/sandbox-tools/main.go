@@ -3,7 +3,7 @@
 // `prepare` also holds a sandbox back until its NetworkPolicy is enforced, and `probe` finds out whether that is needed.
 // It fetches a sandbox's browser sessions too, and an enrolment's grant.
 // In an agent's pod, `run` fetches the session and is the agent's parent, and `attest` only fetches it.
-// It refuses to need anything of the image, or to know Kubernetes.
+// `add-user` gives the sandbox's user a name, and `exec` runs a program with the environment that the commands of `serve` have.
 package main
 
 import (
@@ -11,8 +11,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
@@ -21,7 +19,10 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/wrapper"
 )
 
-const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR]
+const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shell=NAME] [--default-timeout=DURATION]
+                           [--max-output-bytes=N] [--max-saved-bytes=N]
+       sandbox-tools add-user --to=DIR [--name=NAME] [--home=DIR]
+       sandbox-tools exec -- COMMAND [ARG...]
        sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]
                              [--canary=ADDRESS [--only-report] [--proxy=ADDRESS --ca-fingerprint=BASE64 --bundle=DIR]]
                              [--server=URL [--grant=DIR] [--session=CONNECTION=FILE]...]
@@ -30,6 +31,9 @@ const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR]
        sandbox-tools run -- COMMAND [ARG...]
        sandbox-tools attest
        sandbox-tools --version`
+
+// notStarted is the exit code that a shell has for a command that it cannot find.
+const notStarted = 127
 
 func main() {
 	if len(os.Args) < 2 {
@@ -41,11 +45,13 @@ func main() {
 	case task.CommandPrepare, task.CommandCheck, task.CommandRemove, task.CommandPromote, canary.CommandProbe:
 		run = taskCommand(flags)
 	case "serve":
-		addr := flags.String("addr", ":8080", "address to serve /mcp and /healthz on")
-		workdir := flags.String("workdir", os.TempDir(), "folder where commands and relative paths start")
-		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
-		defer stop()
-		run = func() error { return toolserver.Run(ctx, *addr, *workdir) }
+		run = serveCommand(flags)
+	case "add-user":
+		run = addUserCommand(flags)
+	case "exec":
+		if flags.Parse(os.Args[2:]) == nil && flags.NArg() > 0 {
+			exit(notStarted, "sandbox-tools: "+toolserver.Exec(flags.Args()).Error())
+		}
 	case "run":
 		if flags.Parse(os.Args[2:]) == nil && flags.NArg() > 0 {
 			os.Exit(wrapper.New().Run(flags.Args()))

@@ -43,6 +43,8 @@ func TestProgram(t *testing.T) {
 	t.Run("tasks: an answer, and the details as the only output", p.answersTasks)
 	t.Run("SIGTERM during a task: no answer", p.diesWithoutAnswer)
 	t.Run("PID 1: reaps orphans and keeps exit codes", p.reaps)
+	t.Run("without privileges: files are written as cat does, and read-only trees removed", p.mindsPermissions)
+	t.Run("exec: the environment of commands", p.execs)
 	t.Run("SIGTERM: answers the running call and ends", p.terminates)
 	t.Run("floods of output: memory is bounded", p.boundsMemory)
 }
@@ -93,7 +95,7 @@ func (p program) commandLines(t *testing.T) {
 		code int
 	}{"--version": {version.Version, 0}, "--help": {usage, 0}, "": {usage, 2}, "dance": {usage, 2}, "serve now": {usage, 2}, "serve --port=1": {"-addr", 2},
 		"run --": {usage, 2}, "run -- true": {"run this in the pod of an AgentSession", 1}, "attest": {"use a TrustTier with attestation", 1},
-		"prepare": {usage, 2}, "promote --volume=/": {usage, 2}, "prepare --install=/ --task={}": {usage, 2}, "check --install=/": {"-task", 2}} {
+		"add-user": {usage, 2}, "exec": {usage, 2}, "prepare": {usage, 2}, "promote --volume=/": {usage, 2}, "prepare --install=/ --task={}": {usage, 2}, "check --install=/": {"-task", 2}} {
 		out, code := p.run(strings.Fields(line)...)
 		assert.Contains(t, out, want.says, line)
 		assert.Equal(t, want.code, code, line)
@@ -111,8 +113,8 @@ func (p program) prepares(t *testing.T) {
 	}
 	files, err := os.ReadDir(folder)
 	require.NoError(t, err)
-	require.Len(t, files, 1)
-	info, err := files[0].Info()
+	require.Len(t, files, 3, "the program, and the settings of git and apt")
+	info, err := files[2].Info()
 	require.NoError(t, err)
 	assert.EqualValues(t, 0o755, info.Mode())
 }
@@ -129,12 +131,42 @@ func (p program) failsToPrepare(t *testing.T) {
 	assert.Regexp(t, "must be a writable volume.*not a directory", got["message"])
 }
 
-func (p program) reaps(t *testing.T) {
-	_, url := p.serve(t, &syscall.SysProcAttr{
+// asPID1 makes a process the first of its namespace, and a user without privileges who owns the test's files.
+func asPID1() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWPID | syscall.CLONE_NEWUSER,
 		UidMappings: []syscall.SysProcIDMap{{ContainerID: 65532, HostID: os.Getuid(), Size: 1}},
 		GidMappings: []syscall.SysProcIDMap{{ContainerID: 65532, HostID: os.Getgid(), Size: 1}},
-	})
+	}
+}
+
+func (p program) mindsPermissions(t *testing.T) {
+	_, url := p.serve(t, asPID1())
+	call := func(tool, arguments string) string {
+		return answer(http.Post(url+"/mcp", "", strings.NewReader(fmt.Sprintf(
+			`{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":%q,"arguments":%s}}`, tool, arguments))))
+	}
+	require.Contains(t, answer(begin(url, `mkdir -p cache/a/b kept; printf old | tee locked cache/a/open >cache/a/b/c; ln -s ../../kept cache/a/link
+		chmod 444 locked; chmod 555 cache cache/a kept; chmod 0 cache/a/b`, "")), `"exit_code":0`)
+	assert.Contains(t, call("write_file", `{"path": "locked", "content": "new"}`), "permission denied: check the mode")
+	assert.Contains(t, call("edit_file", `{"path": "locked", "old_text": "old", "new_text": "new"}`), "permission denied: check the mode")
+	assert.Contains(t, call("write_file", `{"path": "cache/a/open", "content": "n"}`), `"size":1`)
+	assert.Contains(t, answer(begin(url, "cat locked cache/a/open", "")), `"stdout":"oldn"`)
+	assert.NotContains(t, call("remove_file", `{"path": "cache", "recursive": true}`), "isError")
+	assert.Contains(t, answer(begin(url, "echo * $(stat -c %a kept)", "")), `"stdout":"kept locked 555\n"`)
+}
+
+func (p program) execs(t *testing.T) {
+	out, code := p.run("exec", "--", "sh", "-c", "echo $PATH; exit 3")
+	assert.Contains(t, out, "/.local/bin")
+	assert.Equal(t, 3, code)
+	out, code = p.run("exec", "--", "none")
+	assert.Contains(t, out, `there is no program "none"`)
+	assert.Equal(t, notStarted, code)
+}
+
+func (p program) reaps(t *testing.T) {
+	_, url := p.serve(t, asPID1())
 	var callers sync.WaitGroup
 	for code := range 16 {
 		callers.Go(func() {

@@ -26,6 +26,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
@@ -121,25 +122,25 @@ type (
 )
 
 func (t *tools) handler() http.Handler {
-	server := mcp.NewServer(&mcp.Implementation{Name: "sandbox-browser", Version: version.Version}, &mcp.ServerOptions{
+	server := toolschema.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox-browser", Version: version.Version}, &mcp.ServerOptions{
 		Instructions: "A browser that reaches only the hosts of its Connection. Each tool answers with the page's text, in which [1], [2] and so on mark what can be clicked or typed into.",
 		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
-	})
+	}))
 	readOnly := &mcp.ToolAnnotations{ReadOnlyHint: true}
-	mcp.AddTool(server, &mcp.Tool{Name: "navigate", Description: "Open a page."}, acting(t, navigate))
-	mcp.AddTool(server, &mcp.Tool{Name: "click", Description: "Click a link, a button or a checkbox."}, acting(t, click))
-	mcp.AddTool(server, &mcp.Tool{Name: "type", Description: "Fill in a field, or choose an option."}, acting(t, fill))
-	mcp.AddTool(server, &mcp.Tool{Name: "press_key", Description: "Press a key."}, acting(t, press))
-	mcp.AddTool(server, &mcp.Tool{Name: "go_back", Description: "Go to the last page, or close a window that has none."},
+	toolschema.Add(server, &mcp.Tool{Name: "navigate", Description: "Open a page."}, acting(t, navigate))
+	toolschema.Add(server, &mcp.Tool{Name: "click", Description: "Click a link, a button or a checkbox."}, acting(t, click))
+	toolschema.Add(server, &mcp.Tool{Name: "type", Description: "Fill in a field, or choose an option."}, acting(t, fill))
+	toolschema.Add(server, &mcp.Tool{Name: "press_key", Description: "Press a key."}, acting(t, press))
+	toolschema.Add(server, &mcp.Tool{Name: "go_back", Description: "Go to the last page, or close a window that has none."},
 		acting(t, func(context.Context, struct{}) error { return t.tabs.back() }))
-	mcp.AddTool(server, &mcp.Tool{Name: "answer_dialog", Description: "Answer the page's alert, confirm or prompt."},
+	toolschema.Add(server, &mcp.Tool{Name: "answer_dialog", Description: "Answer the page's alert, confirm or prompt."},
 		acting(t, func(_ context.Context, in dialogArgs) error { return t.tabs.answer(in.Accept, in.Text) }))
-	mcp.AddTool(server, &mcp.Tool{Name: "read_page", Description: "Read the page again, or more of a long one.", Annotations: readOnly},
+	toolschema.Add(server, &mcp.Tool{Name: "read_page", Description: "Read the page again, or more of a long one.", Annotations: readOnly},
 		func(_ context.Context, _ *mcp.CallToolRequest, in readArgs) (*mcp.CallToolResult, any, error) {
 			return t.read(in.Offset)
 		})
-	mcp.AddTool(server, &mcp.Tool{Name: "screenshot", Description: "Take a picture of what the window shows.", Annotations: readOnly}, t.screenshot)
-	serveMCP := mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true})
+	toolschema.Add(server, &mcp.Tool{Name: "screenshot", Description: "Take a picture of what the window shows.", Annotations: readOnly}, t.screenshot)
+	serveMCP := mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server.Server }, &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true})
 	mux := healthy()
 	mux.HandleFunc("/mcp", func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))

@@ -15,16 +15,23 @@ var children = struct {
 	reaped map[int]chan syscall.WaitStatus
 }{reaped: map[int]chan syscall.WaitStatus{}}
 
-// start starts cmd. wait gives its exit code as a shell does: 128 plus the number of a signal that ended it.
-func start(cmd *exec.Cmd) (wait func() int, err error) {
+// child is a command that was started.
+type child struct {
+	// wait returns its exit code as a shell does: 128 plus the number of a signal that ended it.
+	wait func() int
+	mark mark
+}
+
+func start(cmd *exec.Cmd) (child, error) {
 	children.Lock()
 	defer children.Unlock()
+	mark := markNextChild()
 	if err := cmd.Start(); err != nil {
-		return nil, err
+		return child{}, err
 	}
 	pid, reaped := cmd.Process.Pid, make(chan syscall.WaitStatus, 1)
 	children.reaped[pid] = reaped
-	return func() int {
+	wait := func() int {
 		if _ = cmd.Wait(); cmd.ProcessState == nil {
 			_ = cmd.Process.Release()
 			return exitCode(<-reaped)
@@ -33,7 +40,8 @@ func start(cmd *exec.Cmd) (wait func() int, err error) {
 		defer children.Unlock()
 		delete(children.reaped, pid)
 		return exitCode(cmd.ProcessState.Sys().(syscall.WaitStatus))
-	}, nil
+	}
+	return child{wait: wait, mark: mark}, nil
 }
 
 func exitCode(status syscall.WaitStatus) int {

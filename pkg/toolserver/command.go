@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,46 +16,98 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
 
 const (
-	defaultTimeoutSeconds = 60
-	maxTimeoutSeconds     = 3600
-	defaultPath           = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+	defaultTimeout    = time.Minute
+	maxTimeoutSeconds = 3600
+	defaultShell      = "/bin/sh"
 	// outputGrace is how long a command's children, such as a tee, may still add to its output after it has ended.
 	outputGrace = 100 * time.Millisecond
 )
 
 type commandInput struct {
-	Command        string            `json:"command,omitempty" jsonschema:"a command line for /bin/sh -c; give this or args"`
-	Args           []string          `json:"args,omitempty" jsonschema:"a program and its arguments, run without a shell"`
-	Cwd            string            `json:"cwd,omitempty" jsonschema:"the folder to run in; by default the working folder"`
-	Env            map[string]string `json:"env,omitempty" jsonschema:"environment variables to add or replace"`
-	Stdin          string            `json:"stdin,omitempty" jsonschema:"the standard input"`
-	TimeoutSeconds float64           `json:"timeout_seconds,omitempty" jsonschema:"when the command is killed; by default 60, at most 3600"`
+	Command        string   `json:"command,omitempty" jsonschema:"a command line for the shell; give this or args"`
+	Args           []string `json:"args,omitempty" jsonschema:"a program and its arguments, run without a shell"`
+	Cwd            string   `json:"cwd,omitempty" jsonschema:"the folder to run in; by default the working folder"`
+	Env            []string `json:"env,omitempty" jsonschema:"environment variables to add or replace, each as NAME=value"`
+	Stdin          string   `json:"stdin,omitempty" jsonschema:"the standard input"`
+	TimeoutSeconds float64  `json:"timeout_seconds,omitempty" jsonschema:"when the command is killed; at most 3600"`
+	MaxOutputBytes int      `json:"max_output_bytes,omitempty" jsonschema:"how much of stdout and stderr together to return; at most 1048576"`
+}
+
+// Rewrite accepts command as a list, and env as an object. The schema has env as a list, because OpenAI's strict mode cannot describe an
+// object with any keys.
+func (commandInput) Rewrite(arguments toolschema.Arguments) error {
+	if list, ok := arguments["command"].([]any); ok && arguments["args"] == nil {
+		arguments["args"] = list
+		delete(arguments, "command")
+	}
+	variables, ok := toolschema.Unquoted(arguments["env"]).(map[string]any)
+	if !ok {
+		return nil
+	}
+	list := []any{}
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		switch value, isText := toolschema.Text(variables[name]); {
+		case name == "" || strings.Contains(name, "="):
+			return fmt.Errorf("env has the name %.100q: give one that is not empty and has no equals sign", name)
+		case isText:
+			list = append(list, name+"="+value)
+		case variables[name] != nil:
+			return fmt.Errorf("env has a list or an object as the value of %.100q: give a string", name)
+		}
+	}
+	arguments["env"] = list
+	return nil
 }
 
 type commandResult struct {
-	ExitCode  int    `json:"exit_code" jsonschema:"128 plus the signal's number if a signal ended the command"`
-	Stdout    string `json:"stdout"`
-	Stderr    string `json:"stderr"`
-	Truncated bool   `json:"truncated" jsonschema:"the beginning of stdout or stderr is missing: at most the last MiB of each is kept"`
-	TimedOut  bool   `json:"timed_out"`
+	ExitCode    int    `json:"exit_code" jsonschema:"128 plus the signal's number if a signal ended the command"`
+	Stdout      string `json:"stdout"`
+	Stderr      string `json:"stderr"`
+	Truncated   bool   `json:"truncated" jsonschema:"a part of stdout or stderr is missing"`
+	StdoutFile  string `json:"stdout_file,omitempty" jsonschema:"the file in which stdout was saved, if a part is missing here"`
+	StderrFile  string `json:"stderr_file,omitempty" jsonschema:"the file in which stderr was saved, if a part is missing here"`
+	TimedOut    bool   `json:"timed_out"`
+	OutOfMemory bool   `json:"out_of_memory,omitempty" jsonschema:"a process was killed at the sandbox's memory limit while the command ran"`
+	Notice      string `json:"sandbox_notice,omitempty"`
+}
+
+// describeRunCommand tells a model what it would otherwise have to find out by failing. Many clients drop a server's instructions.
+func (s *server) describeRunCommand() string {
+	text := fmt.Sprintf("Run a command and wait for it. A command line runs in a new %s each time, in the working folder %s", s.shell, s.workdir)
+	if !writable(s.workdir) {
+		text += fmt.Sprintf(" (read-only; you can write in %s)", s.env.get("HOME"))
+	}
+	text += fmt.Sprintf(", as the user %s. It is killed after %g seconds unless you give timeout_seconds.", s.env.get("USER"), s.defaultTimeout.Seconds())
+	if s.maxOutput > 0 {
+		text += fmt.Sprintf(" Of more than %d bytes of output, you get the beginning, the end, and a file to search.", s.maxOutput)
+	}
+	return text + " What it starts in the background keeps running; redirect that output to a file to read it later."
 }
 
 func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*commandResult, error) {
 	if in.TimeoutSeconds < 0 || in.TimeoutSeconds > maxTimeoutSeconds {
 		return nil, fmt.Errorf("timeout_seconds must be between 0 and %d: start longer work in the background", maxTimeoutSeconds)
 	}
+	limit, err := s.outputLimit(c, in.MaxOutputBytes)
+	if err != nil {
+		return nil, err
+	}
 	cmd, err := s.command(in)
 	if err != nil {
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, time.Duration(cmp.Or(in.TimeoutSeconds, defaultTimeoutSeconds)*float64(time.Second)))
+	limited, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.defaultTimeout))
 	defer cancel()
-	send := progress(ctx, c.CallToolRequest)
-	stdout, stderr := &output{stream: "stdout", send: send}, &output{stream: "stderr", send: send}
+	send, stopProgress := startProgress(ctx, c.CallToolRequest, s.heartbeat)
+	defer stopProgress()
+	stdout, stderr := s.newOutput("stdout", limit, send), s.newOutput("stderr", limit, send)
+	defer stdout.close()
+	defer stderr.close()
+	killsBefore := s.memory.kills()
 	code, killed, err := execute(limited, cmd, in.Stdin, stdout, stderr)
 	if err != nil {
 		return nil, fmt.Errorf("starting the command: %w", err)
@@ -62,38 +115,50 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	if killed && ctx.Err() != nil {
 		return nil, fmt.Errorf("the command was killed and may have run in part: %w", context.Cause(ctx))
 	}
-	c.awaitTurn(stdout.written + stderr.written)
-	result := &commandResult{ExitCode: code, Stdout: stdout.text(), Stderr: stderr.text(), TimedOut: killed}
-	result.Truncated = len(result.Stdout)+len(result.Stderr) < stdout.written+stderr.written
+	c.awaitTurn(min(stdout.written+stderr.written, cmp.Or(limit, maxContent)))
+	result := &commandResult{ExitCode: code, TimedOut: killed}
+	result.setOutput(stdout, stderr, limit)
+	result.OutOfMemory, result.Notice = s.memory.report(killsBefore, code)
 	return result, nil
 }
 
-// command builds the process. A session of its own gives it a process group that it cannot leave, and no terminal to wait at.
+// command builds the process. A session of its own leaves it no terminal to wait at.
 func (s *server) command(in commandInput) (*exec.Cmd, error) {
 	if (in.Command == "") == (len(in.Args) == 0) {
 		return nil, errors.New("give either command or args")
 	}
-	cmd := &exec.Cmd{Args: in.Args, Dir: resolve(s.workdir, in.Cwd), SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
+	cmd := &exec.Cmd{Args: in.Args, Dir: s.resolve(in.Cwd), SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
 	if info, err := os.Stat(cmd.Dir); err != nil || !info.IsDir() {
 		return nil, fmt.Errorf("cwd %s is not a folder: make it first, or give another", cmd.Dir)
 	}
-	cmd.Env = append(slices.Clone(s.env), "PWD="+cmd.Dir)
-	for name, value := range in.Env {
-		if name == "" || strings.Contains(name, "=") {
-			return nil, fmt.Errorf("env has the name %q: give one that is not empty and has no equals sign", name)
+	for _, variable := range in.Env {
+		if strings.Index(variable, "=") < 1 {
+			return nil, fmt.Errorf("env has the entry %.100q: write each as NAME=value", variable)
 		}
-		cmd.Env = append(cmd.Env, name+"="+value)
 	}
+	cmd.Env = slices.Concat(s.env, []string{"PWD=" + cmd.Dir}, in.Env)
 	var err error
 	if in.Command == "" {
-		cmd.Path, err = lookPath(in.Args[0], cmp.Or(in.Env["PATH"], searchPath()), cmd.Dir)
+		cmd.Path, err = lookPath(in.Args[0], cmp.Or(environment(in.Env).get("PATH"), s.env.get("PATH")), cmd.Dir)
 		return cmd, err
 	}
 	if cmd.Path, err = exec.LookPath(s.shell); err != nil {
-		return nil, errors.New("this image has no /bin/sh: give args")
+		return nil, fmt.Errorf("this image has no %s: give args", s.shell)
 	}
 	cmd.Args = []string{s.shell, "-c", in.Command}
 	return cmd, nil
+}
+
+// findShell returns the path of the wanted shell if the image has it, and otherwise defaultShell.
+func findShell(wanted string, env environment, workdir string) string {
+	found, err := lookPath(cmp.Or(wanted, defaultShell), env.get("PATH"), workdir)
+	if err == nil {
+		found, err = exec.LookPath(found)
+	}
+	if err != nil {
+		return defaultShell
+	}
+	return found
 }
 
 // lookPath finds a program by the command's PATH and folder. exec.LookPath alone would use the server's.
@@ -109,22 +174,7 @@ func lookPath(name, path, cwd string) (string, error) {
 	return "", fmt.Errorf("there is no program %q in PATH (%s): give its whole path, or use an image that has it", name, path)
 }
 
-func searchPath() string { return cmp.Or(os.Getenv("PATH"), defaultPath) }
-
-// environment is the server's own, with what a user lacks who is not in /etc/passwd: container runtimes give that user the read-only
-// HOME "/". The temporary folder is preferred to the working folder, so that caches stay out of the user's work.
-func environment(workdir string) []string {
-	home := workdir
-	for _, folder := range []string{os.Getenv("HOME"), os.TempDir()} {
-		if os.MkdirAll(folder, 0o755) == nil && unix.Access(folder, unix.W_OK) == nil {
-			home = folder
-			break
-		}
-	}
-	return append(os.Environ(), "HOME="+home, "PATH="+searchPath(), "USER="+cmp.Or(os.Getenv("USER"), "sandbox"))
-}
-
-// execute runs cmd, and kills its process group if ctx ends first. It has pipes of its own for the output: those of os/exec either
+// execute runs cmd, and kills it with all its descendants if ctx ends first. It has pipes of its own for the output: those of os/exec either
 // wait for a background child, or are closed under it.
 func execute(ctx context.Context, cmd *exec.Cmd, stdin string, stdout, stderr *output) (code int, killed bool, err error) {
 	var collecting sync.WaitGroup
@@ -144,12 +194,18 @@ func execute(ctx context.Context, cmd *exec.Cmd, stdin string, stdout, stderr *o
 	if stdin != "" {
 		cmd.Stdin, cmd.WaitDelay = strings.NewReader(stdin), outputGrace
 	}
-	wait, err := start(cmd)
+	started, err := start(cmd)
 	if err != nil {
 		return 0, false, err
 	}
-	group := -cmd.Process.Pid
-	spare := context.AfterFunc(ctx, func() { _ = syscall.Kill(group, syscall.SIGKILL) })
-	code = wait()
-	return code, !spare(), nil
+	pid, allKilled := cmd.Process.Pid, make(chan struct{})
+	spare := context.AfterFunc(ctx, func() {
+		defer close(allKilled)
+		killFamily(pid, started.mark)
+	})
+	code = started.wait()
+	if killed = !spare(); killed {
+		<-allKilled
+	}
+	return code, killed, nil
 }

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -31,9 +32,9 @@ func TestRunCommand(t *testing.T) {
 		"its group signalled: 143":   {commandInput{Command: "kill 0"}, commandResult{ExitCode: 143}},
 		"args: no shell":             {commandInput{Args: []string{"echo", "$HOME;"}}, commandResult{Stdout: "$HOME;\n"}},
 		"args: found from cwd":       {commandInput{Args: []string{"./own"}, Cwd: "bin"}, commandResult{Stdout: "own\n"}},
-		"args: found by their PATH":  {commandInput{Args: []string{"own"}, Env: map[string]string{"PATH": "/none:bin"}}, commandResult{Stdout: "own\n"}},
+		"args: found by their PATH":  {commandInput{Args: []string{"own"}, Env: []string{"PATH=/none:bin"}}, commandResult{Stdout: "own\n"}},
 		"an absolute cwd: in PWD":    {commandInput{Args: []string{"printenv", "PWD"}, Cwd: "/usr"}, commandResult{Stdout: "/usr\n"}},
-		"env: added to the server's": {commandInput{Command: "echo $INHERITED$REPLACED", Env: map[string]string{"REPLACED": "b"}}, commandResult{Stdout: "ab\n"}},
+		"env: added to the server's": {commandInput{Command: "echo $INHERITED$REPLACED", Env: []string{"REPLACED=b"}}, commandResult{Stdout: "ab\n"}},
 		"no stdin: at its end":       {commandInput{Command: "cat", TimeoutSeconds: 3600}, commandResult{}},
 		"a MiB: whole":               {commandInput{Command: "cat", Stdin: large}, commandResult{Stdout: large}},
 		"more: its end":              {commandInput{Command: "cat >&2", Stdin: "a" + large}, commandResult{Stderr: large, Truncated: true}},
@@ -53,30 +54,50 @@ func TestRunCommand_Refused_SaysWhatToDo(t *testing.T) {
 	s := newSandbox(t, func(s *server) { s.shell = "/none/sh" })
 	ok := []string{"true"}
 	for want, in := range map[string]commandInput{
-		"this image has no /bin/sh: give args": {Command: "true"},
-		"give either command":                  {},
-		"either command or args":               {Command: "true", Args: ok},
-		"between 0 and 3600":                   {Args: ok, TimeoutSeconds: -1},
-		"start longer work in the background":  {Args: ok, TimeoutSeconds: 3601},
-		"none is not a folder":                 {Args: ok, Cwd: "none"},
-		`env has the name "A=B"`:               {Args: ok, Env: map[string]string{"A=B": ""}},
-		`no program "none" in PATH`:            {Args: []string{"none"}},
-		"permission denied: check the mode":    {Args: []string{os.DevNull}},
-		"pass long text by stdin":              {Args: []string{"true", strings.Repeat("x", 3<<20)}},
+		"this image has no /none/sh: give args": {Command: "true"},
+		"give either command":                   {},
+		"either command or args":                {Command: "true", Args: ok},
+		"between 0 and 3600":                    {Args: ok, TimeoutSeconds: -1},
+		"start longer work in the background":   {Args: ok, TimeoutSeconds: 3601},
+		"none is not a folder":                  {Args: ok, Cwd: "none"},
+		`env has the entry "A"`:                 {Args: ok, Env: []string{"A"}},
+		"max_output_bytes must be between":      {Args: ok, MaxOutputBytes: maxContent + 1},
+		`no program "none" in PATH`:             {Args: []string{"none"}},
+		"permission denied: check the mode":     {Args: []string{os.DevNull}},
+		"pass long text by stdin":               {Args: []string{"true", strings.Repeat("x", 3<<20)}},
 	} {
 		assert.Contains(t, s.refusal("run_command", in), want)
 	}
 	assert.Zero(t, succeed[commandResult](s, "run_command", commandInput{Args: ok}), "args need no shell")
 }
 
-func TestEnvironment(t *testing.T) {
-	own, tmp := filepath.Join(t.TempDir(), "new"), t.TempDir()
-	for _, tt := range []struct{ home, tmp, want string }{{own, tmp, own}, {"", tmp, tmp}, {os.DevNull, os.DevNull, "/workspace"}} {
-		for name, value := range map[string]string{"HOME": tt.home, "TMPDIR": tt.tmp, "PATH": "", "USER": ""} {
-			t.Setenv(name, value)
-		}
-		assert.Subset(t, (&exec.Cmd{Env: environment("/workspace")}).Environ(), []string{"HOME=" + tt.want, "PATH=" + defaultPath, "USER=sandbox"})
+func TestRunCommand_TheClassesShell_ElseSh(t *testing.T) {
+	for shell, want := range map[string]string{"bash": "1 2 3\n", "/bin/bash": "1 2 3\n", "none": "/bin/sh\n", "/none/bash": "/bin/sh\n", "": "/bin/sh\n"} {
+		s := newSandbox(t, func(s *server) { s.shell = findShell(shell, s.env, s.workdir) })
+		assert.Equal(t, want, s.sh(`case $0 in *bash) source /dev/null && echo {1..3};; *) echo $0;; esac`), shell)
+		assert.Contains(t, s.describeRunCommand(), "a new "+s.shell+" each time, in the working folder "+s.workdir)
 	}
+}
+
+func TestRunCommand_WithoutATimeout_GetsTheClasses(t *testing.T) {
+	s := newSandbox(t, func(s *server) { s.defaultTimeout = time.Millisecond })
+	assert.True(t, succeed[commandResult](s, "run_command", commandInput{Command: "sleep 60"}).TimedOut)
+	assert.False(t, succeed[commandResult](s, "run_command", commandInput{Command: "true", TimeoutSeconds: 60}).TimedOut)
+}
+
+func TestRunCommand_Silent_ReportsProgress(t *testing.T) {
+	s := newSandbox(t, func(s *server) { s.heartbeat = time.Millisecond })
+	s.sh("mkfifo gate")
+	var opened sync.Once
+	session := s.connect("", &mcp.ClientOptions{ProgressNotificationHandler: func(_ context.Context, r *mcp.ProgressNotificationClientRequest) {
+		assert.Empty(t, r.Params.Message)
+		if r.Params.Progress >= 3 {
+			opened.Do(func() { assert.NoError(t, os.WriteFile(filepath.Join(s.workdir, "gate"), nil, 0o600)) })
+		}
+	}})
+	result, err := session.CallTool(t.Context(), &mcp.CallToolParams{Name: "run_command", Meta: mcp.Meta{"progressToken": "p"}, Arguments: commandInput{Command: "cat gate"}})
+	require.NoError(t, err)
+	assert.Contains(t, textOf(result), `"exit_code":0`)
 }
 
 // family is a command with a child. Both ignore SIGTERM, and hold the FIFO of watchFamily open.
@@ -100,6 +121,23 @@ func TestRunCommand_Timeout_KillsTheGroup(t *testing.T) {
 	got := succeed[commandResult](s, "run_command", commandInput{Command: family, TimeoutSeconds: 1})
 	assert.Equal(t, commandResult{ExitCode: 137, Stdout: "begun\n", TimedOut: true}, got)
 	assert.Eventually(t, ended, patience, tick)
+}
+
+func TestRunCommand_Timeout_KillsAllDescendants_AndNothingElse(t *testing.T) {
+	for _, escapes := range []string{
+		"timeout 300 sleep 60", "bash -c 'set -m; sleep 60 & wait'", "setsid sleep 60 & wait", "(setsid env -i sleep 60 &); sleep 60",
+		"bash -c 'ulimit -x 7; setsid sleep 60 & wait'",
+	} {
+		t.Run(escapes, func(t *testing.T) {
+			t.Parallel()
+			s := newSandbox(t)
+			ended := s.watchFamily()
+			bystander := s.sh("setsid sleep 60 >/dev/null 2>&1 & echo $!")
+			assert.True(t, succeed[commandResult](s, "run_command", commandInput{Command: "exec 3>alive; " + escapes, TimeoutSeconds: 1}).TimedOut)
+			assert.Eventually(t, ended, patience, tick)
+			assert.NotContains(t, s.sh("cat /proc/"+strings.TrimSpace(bystander)+"/status; kill "+bystander), "zombie")
+		})
+	}
 }
 
 func TestRunCommand_HangUp_KillsTheGroup(t *testing.T) {
@@ -182,14 +220,14 @@ func TestOutput_StillInThePipeAtTheDeadline_Kept(t *testing.T) {
 	require.NoError(t, reader.SetReadDeadline(time.Unix(1, 0)))
 	out := &output{send: func(string, string) {}}
 	out.collect(reader)
-	assert.Equal(t, "last", out.text())
+	assert.Equal(t, "last", out.end(maxEncoded))
 	require.NoError(t, writer.Close())
 }
 
 func TestStart_TheReaperIsFirst_TheExitCodeIsKept(t *testing.T) {
-	wait, err := start(exec.Command("/bin/sh", "-c", "exit 7"))
+	started, err := start(exec.Command("/bin/sh", "-c", "exit 7"))
 	require.NoError(t, err)
 	require.Eventually(t, reapOne, patience, tick)
-	assert.Equal(t, 7, wait())
+	assert.Equal(t, 7, started.wait())
 	assert.Empty(t, children.reaped)
 }

@@ -1,7 +1,6 @@
 package toolserver
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -11,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"unicode/utf8"
@@ -29,6 +27,16 @@ func resolve(folder, path string) string {
 	return filepath.Join(folder, path)
 }
 
+// resolve takes ~ for the home folder as a shell does, unless the working folder has something of that name.
+func (s *server) resolve(path string) string {
+	if path == "~" || strings.HasPrefix(path, "~/") {
+		if _, err := os.Lstat(filepath.Join(s.workdir, "~")); err != nil {
+			return filepath.Join(s.env.get("HOME"), path[1:])
+		}
+	}
+	return resolve(s.workdir, path)
+}
+
 // withRemedy adds what to do to the errors of the kernel that callers commonly meet.
 func (s *server) withRemedy(err error) error {
 	errno, _ := errors.AsType[syscall.Errno](err)
@@ -36,7 +44,7 @@ func (s *server) withRemedy(err error) error {
 	case syscall.ENOENT, syscall.ENOTDIR:
 		return fmt.Errorf("%w: list_files shows what exists", err)
 	case syscall.EACCES, syscall.EROFS:
-		return fmt.Errorf("%w: check the mode, or use a path below %s", err, s.workdir)
+		return fmt.Errorf("%w: check the mode, or use a path below %s", err, s.writableFolder())
 	case syscall.ENOTEMPTY:
 		return fmt.Errorf("%w: set recursive to remove it with its content", err)
 	case syscall.E2BIG:
@@ -44,6 +52,13 @@ func (s *server) withRemedy(err error) error {
 	default:
 		return err
 	}
+}
+
+func (s *server) writableFolder() string {
+	if writable(s.workdir) {
+		return s.workdir
+	}
+	return s.env.get("HOME")
 }
 
 // statRegular refuses all but regular files: a FIFO or a device could keep a call waiting for ever.
@@ -60,137 +75,83 @@ func statRegular(path string) (fs.FileInfo, error) {
 	return info, nil
 }
 
-type readInput struct {
-	Path   string `json:"path" jsonschema:"absolute, or relative to the working folder"`
-	Offset int64  `json:"offset,omitempty" jsonschema:"how many bytes to skip"`
-	Length int    `json:"length,omitempty" jsonschema:"how many bytes to read; by default and at most 1048576"`
-}
-
-type readResult struct {
-	Content  string `json:"content"`
-	Encoding string `json:"encoding" jsonschema:"utf8, or base64 if the bytes that were read are not text"`
-	Size     int64  `json:"size" jsonschema:"of the whole file, in bytes"`
-	EOF      bool   `json:"eof" jsonschema:"nothing follows the content"`
-}
-
-func (s *server) readFile(_ context.Context, c call, in readInput) (*readResult, error) {
-	if in.Offset < 0 || in.Length < 0 || in.Length > maxContent {
-		return nil, fmt.Errorf("offset must not be negative, and length must be between 0 and %d: read a larger file in pieces", maxContent)
-	}
-	path, length := resolve(s.workdir, in.Path), cmp.Or(in.Length, maxContent)
-	info, err := statRegular(path)
-	if err != nil {
-		return nil, err
-	}
-	c.awaitTurn(min(length, int(info.Size())))
+// readRange reads up to length bytes of a regular file.
+func readRange(path string, offset int64, length int) ([]byte, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
 	}
-	// One more byte tells whether the file goes on. Its size does not: in /proc that is 0.
-	data, err := io.ReadAll(io.NewSectionReader(file, in.Offset, int64(length)+1))
-	if err := errors.Join(err, file.Close()); err != nil {
-		return nil, err
+	data, err := io.ReadAll(io.NewSectionReader(file, offset, int64(length)))
+	return data, errors.Join(err, file.Close())
+}
+
+// readSmallFile returns up to maxContent bytes of a file of settings; nothing if it cannot be read.
+func readSmallFile(path string) []byte {
+	if _, err := statRegular(path); err != nil {
+		return nil
 	}
-	piece := data[:min(length, len(data))]
-	result := &readResult{Content: string(piece), Encoding: encodingUTF8, Size: info.Size(), EOF: len(data) <= length}
-	if !utf8.Valid(piece) || strings.Contains(result.Content, "\x00") || encodedSize(result.Content) > maxEncoded {
-		result.Content, result.Encoding = base64.StdEncoding.EncodeToString(piece), encodingBase64
+	data, _ := readRange(path, 0, maxContent)
+	return data
+}
+
+type readInput struct {
+	Path           string `json:"path" jsonschema:"absolute, or relative to the working folder"`
+	Offset         int64  `json:"offset,omitempty" jsonschema:"how many bytes to skip"`
+	Length         int    `json:"length,omitempty" jsonschema:"how many bytes to read; by default as many as a result holds"`
+	MaxOutputBytes int    `json:"max_output_bytes,omitempty" jsonschema:"how much content the result may hold; at most 1048576"`
+}
+
+type readResult struct {
+	Content    string `json:"content"`
+	Encoding   string `json:"encoding" jsonschema:"utf8, or base64 if the bytes that were read are not text"`
+	Size       int64  `json:"size" jsonschema:"of the whole file, in bytes"`
+	EOF        bool   `json:"eof" jsonschema:"nothing follows the content"`
+	NextOffset int64  `json:"next_offset,omitempty" jsonschema:"the offset at which to continue, unless eof is true"`
+}
+
+func (s *server) readFile(_ context.Context, c call, in readInput) (readResult, error) {
+	if in.Offset < 0 || in.Length < 0 || in.Length > maxContent {
+		return readResult{}, fmt.Errorf("offset must not be negative, and length must be between 0 and %d: read a larger file in pieces", maxContent)
+	}
+	limit, err := s.outputLimit(c, in.MaxOutputBytes)
+	if err != nil {
+		return readResult{}, err
+	}
+	path, length := s.resolve(in.Path), min(cmp.Or(in.Length, maxContent), cmp.Or(limit, maxContent))
+	info, err := statRegular(path)
+	if err != nil {
+		return readResult{}, err
+	}
+	c.awaitTurn(min(length, int(info.Size())))
+	// One more byte tells whether the file goes on. Its size does not: in /proc that is 0.
+	data, err := readRange(path, in.Offset, length+1)
+	if err != nil {
+		return readResult{}, err
+	}
+	result := readResult{Size: info.Size()}
+	used := result.setContent(data, length, limit)
+	if result.EOF = used == len(data); !result.EOF {
+		result.NextOffset = in.Offset + int64(used)
 	}
 	return result, nil
 }
 
-type writeInput struct {
-	Path     string `json:"path" jsonschema:"absolute, or relative to the working folder"`
-	Content  string `json:"content"`
-	Encoding string `json:"encoding,omitempty" jsonschema:"of content: utf8 (the default) or base64"`
-	Append   bool   `json:"append,omitempty" jsonschema:"add to the end of the file instead of replacing it"`
-	Mode     string `json:"mode,omitempty" jsonschema:"permissions in octal; by default those that the file has, or 0644 for a new one"`
-}
-
-type writeResult struct {
-	Size int64 `json:"size" jsonschema:"of the whole file, in bytes"`
-}
-
-func (s *server) writeFile(_ context.Context, _ call, in writeInput) (*writeResult, error) {
-	data, err := decode(in.Content, in.Encoding)
-	if err != nil {
-		return nil, err
+// setContent takes up to length bytes of data, within a limit unless that is zero, and returns how many. Text ends with a whole character.
+func (r *readResult) setContent(data []byte, length, limit int) int {
+	piece := data[:min(length, len(data))]
+	text := string(piece)
+	if whole := wholeCharacters(text); len(piece) < len(data) && whole > 0 {
+		text = text[:whole]
 	}
-	bits, err := strconv.ParseUint(cmp.Or(in.Mode, "0644"), 8, 9)
-	if err != nil {
-		return nil, fmt.Errorf("mode %q is not valid: give octal permissions from 0000 to 0777", in.Mode)
+	if utf8.ValidString(text) && !strings.Contains(text, "\x00") && (limit > 0 || encodedSize(text) <= maxEncoded) {
+		r.Content, r.Encoding = prefixWithin(text, cmp.Or(limit, maxEncoded)), encodingUTF8
+		return len(r.Content)
 	}
-	path, mode := resolve(s.workdir, in.Path), fs.FileMode(bits)
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target // A rename would replace the link.
+	if limit > 0 {
+		piece = piece[:min(len(piece), base64.StdEncoding.DecodedLen(limit))]
 	}
-	before, err := statRegular(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = os.MkdirAll(filepath.Dir(path), 0o755)
-	} else if err == nil && in.Mode == "" {
-		mode = before.Mode().Perm()
-	}
-	if err != nil {
-		return nil, err
-	}
-	size := int64(len(data))
-	if in.Append {
-		size, err = appendTo(path, data, mode, in.Mode != "")
-	} else {
-		err = replace(path, bytes.NewReader(data), mode)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("writing %s: %w", path, err)
-	}
-	return &writeResult{Size: size}, nil
-}
-
-func decode(content, encoding string) ([]byte, error) {
-	switch encoding {
-	case "", encodingUTF8:
-		return []byte(content), nil
-	case encodingBase64:
-		data, err := base64.StdEncoding.DecodeString(content)
-		if err != nil {
-			return nil, fmt.Errorf("decoding content: %w: give standard base64 with padding", err)
-		}
-		return data, nil
-	}
-	return nil, fmt.Errorf("encoding %q is not known: give utf8 or base64", encoding)
-}
-
-func appendTo(path string, data []byte, mode fs.FileMode, changeMode bool) (size int64, err error) {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND|syscall.O_NONBLOCK, mode)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	if changeMode {
-		if err := file.Chmod(mode); err != nil {
-			return 0, err
-		}
-	}
-	if _, err := file.Write(data); err != nil {
-		return 0, err
-	}
-	return file.Seek(0, io.SeekEnd)
-}
-
-// replace writes a file by rename, so that nobody sees half of it. It does not wait for the disk, which would delay every cold start.
-func replace(path string, content io.Reader, mode fs.FileMode) error {
-	file, err := os.CreateTemp(filepath.Dir(path), ".sandbox-tools-")
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(file, content)
-	if err = errors.Join(err, file.Chmod(mode), file.Close()); err == nil {
-		err = os.Rename(file.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	return nil
+	r.Content, r.Encoding = base64.StdEncoding.EncodeToString(piece), encodingBase64
+	return len(piece)
 }
 
 type removeInput struct {
@@ -199,13 +160,28 @@ type removeInput struct {
 }
 
 func (s *server) removeFile(_ context.Context, _ call, in removeInput) (struct{}, error) {
-	path := resolve(s.workdir, in.Path)
+	path := s.resolve(in.Path)
 	if path == "/" || strings.HasPrefix(s.workdir+"/", path+"/") {
 		return struct{}{}, fmt.Errorf("removing %s would remove the working folder: name something in it", path)
 	}
 	err := os.Remove(path)
 	if in.Recursive && errors.Is(err, syscall.ENOTEMPTY) {
-		err = os.RemoveAll(path)
+		err = removeTree(path)
 	}
 	return struct{}{}, err
+}
+
+// removeTree also removes read-only folders, such as those of Go's module cache.
+func removeTree(root string) error {
+	if err := os.RemoveAll(root); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	// WalkDir follows no link, and visits a folder before it reads it. What stays in the way is reported by RemoveAll.
+	_ = filepath.WalkDir(root, func(path string, entry fs.DirEntry, _ error) error {
+		if entry != nil && entry.IsDir() {
+			_ = os.Chmod(path, 0o700)
+		}
+		return nil
+	})
+	return os.RemoveAll(root)
 }

@@ -2,11 +2,14 @@ package toolserver
 
 import (
 	"encoding/base64"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 
@@ -21,14 +24,19 @@ func TestReadFile(t *testing.T) {
 		in   readInput
 		want readResult
 	}{
-		"text: as it is":             {"a€", readInput{}, readResult{"a€", "utf8", 4, true}},
-		"the middle: more follows":   {"abcd", readInput{Offset: 1, Length: 2}, readResult{"bc", "utf8", 4, false}},
-		"exactly to the end: eof":    {"abcd", readInput{Offset: 2, Length: 2}, readResult{"cd", "utf8", 4, true}},
-		"past the end: empty":        {"abcd", readInput{Offset: 9}, readResult{"", "utf8", 4, true}},
-		"large: the first MiB":       {large + "y", readInput{}, readResult{large, "utf8", maxContent + 1, false}},
-		"a zero byte: base64":        {"\x00", readInput{}, readResult{"AA==", "base64", 1, true}},
-		"cut in a character: base64": {"€", readInput{Length: 1}, readResult{"4g==", "base64", 3, false}},
-		"too large in JSON: base64":  {quotes, readInput{}, readResult{base64.StdEncoding.EncodeToString([]byte(quotes)), "base64", maxContent, true}},
+		"text: as it is":                {"a€", readInput{}, readResult{"a€", "utf8", 4, true, 0}},
+		"the middle: more follows":      {"abcd", readInput{Offset: 1, Length: 2}, readResult{"bc", "utf8", 4, false, 3}},
+		"exactly to the end: eof":       {"abcd", readInput{Offset: 2, Length: 2}, readResult{"cd", "utf8", 4, true, 0}},
+		"past the end: empty":           {"abcd", readInput{Offset: 9}, readResult{"", "utf8", 4, true, 0}},
+		"large: the first MiB":          {large + "y", readInput{}, readResult{large, "utf8", maxContent + 1, false, maxContent}},
+		"a zero byte: base64":           {"\x00", readInput{}, readResult{"AA==", "base64", 1, true, 0}},
+		"cut in a character: before it": {"a€b", readInput{Length: 2}, readResult{"a", "utf8", 5, false, 1}},
+		"less than a character: base64": {"€", readInput{Length: 1}, readResult{"4g==", "base64", 3, false, 1}},
+		"ends in a character: base64":   {"a\xe2", readInput{}, readResult{"YeI=", "base64", 2, true, 0}},
+		"too large in JSON: base64":     {quotes, readInput{}, readResult{base64.StdEncoding.EncodeToString([]byte(quotes)), "base64", maxContent, true, 0}},
+		"a limit: also on a length":     {large, readInput{Length: 5000, MaxOutputBytes: 2000}, readResult{large[:2000], "utf8", maxContent, false, 2000}},
+		"a limit: counts escapes":       {quotes[:1500], readInput{MaxOutputBytes: 2000}, readResult{quotes[:1000], "utf8", 1500, false, 1000}},
+		"a limit: counts base64":        {strings.Repeat("\x00", 2000), readInput{MaxOutputBytes: 2000}, readResult{strings.Repeat("A", 2000), "base64", 2000, false, 1500}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tt.in.Path = filepath.Join(t.TempDir(), "outside")
@@ -47,7 +55,10 @@ func TestWriteFile(t *testing.T) {
 		"new: with its folders":       {writeInput{Path: "a/b/c", Content: "€"}, "a/b/c", "€", 0o644},
 		"base64: decoded":             {writeInput{Path: "a", Content: "/wA=", Encoding: "base64", Mode: "777"}, "a", "\xff\x00", 0o777},
 		"replaced: keeps its mode":    {writeInput{Path: "old"}, "old", "", 0o700},
-		"replaced: by rename":         {writeInput{Path: "old", Content: "new"}, "hardlink", "old", 0o700},
+		"a hard link: stays one":      {writeInput{Path: "old", Content: "longer"}, "hardlink", "longer", 0o700},
+		"in place with a mode: set":   {writeInput{Path: "old", Content: "n", Mode: "600"}, "hardlink", "n", 0o600},
+		"a dangling link: its target": {writeInput{Path: "dangling", Content: "n"}, "d/new", "n", 0o644},
+		"a link in a linked folder":   {writeInput{Path: "deep/up", Content: "n"}, "d/beside", "n", 0o644},
 		"a link: its target":          {writeInput{Path: "link", Content: "n"}, "old", "n", 0o700},
 		"appended: in place":          {writeInput{Path: "old", Content: "er", Append: true}, "hardlink", "older", 0o700},
 		"appended with a mode: set":   {writeInput{Path: "old", Append: true, Mode: "0666"}, "old", "old", 0o666},
@@ -55,7 +66,7 @@ func TestWriteFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSandbox(t)
-			s.sh("printf old > old; chmod 700 old; ln old hardlink; ln -s old link")
+			s.sh("printf old > old; chmod 700 old; ln old hardlink; ln -s old link; ln -s d/new dangling; mkdir -p d/e; ln -s d/e deep; ln -s ../beside d/e/up")
 			assert.EqualValues(t, len(tt.content), succeed[writeResult](s, "write_file", tt.in).Size)
 			content, err := os.ReadFile(filepath.Join(s.workdir, tt.file))
 			require.NoError(t, err)
@@ -63,6 +74,74 @@ func TestWriteFile(t *testing.T) {
 			assert.Contains(t, s.sh("ls -l "+tt.file), tt.mode.String())
 		})
 	}
+}
+
+func TestWriteFile_AnOrdinaryFile_IsReplacedAtomically(t *testing.T) {
+	s := newSandbox(t)
+	s.sh("printf old > file")
+	reader, err := os.Open(filepath.Join(s.workdir, "file"))
+	require.NoError(t, err)
+	succeed[writeResult](s, "write_file", writeInput{Path: "file", Content: "new"})
+	seen, err := io.ReadAll(reader)
+	require.NoError(t, errors.Join(err, reader.Close()))
+	assert.Equal(t, "old", string(seen), "whoever has it open sees no mixture")
+	assert.Equal(t, "new", s.sh("cat file"))
+}
+
+func TestEditFile(t *testing.T) {
+	s := newSandbox(t)
+	s.sh(`printf 'one\n\377 two\naaa\none\n' > file; chmod 755 file; ln -s file link; printf 'a\r\nb' > dos; truncate -s 9M large`)
+	for want, in := range map[string]editInput{
+		"old_text does not occur in it: read":   {"file", "three", ""},
+		"first in line 1 and last in line 4":    {"file", "one", ""},
+		"first in line 3 and last in line 3":    {"file", "aa", ""},
+		"old_text is empty":                     {"file", "", "a"},
+		`its lines end with \r\n`:               {"dos", "a\nb", ""},
+		"more than 8 MiB":                       {"large", "a", ""},
+		"no such file or directory: list_files": {"none", "a", ""},
+	} {
+		assert.Contains(t, s.refusal("edit_file", in), want)
+	}
+	assert.Equal(t, editResult{Line: 2, Size: 12}, succeed[editResult](s, "edit_file", editInput{"link", " two\naaa", "$1"}))
+	content, err := os.ReadFile(filepath.Join(s.workdir, "file"))
+	require.NoError(t, err)
+	assert.Equal(t, "one\n\xff$1\none\n", string(content))
+	s.sh("test -x file -a -L link")
+}
+
+func TestEditFile_ManyAtOnce_NoneIsLost(t *testing.T) {
+	s := newSandbox(t)
+	s.sh("seq -f '<%g>' 20 > file")
+	var edits sync.WaitGroup
+	for i := range 20 {
+		edits.Go(func() { s.call("edit_file", editInput{"file", fmt.Sprintf("<%d>\n", i+1), ""}) })
+	}
+	edits.Wait()
+	assert.Empty(t, s.sh("cat file"))
+}
+
+func TestListFiles_EachPath_CanBeUsedOrIsMarked(t *testing.T) {
+	s := newSandbox(t)
+	names := []string{" a ", "-n", "a\nb", "[1]", "~", "€", "\ufffd", "-'%s\\\xff"}
+	for _, name := range names {
+		require.NoError(t, os.WriteFile(filepath.Join(s.workdir, name), []byte("found"), 0o600))
+	}
+	entries := succeed[listResult](s, "list_files", listInput{}).Entries
+	require.Len(t, entries, len(names))
+	for _, e := range entries {
+		if _, word, marked := strings.Cut(e.Note, "write it as "); marked {
+			assert.Equal(t, "found", s.sh("cat ./"+word))
+		} else {
+			assert.Equal(t, "found", succeed[readResult](s, "read_file", readInput{Path: e.Path}).Content, e.Path)
+		}
+	}
+}
+
+func TestPaths_ATilde_IsTheHome(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	s := newSandbox(t)
+	succeed[writeResult](s, "write_file", writeInput{Path: "~/.local/bin/mine", Content: "#!/bin/sh\necho mine", Mode: "755"})
+	assert.Equal(t, "mine\n", s.sh("ls; mine"))
 }
 
 func TestReplace_Fails_OnlyTheOldFileIsLeft(t *testing.T) {

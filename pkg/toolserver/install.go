@@ -6,13 +6,24 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 )
 
 // reasonPrepareFailed is spelled here because the API's package would bring Kubernetes' libraries with it.
 const reasonPrepareFailed = "PrepareFailed"
 
-// Prepare is the work of the init container: it copies the running program to folder, as sandbox-tools. It may run again, also while
-// that copy runs. A failure is written to terminationLog too, from where it reaches the claim.
+const gitConfigFile, aptConfigFile = "gitconfig", trust.AptFile
+
+// settings are read before those of the image, which therefore win.
+var settings = map[string]string{
+	gitConfigFile: "[safe]\n\tdirectory = *\n[include]\n\tpath = /etc/gitconfig\n",
+	aptConfigFile: "APT::Sandbox::User \"root\";\n",
+}
+
+// Prepare is the work of the init container: it copies the running program to folder, as sandbox-tools, and writes settings for git and
+// apt beside it. It may run again, also while that copy runs. A failure is written to terminationLog too, from where it reaches the claim.
 func Prepare(folder, terminationLog string) error {
 	err := install(folder)
 	if err == nil {
@@ -24,6 +35,11 @@ func Prepare(folder, terminationLog string) error {
 }
 
 func install(folder string) error {
+	for name, text := range settings {
+		if err := replace(filepath.Join(folder, name), strings.NewReader(text), 0o644); err != nil {
+			return err
+		}
+	}
 	path, err := os.Executable()
 	if err != nil {
 		return err

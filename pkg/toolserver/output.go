@@ -1,16 +1,14 @@
 package toolserver
 
 import (
-	"context"
+	"cmp"
+	"fmt"
 	"io"
 	"os"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 	"unicode/utf8"
-
-	"github.com/modelcontextprotocol/go-sdk/mcp"
 )
 
 const (
@@ -19,17 +17,51 @@ const (
 	// maxEncoded is what that may become in JSON. A zero byte takes six there, and a result holds everything twice, so it could
 	// otherwise exceed the 16 MiB that clients accept.
 	maxEncoded = maxContent * 3 / 2
+	// minLimit is the smallest limit of output that is applied. It has room for the lines that say what is missing.
+	minLimit = 1 << 10
 	// maxPipeSize is the most that a pipe of an unprivileged process holds.
 	maxPipeSize = 1 << 20
+
+	// metaFullOutput, if it is true in a call's _meta, lifts the class's limit. Our packages use it and not an argument, which the tool
+	// server of an earlier release would refuse.
+	metaFullOutput = "sandbox.omnia/fullOutput"
 )
+
+// outputLimit returns how many bytes the output of a call may take in JSON; zero if only maxContent applies.
+func (s *server) outputLimit(c call, asked int) (int, error) {
+	if asked < 0 || asked > maxContent {
+		return 0, fmt.Errorf("max_output_bytes must be between %d and %d: get more in several calls", minLimit, maxContent)
+	}
+	limit := cmp.Or(asked, s.maxOutput)
+	if limit == 0 || asked == 0 && c.Params.Meta[metaFullOutput] == true {
+		return 0, nil
+	}
+	return max(limit, minLimit), nil
+}
 
 // output takes one stream of a command. It sends all of it on as text, and keeps the end.
 type output struct {
 	stream  string
 	send    func(stream, text string)
+	limit   int    // zero if there is none
+	spool   *spool // nil without a limit
 	partial string // the first bytes of a character whose others are still to come
 	tail    []byte
 	written int
+}
+
+func (s *server) newOutput(stream string, limit int, send func(stream, text string)) *output {
+	o := &output{stream: stream, send: send, limit: limit}
+	if limit > 0 {
+		o.spool = &spool{store: s.saved, stream: stream, headSize: limit}
+	}
+	return o
+}
+
+func (o *output) close() {
+	if o.spool != nil {
+		o.spool.close()
+	}
 }
 
 // collect reads the pipe until its end or its deadline. What a background child writes later is discarded: a closed pipe would kill
@@ -57,11 +89,11 @@ func buffered(pipe *os.File) []byte {
 
 // Write never fails.
 func (o *output) Write(data []byte) (int, error) {
-	text := o.partial + string(data)
-	end := max(0, len(text)-utf8.UTFMax)
-	for utf8.FullRuneInString(text[end:]) {
-		end++
+	if o.spool != nil {
+		o.spool.write(data)
 	}
+	text := o.partial + string(data)
+	end := wholeCharacters(text)
 	o.partial = text[end:]
 	o.add(text[:end])
 	return len(data), nil
@@ -75,48 +107,42 @@ func (o *output) add(text string) {
 	o.send(o.stream, text)
 	o.written += len(text)
 	o.tail = append(o.tail, text...)
-	o.tail = o.tail[max(0, len(o.tail)-maxContent):]
+	o.tail = o.tail[max(0, len(o.tail)-cmp.Or(o.limit, maxContent)):]
 }
 
-// text is as much of the stream's end as a result may hold, in whole characters.
-func (o *output) text() string {
-	text := strings.ToValidUTF8(string(o.tail), "")
-	for excess := encodedSize(text) - maxEncoded; excess > 0; {
-		_, n := utf8.DecodeRuneInString(text)
-		excess -= encodedSize(text[:n])
-		text = text[n:]
-	}
-	return text
+// end is as much of the stream's end as takes this many bytes in JSON, in whole characters.
+func (o *output) end(size int) string {
+	return suffixWithin(strings.ToValidUTF8(string(o.tail), ""), size)
 }
 
-// encodedSize is how many bytes text takes in JSON at most.
-func encodedSize(text string) (size int) {
-	for _, r := range text {
-		switch {
-		case strings.ContainsRune("\n\r\t\"\\", r):
-			size += len(`\n`)
-		case r < ' ' || strings.ContainsRune("<>&\u2028\u2029\ufffd", r):
-			size += len(`\u0000`)
-		default:
-			size += utf8.RuneLen(r)
-		}
+// size is how many bytes the stream takes in JSON, or any number above the limit if that is more.
+func (o *output) size() int { return max(o.written, encodedSize(string(o.tail))) }
+
+// excerpt returns the stream if it takes at most this many bytes. Otherwise it returns the beginning and the end, and the file to which
+// the stream was saved, if that was possible.
+func (o *output) excerpt(size int) (text, file string) {
+	if o.size() <= size {
+		return string(o.tail), ""
 	}
-	return size
+	file, where := o.spool.save()
+	gap := func(missing int) string {
+		return fmt.Sprintf("\n[... %d bytes are left out; %s ...]\n", missing, where)
+	}
+	half := (size - encodedSize(gap(o.written))) / 2
+	head := prefixWithin(strings.ToValidUTF8(string(o.spool.head), string(utf8.RuneError)), half)
+	tail := o.end(half)
+	return head + gap(o.written-len(head)-len(tail)) + tail, file
 }
 
-// progress gives the function that sends output to a caller who gave a progress token. The progress is the bytes sent so far.
-func progress(ctx context.Context, req *mcp.CallToolRequest) func(stream, text string) {
-	token := req.Params.GetProgressToken()
-	if token == nil {
-		return func(string, string) {}
+// setOutput fills in both streams. They share a limit equally, unless one of them needs less than its half.
+func (r *commandResult) setOutput(stdout, stderr *output, limit int) {
+	if limit == 0 {
+		r.Stdout, r.Stderr = stdout.end(maxEncoded), stderr.end(maxEncoded)
+		r.Truncated = len(r.Stdout)+len(r.Stderr) < stdout.written+stderr.written
+		return
 	}
-	var inOrder sync.Mutex
-	var sent float64
-	return func(stream, text string) {
-		inOrder.Lock()
-		defer inOrder.Unlock()
-		sent += float64(len(text))
-		// It fails only if the caller has gone, which cancels the call.
-		_ = req.Session.NotifyProgress(ctx, &mcp.ProgressNotificationParams{ProgressToken: token, Progress: sent, Message: text, Meta: mcp.Meta{"stream": stream}})
-	}
+	forStderr := min(stderr.size(), max(limit/2, limit-stdout.size()))
+	r.Stdout, r.StdoutFile = stdout.excerpt(limit - forStderr)
+	r.Stderr, r.StderrFile = stderr.excerpt(forStderr)
+	r.Truncated = stdout.size()+stderr.size() > limit
 }

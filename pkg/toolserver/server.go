@@ -1,10 +1,11 @@
 // Package toolserver serves commands and files over MCP, as the first process of any image.
 //
-// It refuses to be a jail or to ask who calls: the pod is the jail, and its NetworkPolicy says who may call. It remembers nothing
-// between calls, and imports nothing of Kubernetes, because every sandbox gets a copy of it.
+// It is not a jail and does not ask who calls: the pod is the jail, and its NetworkPolicy says who may call. It imports nothing of
+// Kubernetes, because every sandbox gets a copy of it.
 package toolserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,12 +15,14 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"sync"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
@@ -32,23 +35,43 @@ const (
 	shutdownTimeout = 500 * time.Millisecond
 )
 
+// Options are the flags of sandbox-tools serve.
+type Options struct {
+	Addr, Workdir string
+	// Shell runs command lines if the image has it. Otherwise /bin/sh does.
+	Shell string
+	// DefaultTimeout is for commands whose call sets none. Zero means a minute.
+	DefaultTimeout time.Duration
+	// MaxOutput limits the bytes of output in a result whose call sets no limit. Zero means that there is no such limit.
+	MaxOutput int
+	// MaxSaved limits the bytes of all files with saved output together.
+	MaxSaved int64
+}
+
 type server struct {
-	workdir string
-	shell   string
-	env     []string
+	workdir        string
+	shell          string
+	env            environment
+	defaultTimeout time.Duration
+	maxOutput      int
+	heartbeat      time.Duration
+	saved          *savedOutputs
+	memory         *memoryWatch
+	// writing is held while a file is written, so that edits of one file that a model sends at once do not undo each other.
+	writing sync.Mutex
 	// calls holds a token for each running call, and largeMessage one for the request whose turn it is.
 	calls, largeMessage chan struct{}
 	requests            stateless.Requests
 }
 
-// Run serves /mcp and /healthz on addr until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
+// Run serves /mcp and /healthz until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
 // a soft memory limit, and reaps orphans if it is PID 1.
-func Run(ctx context.Context, addr, workdir string) error {
-	s, err := newServer(workdir)
+func (o Options) Run(ctx context.Context) error {
+	s, err := newServer(o)
 	if err != nil {
 		return err
 	}
-	listener, err := net.Listen("tcp", addr)
+	listener, err := net.Listen("tcp", o.Addr)
 	if err != nil {
 		return fmt.Errorf("%w: choose a free port above 1023", err)
 	}
@@ -61,34 +84,56 @@ func Run(ctx context.Context, addr, workdir string) error {
 	return graceful.Serve(ctx, web, listener, shutdownTimeout)
 }
 
-func newServer(workdir string) (*server, error) {
-	workdir, err := filepath.Abs(workdir)
+func newServer(o Options) (*server, error) {
+	workdir, err := filepath.Abs(o.Workdir)
 	if err == nil {
 		err = os.MkdirAll(workdir, 0o755)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("making the working folder: %w: give --workdir a folder on a writable volume", err)
 	}
+	env := commandEnvironment(workdir)
 	return &server{
-		workdir: workdir, shell: "/bin/sh", env: environment(workdir),
-		calls: make(chan struct{}, maxCalls), largeMessage: make(chan struct{}, 1),
+		workdir:        workdir,
+		shell:          findShell(o.Shell, env, workdir),
+		env:            env,
+		defaultTimeout: cmp.Or(o.DefaultTimeout, defaultTimeout),
+		maxOutput:      min(max(o.MaxOutput, 0), maxContent),
+		heartbeat:      heartbeatInterval,
+		saved:          newSavedOutputs(savedOutputFolder, o.MaxSaved),
+		memory:         newMemoryWatch(os.DirFS("/sys/fs/cgroup")),
+		calls:          make(chan struct{}, maxCalls),
+		largeMessage:   make(chan struct{}, 1),
 	}, nil
 }
 
-// handler serves the tools. Their calls are cancelled when serving ends.
-func (s *server) handler(serving context.Context) http.Handler {
-	tools := mcp.NewServer(&mcp.Implementation{Name: "sandbox-tools", Version: version.Version}, &mcp.ServerOptions{
+// tools returns the MCP server. Its calls are cancelled when serving ends.
+func (s *server) tools(serving context.Context) *mcp.Server {
+	tools := toolschema.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox-tools", Version: version.Version}, &mcp.ServerOptions{
 		Instructions: "The working folder is " + s.workdir + ". Commands and relative paths start there.",
 		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
-	})
+	}))
 	readOnly := &mcp.ToolAnnotations{ReadOnlyHint: true}
-	mcp.AddTool(tools, &mcp.Tool{Name: "run_command", Description: "Run a command and wait for it. What it starts in the background " +
-		"keeps running; redirect that output to a file to read it later."}, tool(serving, s, s.runCommand))
-	mcp.AddTool(tools, &mcp.Tool{Name: "read_file", Description: "Read a file, at most 1 MiB a call.", Annotations: readOnly}, tool(serving, s, s.readFile))
-	mcp.AddTool(tools, &mcp.Tool{Name: "write_file", Description: "Write a file or append to it. Missing folders are made."}, tool(serving, s, s.writeFile))
-	mcp.AddTool(tools, &mcp.Tool{Name: "list_files", Description: "List a folder. A file lists itself.", Annotations: readOnly}, tool(serving, s, s.listFiles))
-	mcp.AddTool(tools, &mcp.Tool{Name: "remove_file", Description: "Remove a file or a folder."}, tool(serving, s, s.removeFile))
+	toolschema.Add(tools, &mcp.Tool{Name: "run_command", Description: s.describeRunCommand()}, tool(serving, s, s.runCommand))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "read_file", Annotations: readOnly,
+		Description: fmt.Sprintf("Read a file, by default at most %d bytes a call. To read on, give next_offset as offset.", cmp.Or(s.maxOutput, maxContent)),
+	}, tool(serving, s, s.readFile))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "write_file", Description: "Write a file or append to it. Missing folders are made.",
+	}, tool(serving, s, s.writeFile))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "edit_file", Description: "Replace one exact piece of text in a file. It fails if the text is missing or occurs more than once.",
+	}, tool(serving, s, s.editFile))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "list_files", Annotations: readOnly, Description: "List a folder. A file lists itself.",
+	}, tool(serving, s, s.listFiles))
+	toolschema.Add(tools, &mcp.Tool{Name: "remove_file", Description: "Remove a file or a folder."}, tool(serving, s, s.removeFile))
+	return tools.Server
+}
 
+func (s *server) handler(serving context.Context) http.Handler {
+	tools := s.tools(serving)
 	// The SDK's check of the Host header would refuse a proxy that dials localhost. admit refuses web pages in its place.
 	options := &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}
 	mux := http.NewServeMux()

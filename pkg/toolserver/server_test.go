@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -36,8 +37,10 @@ type sandbox struct {
 
 func newSandbox(t *testing.T, changes ...func(*server)) *sandbox {
 	t.Helper()
-	s, err := newServer(filepath.Join(t.TempDir(), "work"))
+	s, err := newServer(Options{Workdir: filepath.Join(t.TempDir(), "work")})
 	require.NoError(t, err)
+	s.saved = newSavedOutputs(filepath.Join(t.TempDir(), "saved"), DefaultMaxSaved)
+	s.memory = newMemoryWatch(fstest.MapFS{})
 	for _, change := range changes {
 		change(s)
 	}
@@ -143,7 +146,7 @@ func TestClient_OfEachRevision_SeesTheTools(t *testing.T) {
 			require.NoError(t, err)
 			names = append(names, tool.Name)
 		}
-		assert.ElementsMatch(t, []string{"run_command", "read_file", "write_file", "list_files", "remove_file"}, names)
+		assert.ElementsMatch(t, []string{"run_command", "read_file", "write_file", "edit_file", "list_files", "remove_file"}, names)
 		assert.NoError(t, session.Close())
 	}
 }
@@ -193,8 +196,8 @@ func TestLargeMessages_TakeTurns(t *testing.T) {
 }
 
 func TestRun_CannotStart_SaysWhatToDo(t *testing.T) {
-	require.ErrorContains(t, Run(t.Context(), "127.0.0.1:0", os.DevNull), "give --workdir a folder")
+	require.ErrorContains(t, Options{Addr: "127.0.0.1:0", Workdir: os.DevNull}.Run(t.Context()), "give --workdir a folder")
 	taken := httptest.NewServer(nil)
 	defer taken.Close()
-	require.ErrorContains(t, Run(t.Context(), taken.Listener.Addr().String(), t.TempDir()), "choose a free port")
+	require.ErrorContains(t, Options{Addr: taken.Listener.Addr().String(), Workdir: t.TempDir()}.Run(t.Context()), "choose a free port")
 }

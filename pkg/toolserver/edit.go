@@ -1,0 +1,68 @@
+package toolserver
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// maxEdited is the size of the largest file that can be edited. It is held in memory twice.
+const maxEdited = 8 << 20
+
+type editInput struct {
+	Path    string `json:"path" jsonschema:"absolute, or relative to the working folder"`
+	OldText string `json:"old_text" jsonschema:"the exact text to replace, with enough around it to occur only once"`
+	NewText string `json:"new_text" jsonschema:"the text to put in its place"`
+}
+
+type editResult struct {
+	Line int   `json:"line" jsonschema:"the number of the line in which the replaced text began"`
+	Size int64 `json:"size" jsonschema:"of the whole file, in bytes"`
+}
+
+func (s *server) editFile(_ context.Context, _ call, in editInput) (editResult, error) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	path := followLinks(s.resolve(in.Path))
+	info, err := statRegular(path)
+	if err != nil {
+		return editResult{}, err
+	}
+	content, err := readRange(path, 0, maxEdited+1)
+	if err != nil {
+		return editResult{}, err
+	}
+	if len(content) > maxEdited {
+		return editResult{}, fmt.Errorf("%s has more than 8 MiB: change it by run_command", path)
+	}
+	at, err := findOnce(content, []byte(in.OldText))
+	if err != nil {
+		return editResult{}, fmt.Errorf("%s was not changed: %w", path, err)
+	}
+	edited := slices.Concat(content[:at], []byte(in.NewText), content[at+len(in.OldText):])
+	if err := overwrite(path, info, edited, info.Mode().Perm()); err != nil {
+		return editResult{}, fmt.Errorf("writing %s: %w", path, err)
+	}
+	return editResult{Line: lineOf(content, at), Size: int64(len(edited))}, nil
+}
+
+// findOnce returns the offset of a text that occurs exactly once. Occurrences that overlap count.
+func findOnce(content, text []byte) (int, error) {
+	first, last := bytes.Index(content, text), bytes.LastIndex(content, text)
+	switch {
+	case len(text) == 0:
+		return 0, errors.New("old_text is empty: give the text to replace, or use write_file")
+	case first < 0 && bytes.Contains(content, bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))):
+		return 0, errors.New(`old_text does not occur in it, because its lines end with \r\n: write them so in old_text and new_text`)
+	case first < 0:
+		return 0, errors.New("old_text does not occur in it: read the file again, and copy the text with its exact white space")
+	case first != last:
+		return 0, fmt.Errorf("old_text occurs more than once, first in line %d and last in line %d: add some of the text around it",
+			lineOf(content, first), lineOf(content, last))
+	}
+	return first, nil
+}
+
+func lineOf(content []byte, offset int) int { return bytes.Count(content[:offset], []byte("\n")) + 1 }

@@ -1,0 +1,77 @@
+package toolserver
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestHome_IsTheFirstThatCanBeWritten(t *testing.T) {
+	own, tmp := filepath.Join(t.TempDir(), "new"), t.TempDir()
+	for _, tt := range []struct{ home, tmp, want string }{{own, tmp, own}, {"", tmp, tmp}, {os.DevNull, os.DevNull, "/workspace"}} {
+		t.Setenv("HOME", tt.home)
+		t.Setenv("TMPDIR", tt.tmp)
+		assert.Equal(t, tt.want, commandEnvironment("/workspace").get("HOME"))
+	}
+}
+
+func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
+	settings, home := t.TempDir(), t.TempDir()
+	require.NoError(t, Prepare(settings, os.DevNull))
+	user, root := account{name: "agent", home: home, settings: settings}, account{name: "root", home: "/root", root: true, settings: settings}
+	for name, tt := range map[string]struct {
+		who           account
+		given         string
+		has, hasNever []string
+	}{
+		"a user": {user, "PATH=/none", []string{
+			"USER=agent", "LOGNAME=agent", "PATH=/none:" + home + "/.local/bin:" + home + "/go/bin:" + home + "/.cargo/bin",
+			"GIT_CONFIG_SYSTEM=" + settings + "/gitconfig", "NPM_CONFIG_PREFIX=" + home + "/.local", "PIP_BREAK_SYSTEM_PACKAGES=1",
+		}, []string{"APT_CONFIG", "TAR_OPTIONS"}},
+		"root": {root, "", []string{
+			"APT_CONFIG=" + settings + "/apt.conf", "TAR_OPTIONS=--no-same-owner", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory",
+		}, []string{"NPM_CONFIG_PREFIX", "GIT_CONFIG_SYSTEM"}},
+		"a user's own": {user, "PATH=/none USER=a npm_config_prefix=/npm GIT_CONFIG_SYSTEM=/git GIT_CONFIG_COUNT=1 PIP_BREAK_SYSTEM_PACKAGES=0", []string{
+			"USER=a", "GIT_CONFIG_SYSTEM=/git", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_1=safe.directory", "PIP_BREAK_SYSTEM_PACKAGES=0",
+		}, []string{"NPM_CONFIG_PREFIX", "GIT_CONFIG_KEY_0"}},
+		"root's own": {root, "APT_CONFIG=/apt TAR_OPTIONS=", []string{"APT_CONFIG=/apt", "TAR_OPTIONS="}, nil},
+		"nvm":        {user, "PATH=/none NVM_DIR=/nvm", nil, []string{"NPM_CONFIG_PREFIX"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			env := tt.who.complete(strings.Fields(tt.given))
+			assert.Subset(t, env, tt.has)
+			for _, variable := range tt.hasNever {
+				assert.Empty(t, env.get(variable), variable)
+			}
+		})
+	}
+	assert.True(t, strings.HasPrefix(user.complete(nil).get("PATH"), defaultPath+":"))
+	require.NoError(t, os.WriteFile(filepath.Join(home, ".npmrc"), []byte("fund=false\nprefix = /npm\n"), 0o600))
+	assert.Empty(t, user.complete(environment{"PATH=/none"}).get("NPM_CONFIG_PREFIX"), "the variable would override the file")
+}
+
+func TestUser_GetsAnEntry_AndTheImageKeepsItsOwn(t *testing.T) {
+	const root, node = "root:x:0:0::/root:/bin/sh\n", "node:x:1000:1000::/home/node:/bin/sh\n"
+	for name, tt := range map[string]struct {
+		user        User
+		image, want string
+	}{
+		"new":                       {User{ID: 65532}, root + node, root + node + "sandbox:x:65532:rest\n"},
+		"no file":                   {User{ID: 65532, Name: "agent"}, "", "agent:x:65532:rest\n"},
+		"no last line break":        {User{ID: 7}, strings.TrimSpace(root), root + "sandbox:x:7:rest\n"},
+		"the image has the ID":      {User{ID: 1000}, root + node, root + node},
+		"the class names it so too": {User{ID: 1000, Name: "node"}, root + node, root + node},
+		"the class renames it":      {User{ID: 1000, Name: "agent"}, root + node, root + "agent:x:1000:rest\n"},
+		"the class takes the name":  {User{ID: 65532, Name: "node"}, root + node, root + "node:x:65532:rest\n"},
+	} {
+		assert.Equal(t, tt.want, tt.user.withEntry(tt.image, "rest"), name)
+	}
+	folder := t.TempDir()
+	require.NoError(t, User{ID: 7, Home: "/home/a"}.AddTo(t.TempDir(), folder))
+	assert.Regexp(t, "^sandbox:x:7:7::/home/a:/bin/(ba)?sh\n$", string(readSmallFile(folder+"/passwd")))
+	assert.Equal(t, "sandbox:x:7:\n", string(readSmallFile(folder+"/group")))
+}

@@ -1,0 +1,13 @@
+//go:build !linux
+
+package toolserver
+
+import "syscall"
+
+// Sandboxes run on Linux. Elsewhere, for development, a command is killed with its process group.
+
+type mark struct{}
+
+func markNextChild() mark { return mark{} }
+
+func killFamily(leader int, _ mark) { _ = syscall.Kill(-leader, syscall.SIGKILL) }

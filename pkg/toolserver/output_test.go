@@ -1,0 +1,110 @@
+package toolserver
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const classLimit = 32 << 10
+
+func limited(s *server) { s.maxOutput = classLimit }
+
+func TestOutputLimit_KeepsBothEnds_AndSavesAll(t *testing.T) {
+	s := newSandbox(t, limited)
+	got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000; echo failed >&2"})
+	assert.True(t, got.Truncated)
+	assert.InDelta(t, classLimit-50, encodedSize(got.Stdout+got.Stderr), 50)
+	assert.Equal(t, "failed\n", got.Stderr)
+	assert.Empty(t, got.StderrFile)
+	head, rest, _ := strings.Cut(got.Stdout, "\n[... ")
+	gap, tail, _ := strings.Cut(rest, " ...]\n")
+	whole, err := os.ReadFile(got.StdoutFile)
+	require.NoError(t, err)
+	assert.Len(t, whole, 1288895)
+	assert.True(t, strings.HasPrefix(string(whole), head) && strings.HasSuffix(string(whole), tail))
+	assert.Equal(t, fmt.Sprintf("%d bytes are left out; all of stdout is in %s", len(whole)-len(head)-len(tail), got.StdoutFile), gap)
+}
+
+func TestOutputLimit_HoldsForAnyOutput(t *testing.T) {
+	s := newSandbox(t, limited)
+	for command, truncated := range map[string]bool{
+		"head -c 32768 /dev/zero | tr '\\0' a": false, "head -c 32769 /dev/zero | tr '\\0' a": true, "head -c 6000 /dev/zero": true,
+		"seq 3000; seq 3000 >&2": true, "yes € | head -n 99999 >&2": true, `yes "$(printf '\377')" | head -n 9999`: true, "true": false,
+	} {
+		got := succeed[commandResult](s, "run_command", commandInput{Command: command})
+		assert.LessOrEqual(t, encodedSize(got.Stdout+got.Stderr), classLimit, command)
+		assert.Equal(t, truncated, got.Truncated, command)
+		assert.Equal(t, truncated, got.StdoutFile+got.StderrFile != "", command)
+	}
+}
+
+func TestOutputLimit_OfTheCallWins_AndPackagesLiftIt(t *testing.T) {
+	s := newSandbox(t, limited)
+	s.sh("seq 100000 > file; mkdir many; cd many; seq 1000 | xargs touch")
+	size := func(tool string, arguments map[string]any, meta mcp.Meta) int {
+		result, err := s.connect("", nil).CallTool(t.Context(), &mcp.CallToolParams{Name: tool, Arguments: arguments, Meta: meta})
+		require.NoError(t, err)
+		require.False(t, result.IsError, textOf(result))
+		return len(textOf(result))
+	}
+	for tool, arguments := range map[string]map[string]any{"run_command": {"command": "cat file"}, "read_file": {"path": "file"}, "list_files": {"path": "many"}} {
+		assert.InDelta(t, classLimit-4000, size(tool, arguments, nil), 4200, tool)
+		assert.Greater(t, size(tool, arguments, mcp.Meta{metaFullOutput: true}), 2*classLimit, tool)
+		arguments["max_output_bytes"] = 2 * classLimit
+		assert.Greater(t, size(tool, arguments, nil), classLimit+1000, tool)
+		arguments["max_output_bytes"] = 1
+		assert.Less(t, size(tool, arguments, nil), minLimit+300, tool)
+	}
+}
+
+func TestSavedOutput_StaysWithinItsBound(t *testing.T) {
+	folder := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "from before a restart"), make([]byte, 100_000), 0o600))
+	s := newSandbox(t, limited, func(s *server) { s.saved = newSavedOutputs(folder, 400_000) })
+	var files []string
+	for range 6 {
+		got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
+		assert.Contains(t, got.Stdout, "only the first 100000 bytes of stdout are in "+got.StdoutFile)
+		files = append(files, got.StdoutFile)
+	}
+	left, err := filepath.Glob(folder + "/*")
+	require.NoError(t, err)
+	assert.ElementsMatch(t, files[2:], left)
+}
+
+func TestSavedOutput_CannotBeWritten_TheResultSaysSo(t *testing.T) {
+	s := newSandbox(t, limited, func(s *server) { s.saved = newSavedOutputs(os.DevNull, DefaultMaxSaved) })
+	got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
+	assert.Regexp(t, `(?s)^1\n.*they could not be saved: .*200000\n$`, got.Stdout)
+	assert.Empty(t, got.StdoutFile)
+}
+
+func TestMemory_AKillIsReportedOnce_WithTheLimit(t *testing.T) {
+	for _, files := range []cgroupFiles{cgroupV1, cgroupV2} {
+		cgroup := fstest.MapFS{files.limit: {Data: []byte("536870912\n")}}
+		kills := func(n int) {
+			cgroup[files.events] = &fstest.MapFile{Data: fmt.Appendf(nil, "oom_kill_disable 0\noom_kill %d\n", n)}
+		}
+		kills(1)
+		w := newMemoryWatch(cgroup)
+		report := func(before, exitCode int) string {
+			killed, notice := w.report(before, exitCode)
+			return fmt.Sprintf("%t %s", killed, notice)
+		}
+		assert.Equal(t, "false ", report(1, 137), "kill -9 is no lack of memory")
+		kills(2)
+		assert.Regexp(t, "true While this command ran.*memory limit of 512 MiB", report(1, 0))
+		assert.Regexp(t, "true While this command ran", report(1, 137), "the one that was killed is told too")
+		assert.Equal(t, "false ", report(1, 0))
+		kills(3)
+		assert.Regexp(t, "false Before this command, a background process", report(3, 0))
+	}
+}

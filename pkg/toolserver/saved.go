@@ -1,0 +1,133 @@
+package toolserver
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+)
+
+const (
+	savedOutputFolder = "/tmp/sandbox-output"
+	// DefaultMaxSaved is the default of Options.MaxSaved.
+	DefaultMaxSaved = 64 << 20
+	// streamsSaved is how many streams of the largest size are kept.
+	streamsSaved = 4
+)
+
+var errNoRoom = errors.New("no more is saved")
+
+// savedOutputs are the files with the output that did not fit into results. Together they stay within a limit, because a full volume
+// evicts the pod. The oldest are removed first.
+type savedOutputs struct {
+	folder string
+	limit  int64
+
+	mu       sync.Mutex
+	used     int64
+	finished []savedFile // oldest first
+}
+
+type savedFile struct {
+	path string
+	size int64
+}
+
+// newSavedOutputs counts the files that are left from before a restart of the container.
+func newSavedOutputs(folder string, limit int64) *savedOutputs {
+	s := &savedOutputs{folder: folder, limit: limit}
+	entries, _ := os.ReadDir(folder) // usually there is no such folder
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil {
+			s.used += info.Size()
+			s.finished = append(s.finished, savedFile{filepath.Join(folder, entry.Name()), info.Size()})
+		}
+	}
+	return s
+}
+
+// reserve makes room for up to this many bytes, and returns for how many.
+func (s *savedOutputs) reserve(size int64) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.used+size > s.limit && len(s.finished) > 0 {
+		_ = os.Remove(s.finished[0].path) // the agent may have removed it
+		s.used -= s.finished[0].size
+		s.finished = slices.Delete(s.finished, 0, 1)
+	}
+	size = max(min(size, s.limit-s.used), 0)
+	s.used += size
+	return size
+}
+
+func (s *savedOutputs) finish(file savedFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.finished = append(s.finished, file)
+}
+
+// spool saves the bytes of one stream. It holds the beginning in memory, so that short output needs no file.
+type spool struct {
+	store    *savedOutputs
+	stream   string
+	headSize int
+
+	head            []byte
+	file            *os.File
+	reserved, saved int64
+	err             error // why the file ends early, or why there is none
+}
+
+func (s *spool) write(data []byte) {
+	n := min(len(data), s.headSize-len(s.head))
+	s.head = append(s.head, data[:n]...)
+	if n < len(data) {
+		s.open()
+		s.append(data[n:])
+	}
+}
+
+func (s *spool) open() {
+	if s.file != nil || s.err != nil {
+		return
+	}
+	if s.err = os.MkdirAll(s.store.folder, 0o755); s.err != nil {
+		return
+	}
+	s.file, s.err = os.CreateTemp(s.store.folder, "*."+s.stream)
+	s.append(s.head)
+}
+
+func (s *spool) append(data []byte) {
+	if s.err != nil {
+		return
+	}
+	room := s.store.reserve(min(int64(len(data)), s.store.limit/streamsSaved-s.reserved))
+	n, err := s.file.Write(data[:room])
+	s.reserved += room
+	s.saved += int64(n)
+	if s.err = err; err == nil && n < len(data) {
+		s.err = errNoRoom
+	}
+}
+
+// save makes sure that there is a file. It returns its path, and a clause that says what is in it.
+func (s *spool) save() (path, where string) {
+	s.open()
+	switch {
+	case s.file == nil:
+		return "", fmt.Sprintf("they could not be saved: %.150s", s.err)
+	case s.err != nil:
+		return s.file.Name(), fmt.Sprintf("only the first %d bytes of %s are in %s", s.saved, s.stream, s.file.Name())
+	}
+	return s.file.Name(), fmt.Sprintf("all of %s is in %s", s.stream, s.file.Name())
+}
+
+func (s *spool) close() {
+	if s.file != nil {
+		_ = s.file.Close() // nothing is buffered
+		s.store.finish(savedFile{s.file.Name(), s.reserved})
+	}
+}
