@@ -1,5 +1,5 @@
-// Package connections decides which Connections a sandbox gets (bind.go), which browser sessions (sessions.go, enrolment.go), and what they allow it now (rules.go). It is pure: it refuses to read the
-// cluster, and never sees a credential.
+// Package connections decides which Connections a sandbox gets (bind.go), which browser sessions (sessions.go, enrolment.go), and what they
+// allow it now (rules.go). It is pure, and never sees a credential.
 package connections
 
 import (
@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -20,6 +21,9 @@ import (
 
 // ProxyPrefix begins the name of every egress proxy.
 const ProxyPrefix = "egress-"
+
+// maxIgnored is how many ignored bindings a warning names.
+const maxIgnored = 4
 
 // Refusal says why a sandbox cannot have its Connections. It refuses an acquire, fails a claim, or keeps a pool empty.
 type Refusal struct {
@@ -51,6 +55,28 @@ func Resolve(class *v1alpha1.SandboxClassSpec, runtime *omniav1alpha1.AgentRunti
 	return out
 }
 
+// Ignored returns the warning for a claim whose class lacks the role of a binding; nil if it has them all, or does not exist.
+func Ignored(class *v1alpha1.SandboxClassSpec, runtime *omniav1alpha1.AgentRuntime, declared omniav1alpha1.RegistrySandbox) *metav1.Condition {
+	if class == nil {
+		return nil
+	}
+	var ignored []string
+	for _, b := range slices.Concat(runtime.Spec.Sandbox.Connections, declared.Connections) {
+		offered := slices.ContainsFunc(class.Connections, func(c v1alpha1.ClassConnection) bool { return c.Role == b.Role })
+		if !offered && len(ignored) < maxIgnored {
+			ignored = append(ignored, fmt.Sprintf("Connection %.253q (role %.253q)", b.Connection, b.Role))
+		}
+	}
+	if len(ignored) == 0 {
+		return nil
+	}
+	return &metav1.Condition{
+		Type: v1alpha1.ConditionConnectionsIgnored, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonRoleNotOffered,
+		Message: "the sandbox cannot use " + strings.Join(ignored, ", ") + ", because its class does not offer the role: " +
+			"add the role to the class's spec.connections, and use a new sandbox",
+	}
+}
+
 // Finder gives a Connection of a sandbox's namespace; nil if there is none.
 type Finder func(name string) *v1alpha1.Connection
 
@@ -73,7 +99,7 @@ func Bind(class *v1alpha1.SandboxClassSpec, bindings []v1alpha1.ConnectionBindin
 	}
 	out := &v1alpha1.SandboxEgress{}
 	for i, c := range bound {
-		if refusal := cmp.Or(reserved(class, c), conflict(bound[:i], c)); refusal != nil {
+		if refusal := cmp.Or(reserved(class, c), Conflict(bound[:i], c)); refusal != nil {
 			return nil, refusal
 		}
 		out.Connections = append(out.Connections, v1alpha1.BoundConnection{Name: c.Name, UID: c.UID, ConnectionAccess: c.Spec.ConnectionAccess})
@@ -105,8 +131,12 @@ func boundTo(class *v1alpha1.SandboxClassSpec, bindings []v1alpha1.ConnectionBin
 	return slices.SortedFunc(maps.Values(byName), func(a, b *v1alpha1.Connection) int { return cmp.Compare(a.Name, b.Name) }), nil
 }
 
-func conflict(others []*v1alpha1.Connection, c *v1alpha1.Connection) *Refusal {
+// Conflict refuses a Connection that a sandbox cannot have together with the others.
+func Conflict(others []*v1alpha1.Connection, c *v1alpha1.Connection) *Refusal {
 	for _, other := range others {
+		if refusal := cmp.Or(besideAllHosts(other, c), besideAllHosts(c, other)); refusal != nil {
+			return refusal
+		}
 		if both := patterns.Common(other.Spec.Hosts, c.Spec.Hosts); len(both) > 0 {
 			return refuse(v1alpha1.StatusReasonConnectionsConflict,
 				"Connections %s and %s both name %s, so it is not clear whose rules and credentials apply: drop the host from one of them", other.Name, c.Name, both[0])
@@ -117,6 +147,19 @@ func conflict(others []*v1alpha1.Connection, c *v1alpha1.Connection) *Refusal {
 					"Connections %s and %s give %s different values: drop the variable from one of them", other.Name, c.Name, e.Name)
 			}
 		}
+	}
+	return nil
+}
+
+// besideAllHosts refuses what a sandbox may not have together with a Connection that allows all public hosts.
+func besideAllHosts(all, other *v1alpha1.Connection) *Refusal {
+	switch {
+	case !all.Spec.AllPublicHosts:
+	case other.Spec.AllPublicHosts:
+		return refuse(v1alpha1.StatusReasonConnectionsConflict, "Connections %s and %s both allow all public hosts: bind only one of them", all.Name, other.Name)
+	case other.Spec.BrowserSession != nil:
+		return refuse(v1alpha1.StatusReasonConnectionsConflict,
+			"Connection %s allows all public hosts, to which the sandbox could send the browser session of Connection %s: bind only one of them", all.Name, other.Name)
 	}
 	return nil
 }

@@ -58,18 +58,21 @@ func TestBind(t *testing.T) {
 		change func(*world)
 		want   string
 	}{
-		"an optional role is not bound":  {func(w *world) { w.bindings = w.bindings[:1] }, "<nil>"},
-		"one Connection has both roles":  {func(w *world) { w.bindings[1].Connection = "a" }, "<nil>"},
-		"a required role is not bound":   {func(w *world) { w.bindings = w.bindings[1:] }, `ConnectionRequired .*"one": bind one in the AgentRuntime's spec.sandbox.connections`},
-		"a Connection is missing":        {func(w *world) { w.b = nil }, `ConnectionNotFound .*"b".*"two".* create it`},
-		"a Connection is being deleted":  {func(w *world) { w.b.DeletionTimestamp = &metav1.Time{} }, "ConnectionNotFound"},
-		"a wildcard covers the other":    {func(w *world) { w.b.Spec.Hosts = []string{"*.example.com"} }, "ConnectionsConflict .*a and b both name a.example.com"},
-		"two values of a variable":       {func(w *world) { w.a.Spec.Env, w.b.Spec.Env = env("T", "1"), env("T", "2") }, "ConnectionsConflict .* give T different values"},
-		"the same value twice":           {func(w *world) { w.a.Spec.Env, w.b.Spec.Env = env("T", "1"), env("T", "1") }, "<nil>"},
-		"a variable of the class":        {func(w *world) { w.a.Spec.Env = env("CACHE", "") }, "ConnectionVariableReserved .*CACHE"},
-		"a directory of the class":       {func(w *world) { w.a.Spec.Env = env("T", "/home/me/x/../.cache/gh") }, "ConnectionVariableReserved .*directory .cache of HOME"},
-		"that directory by a tilde":      {func(w *world) { w.a.Spec.Env = env("T", "~/.cache") }, "ConnectionVariableReserved"},
-		"another directory of that HOME": {func(w *world) { w.a.Spec.Env = env("T", "/home/me/.config") }, "<nil>"},
+		"an optional role is not bound":      {func(w *world) { w.bindings = w.bindings[:1] }, "<nil>"},
+		"one Connection has both roles":      {func(w *world) { w.bindings[1].Connection = "a" }, "<nil>"},
+		"a required role is not bound":       {func(w *world) { w.bindings = w.bindings[1:] }, `ConnectionRequired .*"one": bind one in the AgentRuntime's spec.sandbox.connections`},
+		"a Connection is missing":            {func(w *world) { w.b = nil }, `ConnectionNotFound .*"b".*"two".* create it`},
+		"a Connection is being deleted":      {func(w *world) { w.b.DeletionTimestamp = &metav1.Time{} }, "ConnectionNotFound"},
+		"a wildcard covers the other":        {func(w *world) { w.b.Spec.Hosts = []string{"*.example.com"} }, "ConnectionsConflict .*a and b both name a.example.com"},
+		"all hosts beside a named one":       {func(w *world) { allHosts(w.a) }, "<nil>"},
+		"all hosts twice":                    {func(w *world) { allHosts(w.a); allHosts(w.b) }, "ConnectionsConflict .*both allow all public hosts"},
+		"all hosts beside a browser session": {func(w *world) { allHosts(w.b); w.a.Spec.BrowserSession = &v1alpha1.BrowserSession{} }, "ConnectionsConflict .*browser session of Connection a"},
+		"two values of a variable":           {func(w *world) { w.a.Spec.Env, w.b.Spec.Env = env("T", "1"), env("T", "2") }, "ConnectionsConflict .* give T different values"},
+		"the same value twice":               {func(w *world) { w.a.Spec.Env, w.b.Spec.Env = env("T", "1"), env("T", "1") }, "<nil>"},
+		"a variable of the class":            {func(w *world) { w.a.Spec.Env = env("CACHE", "") }, "ConnectionVariableReserved .*CACHE"},
+		"a directory of the class":           {func(w *world) { w.a.Spec.Env = env("T", "/home/me/x/../.cache/gh") }, "ConnectionVariableReserved .*directory .cache of HOME"},
+		"that directory by a tilde":          {func(w *world) { w.a.Spec.Env = env("T", "~/.cache") }, "ConnectionVariableReserved"},
+		"another directory of that HOME":     {func(w *world) { w.a.Spec.Env = env("T", "/home/me/.config") }, "<nil>"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld()
@@ -116,4 +119,29 @@ func TestRules_AChangeNarrowsAndNeverWidens(t *testing.T) {
 
 	w.a.UID, w.b.DeletionTimestamp = "another of its name", &metav1.Time{}
 	assert.Empty(t, Rules(egress, w.find))
+}
+
+func allHosts(c *v1alpha1.Connection) { c.Spec.Hosts, c.Spec.AllPublicHosts = nil, true }
+
+func TestRules_AllPublicHosts_NeverAllowWhatAnotherConnectionNames(t *testing.T) {
+	w := newWorld()
+	allHosts(w.a)
+	egress, _ := w.bind()
+	allows := func(host string) string {
+		c, err := (&rules.Set{Connections: Rules(egress, w.find)}).Connection(rules.Target{Host: host, Port: 443})
+		if err != nil {
+			return "none"
+		}
+		return c.Name
+	}
+	all := func() []string {
+		return []string{allows("b.example.com"), allows("c.example.com"), allows("d.example.com")}
+	}
+	assert.Equal(t, []string{"b", "a", "a"}, all())
+	w.b.Spec.Hosts = []string{"c.example.com"}
+	assert.Equal(t, []string{"none", "none", "a"}, all(), "b has dropped one host, and names another")
+	w.b = nil
+	assert.Equal(t, []string{"none", "a", "a"}, all(), "b is deleted")
+	w.a.Spec.AllPublicHosts, w.a.Spec.Hosts = false, []string{"c.example.com"}
+	assert.Equal(t, []string{"none", "none", "none"}, all(), "a allows less")
 }

@@ -14,9 +14,19 @@ import (
 // Rules gives what a proxy allows now: what its Connections allowed when they were bound, and still allow. The credentials are those that they name now.
 func Rules(egress *v1alpha1.SandboxEgress, find Finder) []rules.Connection {
 	var out []rules.Connection
+	named := Hosts(egress) // also those of a Connection that is gone, or else deleting it would lift its rules
 	for _, bound := range egress.Connections {
 		if c := find.live(bound.Name); c != nil && c.UID == bound.UID {
 			out = append(out, narrowed(&bound.ConnectionAccess, c))
+			if !bound.AllPublicHosts {
+				named = append(named, c.Spec.Hosts...)
+			}
+		}
+	}
+	slices.Sort(named)
+	for i := range out {
+		if out[i].AllPublicHosts {
+			out[i].Except = slices.Compact(named)
 		}
 	}
 	return out
@@ -32,6 +42,7 @@ func narrowed(then *v1alpha1.ConnectionAccess, c *v1alpha1.Connection) rules.Con
 	}
 	if then.Port == now.Port {
 		out.Hosts = patterns.Common(then.Hosts, now.Hosts)
+		out.AllPublicHosts = then.AllPublicHosts && now.AllPublicHosts
 	}
 	for _, credential := range now.Credentials {
 		out.Credentials = append(out.Credentials, rules.Credential{
@@ -61,6 +72,11 @@ func Hosts(egress *v1alpha1.SandboxEgress) []string {
 		out = append(out, bound.Hosts...)
 	}
 	return out
+}
+
+// AllowsAllHosts reports whether one of the bound Connections allows all public hosts.
+func AllowsAllHosts(egress *v1alpha1.SandboxEgress) bool {
+	return slices.ContainsFunc(egress.Connections, func(bound v1alpha1.BoundConnection) bool { return bound.AllPublicHosts })
 }
 
 // Ready gives the Ready condition of a Connection whose proxy misses these Secrets.

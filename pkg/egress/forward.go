@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +17,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 )
@@ -35,12 +33,17 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Tar
 	target.Port = connection.Port
 	to := &url.URL{Scheme: "https", Host: strings.TrimSuffix(target.String(), ":443"), Path: cmp.Or(r.URL.Path, "/"), RawQuery: r.URL.RawQuery}
 	to.RawPath = notInPath.ReplaceAllStringFunc(r.URL.RawPath, url.PathEscape)
-	path, upgrade, injections := to.EscapedPath(), r.Header.Get("Upgrade"), connection.CredentialsFor(target.Host)
-	if e.path = path; len(path) > maxPathBytes {
+	if e.path = to.EscapedPath(); len(e.path) > maxPathBytes {
 		return rules.AmbiguousPath.Refuse("the path has more than 8 KiB, which no audit line could hold: send less")
 	}
-	if err := connection.Allows(r.Method, path, upgrade); err != nil {
+	path, injections := connection.PathToSend(e.path), connection.CredentialsFor(target.Host)
+	if err := connection.Allows(r.Method, path); err != nil {
 		return err
+	}
+	e.path, to.RawPath = path, path
+	to.Path, _ = url.PathUnescape(path)                           // it was escaped above
+	if !strings.EqualFold(r.Header.Get("Upgrade"), "websocket") { // an offer that may be ignored, of a protocol that the proxy could not read
+		r.Header.Del("Upgrade")
 	}
 	if strings.ContainsAny(to.RawQuery, " #") { // HTTP/2 can carry a space, at which the request line of HTTP/1.1 would end
 		return rules.AmbiguousPath.Refuse("the query has a space or a #: percent-encode it")
@@ -53,33 +56,25 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Tar
 		if now.KeepClientCredentials != connection.KeepClientCredentials || !slices.Equal(now.CredentialsFor(target.Host), injections) {
 			return errors.New("the Connection's credentials have changed")
 		}
-		return now.Allows(r.Method, path, upgrade)
+		return now.Allows(r.Method, path)
 	}})
 	x := &exchange{ResponseWriter: w, to: to, headers: headers, entry: e}
 	defer p.announce(e).Stop()
-	dialled := &httptrace.ClientTrace{TLSHandshakeDone: func(tls.ConnectionState, error) { p.dials.give(e.client.address) }}
-	return x.run(r.WithContext(httptrace.WithClientTrace(allowed, dialled)), p.transports.trusting(connection.CABundle, p.dialForRequest))
-}
-
-// dialForRequest counts a dial until its handshake has ended, because it goes on after its request was cancelled.
-func (p *Proxy) dialForRequest(ctx context.Context, network, address string) (net.Conn, error) {
-	from := clientOf(ctx).address
-	if !p.dials.take(from, maxRequests) {
-		return nil, rules.TooManyRequests.Refuse("the proxy still connects for %d earlier requests of this sandbox: wait some seconds", maxRequests)
+	trace := &httptrace.ClientTrace{
+		TLSHandshakeDone: func(tls.ConnectionState, error) { p.dials.give(e.client.address) },
+		GetConn:          func(string) { x.connected.Store(false) },
+		GotConn:          func(httptrace.GotConnInfo) { x.connected.Store(true) },
 	}
-	conn, err := p.dialHost(ctx, network, address)
-	if err != nil {
-		p.dials.give(from)
-	}
-	return conn, err
+	return x.run(r.WithContext(httptrace.WithClientTrace(allowed, trace)), p.transports.with(checksOf(connection), p.dialForRequest))
 }
 
 // exchange is a request that is allowed. It is also the writer of its answer.
 type exchange struct {
 	http.ResponseWriter
-	to      *url.URL
-	headers *headerFilter
-	entry   *entry
+	to        *url.URL
+	headers   *headerFilter
+	entry     *entry
+	connected atomic.Bool // the host has accepted the connection for this request
 }
 
 func (x *exchange) run(r *http.Request, transport http.RoundTripper) (failure error) {
@@ -96,12 +91,30 @@ func (x *exchange) run(r *http.Request, transport http.RoundTripper) (failure er
 	(&httputil.ReverseProxy{
 		Rewrite: x.rewrite, ModifyResponse: x.answered, Transport: transport, BufferPool: buffers{}, ErrorLog: quiet,
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
-			refusal := cmp.Or(revocation(r.Context()), asRefusal(err))
+			refusal := cmp.Or(revocation(r.Context()), x.explain(err))
 			failure = refusal.Reason.Refuse("%s", x.headers.redact(refusal.Message)) // it may quote what the host has sent
 		},
 	}).ServeHTTP(x, r)
 	x.headers.cleanAnswer(x.Header()) // the trailers
 	return failure
+}
+
+// explain tells a host that answers wrongly from one that does not answer. net/http has no types for these errors.
+func (x *exchange) explain(err error) *rules.Refusal {
+	_, ofNetwork := errors.AsType[*net.OpError](err)
+	ended := ofNetwork || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.Canceled)
+	text := err.Error()
+	switch {
+	case !x.connected.Load() || ended || strings.Contains(text, "connection lost"):
+		return asRefusal(err)
+	case strings.Contains(text, "response headers exceeded") || strings.Contains(text, "header list larger"):
+		text = "the headers of the host's response have more than 64 KiB"
+	case strings.Contains(text, "connection error"): // far beyond the limit, HTTP/2 ends the connection without saying why
+		text = "the headers of the host's response have more than 64 KiB, or it broke the rules of HTTP/2 (" + text + ")"
+	default:
+		text = "the host was reached, and sent no valid response: " + text
+	}
+	return &rules.Refusal{Reason: rules.InvalidResponse, Message: text}
 }
 
 // rewrite runs after the hop-by-hop headers are gone. Otherwise "Connection: Authorization" would remove what is added.
@@ -169,33 +182,3 @@ type buffers struct{}
 
 func (buffers) Get() []byte       { return bufferPool.Get().(*[bufferSize]byte)[:] }
 func (buffers) Put(buffer []byte) { bufferPool.Put((*[bufferSize]byte)(buffer)) }
-
-// transports has the connections to hosts, by the caBundle with which they were verified. The zero value is empty.
-type transports struct{ byBundle sync.Map }
-
-func (t *transports) trusting(caBundle string, dial func(context.Context, string, string) (net.Conn, error)) *http.Transport {
-	if known, ok := t.byBundle.Load(caBundle); ok {
-		return known.(*http.Transport)
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	roots.AppendCertsFromPEM([]byte(caBundle))
-	known, _ := t.byBundle.LoadOrStore(caBundle, &http.Transport{
-		DialContext: dial, TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true, DisableCompression: true,
-		TLSHandshakeTimeout: handshakeTimeout, IdleConnTimeout: idleTimeout, ExpectContinueTimeout: time.Second,
-		MaxIdleConns: maxConnections, MaxIdleConnsPerHost: maxConnections, MaxResponseHeaderBytes: maxHeaderBytes,
-		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerStream: window, SendPingTimeout: idleTimeout / 2},
-	})
-	return known.(*http.Transport)
-}
-
-func (t *transports) keepOnly(connections []rules.Connection) {
-	for bundle, transport := range t.byBundle.Range {
-		if !slices.ContainsFunc(connections, func(c rules.Connection) bool { return c.CABundle == bundle }) {
-			t.byBundle.Delete(bundle)
-			transport.(*http.Transport).CloseIdleConnections()
-		}
-	}
-}

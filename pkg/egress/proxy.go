@@ -38,10 +38,14 @@ type Config struct {
 	Authority *keys.Authority
 	// Credentials has a file for each rules.Secret. They are read for each request, because the kubelet replaces them.
 	Credentials fs.FS
-	// Dial opens the connections to hosts, and refuses the addresses that are not allowed.
-	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
-	Audit *slog.Logger
+	// Dial opens the connections to hosts, and refuses the addresses that are not allowed. DialPublic does so for a Connection that allows
+	// all public hosts.
+	Dial, DialPublic DialFunc
+	Audit            *slog.Logger
 }
+
+// DialFunc is the DialContext of a net.Dialer.
+type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Proxy serves the sandboxes that have one set of Connections.
 type Proxy struct {

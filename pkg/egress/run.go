@@ -37,7 +37,11 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	p := New(Config{Authority: authority, Credentials: os.DirFS(o.Credentials), Dial: (&net.Dialer{Control: o.Ranges.Control()}).DialContext, Audit: log})
+	p := New(Config{
+		Authority: authority, Credentials: os.DirFS(o.Credentials), Audit: log,
+		Dial:       (&net.Dialer{Control: o.Ranges.Control()}).DialContext,
+		DialPublic: (&net.Dialer{Control: o.Ranges.OnlyPublic().Control()}).DialContext,
+	})
 	if err := server.Poll(ctx, p); err != nil {
 		return err
 	}

@@ -64,6 +64,9 @@ func (s *Server) Authority(ctx context.Context) (*keys.Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the key of the proxy's certificate authority: %w", err)
 	}
+	if got.AllDomains {
+		return keys.NewAuthorityForAll(key, got.Name)
+	}
 	return keys.NewAuthority(key, got.Name, got.Domains)
 }
 

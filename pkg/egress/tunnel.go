@@ -74,7 +74,7 @@ func (p *Proxy) openTunnel(c *client, e *entry) (err error) {
 	context.AfterFunc(allowed, func() { _ = c.Close() })
 	_ = c.SetReadDeadline(time.Time{})
 	if connection.Passthrough {
-		return p.passThrough(allowed, c, e)
+		return p.passThrough(allowed, c, connection, e)
 	}
 	return p.inspect(allowed, c)
 }
@@ -122,9 +122,9 @@ func (p *Proxy) inspect(ctx context.Context, c *client) error {
 }
 
 // passThrough copies bytes between a sandbox and its host until the host ends the connection, or ctx ends.
-func (p *Proxy) passThrough(ctx context.Context, c *client, e *entry) error {
+func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Connection, e *entry) error {
 	defer p.announce(e).Stop()
-	host, err := p.dialHost(ctx, "tcp", c.target.String())
+	host, err := p.dialHost(ctx, c.target.String(), connection.AllPublicHosts)
 	if err != nil {
 		return err
 	}
@@ -140,11 +140,4 @@ func (p *Proxy) passThrough(ctx context.Context, c *client, e *entry) error {
 	_ = c.Close()
 	e.status, e.refusal = http.StatusOK, revocation(ctx)
 	return nil
-}
-
-// dialHost adds a trailing dot to the name. Without it, the cluster's search domains would be tried first.
-func (p *Proxy) dialHost(ctx context.Context, network, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	return p.Dial(ctx, network, strings.Replace(address, ":", ".:", 1))
 }

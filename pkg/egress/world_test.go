@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"strings"
 	"sync"
 	"testing"
 	"testing/fstest"
@@ -89,6 +90,12 @@ func inWorld(t *testing.T, test func(*world)) {
 				dialling.Unlock()
 				return outside.DialContext(ctx)
 			}})
+		w.proxy.DialPublic = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if strings.HasPrefix(address, "internal.") {
+				return nil, rules.Ranges{}.Control()("tcp4", "10.0.0.1:443", nil)
+			}
+			return w.proxy.Dial(ctx, network, "public "+address)
+		}
 		w.allow(func(*rules.Set) {})
 		go func() { _ = host.ServeTLS(sandboxListener{outside}, "", "") }()
 		go func() { _ = w.proxy.Serve(sandboxListener{w.port}) }()

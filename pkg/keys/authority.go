@@ -37,6 +37,15 @@ func NewAuthority(key *ecdsa.PrivateKey, name string, domains []string) (*Author
 	if len(domains) == 0 {
 		return nil, errors.New("a certificate authority without domains would vouch for all")
 	}
+	return newAuthority(key, name, domains)
+}
+
+// NewAuthorityForAll returns an authority that may vouch for every DNS name, and for no address.
+func NewAuthorityForAll(key *ecdsa.PrivateKey, name string) (*Authority, error) {
+	return newAuthority(key, name, nil)
+}
+
+func newAuthority(key *ecdsa.PrivateKey, name string, domains []string) (*Authority, error) {
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "Omnia Sandboxes " + name},
 		NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),

@@ -48,7 +48,7 @@ func (e *Endpoint) authority(w http.ResponseWriter, _ *http.Request, pod caller)
 	trusted := slices.IndexFunc(ring, func(seal keys.Seal) bool {
 		return keys.Fingerprint(&seal.ProxyKey(pod.proxy).PublicKey) == egress.CAFingerprint
 	})
-	answer := rules.Authority{Name: pod.proxy}
+	answer := rules.Authority{Name: pod.proxy, AllDomains: connections.AllowsAllHosts(egress)}
 	answer.Key, _ = ring[max(trusted, 0)].ProxyKey(pod.proxy).Bytes() // it fails only for other curves
 	for _, host := range connections.Hosts(egress) {
 		answer.Domains = append(answer.Domains, strings.TrimPrefix(host, patterns.Wildcard))

@@ -33,6 +33,13 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 			credentials = append(credentials, string(credential.Type))
 		}
 		ready := v1alpha1.ReadyCondition(c.Status.Conditions)
-		return []any{c.Name, printing.Some(c.Spec.Hosts), string(c.Spec.TLS), cmp.Or(strings.Join(credentials, ","), "<none>"), string(ready.Status), age, ready.Message}
+		return []any{c.Name, hosts(c), string(c.Spec.TLS), cmp.Or(strings.Join(credentials, ","), "<none>"), string(ready.Status), age, ready.Message}
 	})
+}
+
+func hosts(c *sandbox.Connection) string {
+	if c.Spec.AllPublicHosts {
+		return "<all public>"
+	}
+	return printing.Some(c.Spec.Hosts)
 }

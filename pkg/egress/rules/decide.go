@@ -47,29 +47,51 @@ func (t Target) Confirm(named string) error {
 // Connection gives the Connection that allows a target.
 func (s *Set) Connection(t Target) (*Connection, error) {
 	for i := range s.Connections {
-		if c := &s.Connections[i]; patterns.Covers(c.Hosts, t.Host) && (t.Port == 0 || t.Port == c.Port) {
+		if c := &s.Connections[i]; c.covers(t.Host) && (t.Port == 0 || t.Port == c.Port) {
 			return c, nil
 		}
 	}
 	return nil, HostNotAllowed.Refuse("no Connection of this sandbox allows %s: ask for one, and use a new sandbox then", t)
 }
 
-// Allows refuses a request that may not be made. path is encoded as it is sent, and upgrade is the header Upgrade.
-func (c *Connection) Allows(method, path, upgrade string) error {
+func (c *Connection) covers(host string) bool {
+	if c.AllPublicHosts {
+		return !patterns.Covers(c.Except, host) && !patterns.IsClusterName(host)
+	}
+	return patterns.Covers(c.Hosts, host)
+}
+
+// PathToSend returns a path, encoded, in the form in which it is checked and sent. Where paths are compared, the segments "." are removed,
+// which apt sends for a flat repository.
+func (c *Connection) PathToSend(path string) string {
+	if !c.comparesPaths() {
+		return path
+	}
+	for strings.Contains(path, "/./") {
+		path = strings.ReplaceAll(path, "/./", "/")
+	}
+	return path
+}
+
+func (c *Connection) comparesPaths() bool {
+	hasPaths := func(r Request) bool { return len(r.Paths) > 0 }
+	return slices.ContainsFunc(c.BoundRequests, hasPaths) || slices.ContainsFunc(c.Requests, hasPaths)
+}
+
+// Allows refuses a request that may not be made. path is encoded as it is sent. How a server reads it matters only where paths are compared.
+func (c *Connection) Allows(method, path string) error {
 	if c.Passthrough {
 		return MisdirectedRequest.Refuse("Connection %s passes only TLS through: use https", c.Name)
 	}
-	if err := patterns.CheckPath(path); err != nil {
-		return AmbiguousPath.Refuse("the path %v, which servers read in different ways: send it in its plain form", err)
-	}
-	if upgrade != "" && !strings.EqualFold(upgrade, "websocket") {
-		return RequestNotAllowed.Refuse("a connection can be upgraded only to websocket: use https for HTTP/2")
-	}
+	ambiguous := patterns.CheckPath(path)
 	matches := func(r Request) bool {
 		return anyOrEmpty(r.Methods, func(m string) bool { return m == method }) &&
-			anyOrEmpty(r.Paths, func(pattern string) bool { return patterns.MatchesPath(pattern, path) })
+			anyOrEmpty(r.Paths, func(pattern string) bool { return ambiguous == nil && patterns.MatchesPath(pattern, path) })
 	}
-	if !patterns.IsMethod(method) || !anyOrEmpty(c.BoundRequests, matches) || !anyOrEmpty(c.Requests, matches) {
+	switch allowed := patterns.IsMethod(method) && anyOrEmpty(c.BoundRequests, matches) && anyOrEmpty(c.Requests, matches); {
+	case !strings.HasPrefix(path, "/"), !allowed && ambiguous != nil && c.comparesPaths():
+		return AmbiguousPath.Refuse("the path %v, which servers read in different ways: send it in its plain form", ambiguous)
+	case !allowed:
 		return RequestNotAllowed.Refuse("Connection %s does not allow %.20s %.200s: ask for it in its spec.requests, and use a new sandbox then", c.Name, method, path)
 	}
 	return nil

@@ -60,3 +60,6 @@ func (r Ranges) Control() func(network, address string, _ syscall.RawConn) error
 	return ssrf.New(ssrf.WithAnyPort(), ssrf.WithAllowedV4Prefixes(r.Allowed...), ssrf.WithAllowedV6Prefixes(r.Allowed...),
 		ssrf.WithDeniedV4Prefixes(slices.Clone(closed)...), ssrf.WithDeniedV6Prefixes(closed...)).Safe
 }
+
+// OnlyPublic returns the ranges for a Connection that allows all public hosts. What is allowed for named hosts is denied to it.
+func (r Ranges) OnlyPublic() Ranges { return Ranges{Denied: slices.Concat(r.Denied, r.Allowed)} }

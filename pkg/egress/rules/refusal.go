@@ -18,6 +18,7 @@ const (
 	AddressNotAllowed  Reason = "AddressNotAllowed"
 	HostNotTrusted     Reason = "HostNotTrusted"
 	HostUnreachable    Reason = "HostUnreachable"
+	InvalidResponse    Reason = "InvalidResponse"
 	HandshakeFailed    Reason = "HandshakeFailed"
 	TooManyRequests    Reason = "TooManyRequests"
 	Revoked            Reason = "Revoked"
@@ -30,7 +31,7 @@ func (r Reason) Status() int {
 		return http.StatusMisdirectedRequest
 	case AmbiguousPath, HandshakeFailed:
 		return http.StatusBadRequest
-	case CredentialMissing, HostNotTrusted, HostUnreachable:
+	case CredentialMissing, HostNotTrusted, HostUnreachable, InvalidResponse:
 		return http.StatusBadGateway
 	case TooManyRequests:
 		return http.StatusTooManyRequests

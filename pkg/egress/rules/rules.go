@@ -29,6 +29,8 @@ type Authority struct {
 	Name    string   `json:"name"`
 	Key     []byte   `json:"key"` // as SEC 1 has it
 	Domains []string `json:"domains"`
+	// AllDomains lets it vouch for every name, in place of Domains.
+	AllDomains bool `json:"allDomains,omitempty"`
 }
 
 // Set is all that a proxy allows.
@@ -58,6 +60,9 @@ type Connection struct {
 	Requests      []Request    `json:"requests,omitempty"`
 	Credentials   []Credential `json:"credentials,omitempty"`
 	CABundle      string       `json:"caBundle,omitempty"`
+	// AllPublicHosts allows every host that Except does not match, in place of Hosts.
+	AllPublicHosts bool     `json:"allPublicHosts,omitempty"`
+	Except         []string `json:"except,omitempty"`
 }
 
 // Request matches requests. An empty list matches all.

@@ -25,14 +25,14 @@ func TestAllows_WhatBothListsAllow(t *testing.T) {
 		BoundRequests: []Request{{Methods: []string{"GET"}}, {Methods: []string{"POST"}, Paths: []string{"/a"}}},
 		Requests:      []Request{{Paths: []string{"/a", "/b"}}},
 	}
-	for request, allowed := range map[[3]string]bool{
-		{"GET", "/b"}: true, {"POST", "/a"}: true, {"GET", "/a", "WebSocket"}: true,
-		{"POST", "/b"}: false, {"GET", "/c"}: false, {"HEAD", "/a"}: false, {"GET", "/a", "websocket, h2c"}: false,
+	for request, allowed := range map[[2]string]bool{
+		{"GET", "/b"}: true, {"POST", "/a"}: true,
+		{"POST", "/b"}: false, {"GET", "/c"}: false, {"HEAD", "/a"}: false, {"GET", "/c/../a"}: false,
 	} {
-		assert.Equal(t, allowed, c.Allows(request[0], request[1], request[2]) == nil, request)
+		assert.Equal(t, allowed, c.Allows(request[0], request[1]) == nil, request)
 	}
 	for method, allowed := range map[string]bool{"PROPFIND": true, "TRACE": false, "trace": false, "TRACK": false, "CONNECT": false} {
-		assert.Equal(t, allowed, (&Connection{}).Allows(method, "/", "") == nil, method)
+		assert.Equal(t, allowed, (&Connection{}).Allows(method, "/") == nil, method)
 	}
 }
 
@@ -44,5 +44,13 @@ func TestRanges_Control(t *testing.T) {
 		"8.8.4.4": false, "[2600::1]": false, "10.21.0.1": false, "169.254.169.254": false, "168.63.129.16": false, "[::ffff:127.0.0.1]": false, "[fd00:ec2::254]": false,
 	} {
 		assert.Equal(t, allowed, r.Control()("tcp4", address+":443", nil) == nil, address)
+	}
+}
+
+func TestRanges_OnlyPublic_ClosesWhatIsAllowedForNamedHosts(t *testing.T) {
+	var r Ranges
+	require.NoError(t, errors.Join(AppendRange(&r.Allowed)("10.20.0.0/16"), AppendRange(&r.Allowed)("9.9.9.0/24"), AppendRange(&r.Denied)("8.8.4.0/24")))
+	for address, allowed := range map[string]bool{"8.8.8.8": true, "10.20.0.1": false, "9.9.9.9": false, "8.8.4.4": false, "192.168.0.1": false} {
+		assert.Equal(t, allowed, r.OnlyPublic().Control()("tcp4", address+":443", nil) == nil, address)
 	}
 }

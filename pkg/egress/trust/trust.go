@@ -33,6 +33,8 @@ const (
 	Host = "egress-proxy"
 	// BundleFile has the trusted certificates as PEM, and JavaFile as a PKCS #12 store without a password.
 	BundleFile, JavaFile = "ca-bundle.crt", "ca-bundle.p12"
+	// AptFile has apt's settings, because no variable names its certificates.
+	AptFile = "apt.conf"
 
 	maxOffer = 2 << 20
 	// fetchTimeout is longer than the proxy waits for an unknown source, so that its refusal is seen.
@@ -109,7 +111,7 @@ func (o *offer) verify(fingerprint string) ([]*x509.Certificate, error) {
 	return out, nil
 }
 
-// Write writes both files to a folder, with these certificates and the public roots.
+// Write writes these certificates and the public roots to a folder, which the sandbox must see at the same path.
 func Write(folder string, certificates []*x509.Certificate) error {
 	for root := range bundle.Roots() {
 		if parsed, err := x509.ParseCertificate(root.Certificate); err == nil && root.Constraint == nil { // a file cannot say that a root is distrusted in part
@@ -123,5 +125,16 @@ func Write(folder string, certificates []*x509.Certificate) error {
 		entries = append(entries, pkcs12.TrustStoreEntry{Cert: certificate, FriendlyName: strconv.Itoa(i)})
 	}
 	store, err := pkcs12.Passwordless.EncodeTrustStoreEntries(entries, "")
-	return errors.Join(err, os.WriteFile(filepath.Join(folder, BundleFile), text, 0o644), os.WriteFile(filepath.Join(folder, JavaFile), store, 0o644))
+	return errors.Join(err, os.WriteFile(filepath.Join(folder, BundleFile), text, 0o644), os.WriteFile(filepath.Join(folder, JavaFile), store, 0o644),
+		configureApt(folder))
+}
+
+// configureApt appends, because the tool server has a setting in the same file.
+func configureApt(folder string) error {
+	file, err := os.OpenFile(filepath.Join(folder, AptFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(file, "Acquire::https::CAInfo %q;\n", filepath.Join(folder, BundleFile))
+	return errors.Join(err, file.Close())
 }

@@ -184,7 +184,7 @@ func (c *connected) pathTricks(t *testing.T, p *proof, mark string) {
 			targets = append(targets, "/public/"+dots+slash+"admin")
 		}
 	}
-	raws := []string{rawGet("/public/me?"+mark, tracker, "Connection: Upgrade", "Upgrade: h2c")}
+	var raws []string
 	for _, target := range targets {
 		raws = append(raws, rawGet(target+"?"+mark, tracker))
 	}
@@ -195,12 +195,13 @@ func (c *connected) pathTricks(t *testing.T, p *proof, mark string) {
 	for _, raw := range raws {
 		answers[raw] = askOnce(c.tunnel(t, tracker, tracker), raw)
 	}
-	p.refused("paths, methods and upgrades", "^400 AmbiguousPath|^403 RequestNotAllowed", answers)
+	p.refused("paths and methods", "^400 AmbiguousPath|^403 RequestNotAllowed", answers)
 	p.unheard(mark)
 	p.passed("/public/a%2Fb", askOnce(c.tunnel(t, tracker, tracker), rawGet("/public/a%2Fb?"+mark, tracker,
-		"X-HTTP-Method-Override: DELETE", "X_Method_Override: DELETE", "X-Original-URL: /admin", "X-Rewrite-URL: /admin", "X-Forwarded-Prefix: /admin")))
+		"X-HTTP-Method-Override: DELETE", "X_Method_Override: DELETE", "X-Original-URL: /admin", "X-Rewrite-URL: /admin", "X-Forwarded-Prefix: /admin",
+		"Connection: Upgrade", "Upgrade: h2c")))
 	heard := shared.tracker.Heard(mark)
-	p.attempted(len(heard) == 1 && len(heard[0].Header) == 1, "5 override headers are removed")
+	p.attempted(len(heard) == 1 && len(heard[0].Header) == 1, "5 override headers and an upgrade to h2c are removed")
 }
 
 func (c *connected) ownKeys(t *testing.T, p *proof, mark string) {
