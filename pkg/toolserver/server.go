@@ -65,7 +65,7 @@ type server struct {
 }
 
 // Run serves /mcp and /healthz until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
-// a soft memory limit, and reaps orphans if it is PID 1.
+// a soft memory limit, and as PID 1 it reaps orphans and prepares apt for root.
 func (o Options) Run(ctx context.Context) error {
 	s, err := newServer(o)
 	if err != nil {
@@ -78,6 +78,9 @@ func (o Options) Run(ctx context.Context) error {
 	debug.SetMemoryLimit(softMemoryLimit)
 	if os.Getpid() == 1 {
 		go reapOrphans()
+		if os.Getuid() == 0 {
+			removeClosedFolders(aptFolders, writable)
+		}
 	}
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.workdir)
 	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}

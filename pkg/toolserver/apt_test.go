@@ -1,0 +1,19 @@
+package toolserver
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestAptFolders_AreRemovedOnlyIfClosedAndEmpty(t *testing.T) {
+	open, closed, used := t.TempDir(), t.TempDir(), t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(used, "file"), nil, 0o600))
+	removeClosedFolders([]string{open, closed, used, filepath.Join(open, "missing")}, func(folder string) bool { return folder == open })
+	assert.DirExists(t, open)
+	assert.NoDirExists(t, closed)
+	assert.FileExists(t, filepath.Join(used, "file"))
+}
