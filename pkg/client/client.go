@@ -80,6 +80,9 @@ type Sandbox struct {
 	Created bool `json:"created"`
 	// WokenAt is when the sandbox was last woken from a suspension, which ended its processes; zero if it never was.
 	WokenAt time.Time `json:"wokenAt,omitzero"`
+	// LastDisruption is the most recent loss of its processes or files; nil if there was none. If it is unreported, tell the agent, and call
+	// ReportDisruption.
+	LastDisruption *v1alpha1.Disruption `json:"lastDisruption,omitempty"`
 	// Mount is what the sandbox mounts. It is nil for scratch.
 	Mount *v1alpha1.SandboxMount `json:"mount,omitempty"`
 
@@ -171,6 +174,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 			h.mount.Store(answer.Status.Mount.DeepCopy())
 			sandbox := c.sandbox(h.spec, answer.Status)
 			sandbox.Created, sandbox.WokenAt = created || sandbox.Created, ptr.Deref(answer.Status.WokenAt, metav1.MicroTime{}).Time
+			sandbox.LastDisruption = answer.Status.LastDisruption
 			if err := c.waitReachable(ctx, sandbox, options.ports); err != nil {
 				return nil, err
 			}

@@ -46,6 +46,20 @@ func (s *Sandbox) PodAddresses(ctx context.Context) (map[string]string, error) {
 	return answer.PodAddresses, err
 }
 
+// Status is Renew, and returns the server's whole answer. With findPod, that has what PodAddresses returns.
+func (s *Sandbox) Status(ctx context.Context, findPod bool) (v1alpha1.SandboxTouchStatus, error) {
+	return s.touch(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true, FindPod: findPod})
+}
+
+// ReportDisruption is Renew, and records that the agent was told of LastDisruption, so that no other caller tells it again.
+func (s *Sandbox) ReportDisruption(ctx context.Context) error {
+	if !s.LastDisruption.Unreported() {
+		return nil
+	}
+	_, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true, ReportedDisruption: &s.LastDisruption.At})
+	return err
+}
+
 func (s *Sandbox) touch(ctx context.Context, spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
 	spec.UID = s.UID
 	answer, err := s.client.claims.Touch(ctx, s.Name, &v1alpha1.SandboxTouch{Spec: spec}, metav1.CreateOptions{})

@@ -122,6 +122,9 @@ func (f Facts) details() (out []Detail) {
 	if spec.TargetPath != "" {
 		add("Project", "%s, last promoted as %s", spec.TargetPath, cmp.Or(status.LastSyncedVersion, "<none>"))
 	}
+	if last := status.LastDisruption; last != nil {
+		add("Disrupted", "%s ago (%s): %s", duration.HumanDuration(f.Now.Sub(last.At.Time)), last.Reason, last.Notice())
+	}
 	if status.SyncError != "" {
 		add("Warning", "the last promotion failed: %s", status.SyncError)
 	}

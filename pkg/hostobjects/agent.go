@@ -53,7 +53,7 @@ func runAgent(pod *corev1.PodSpec, s *v1alpha1.Sandbox) {
 		alsoPrepare(pod, s.Spec.ToolsImage, &toolsMount, "--install="+v1alpha1.ToolsPath)
 	}
 	if agent.Wrapped {
-		main.Command = append([]string{toolsProgram, "run", "--"}, main.Command...)
+		main.Command = append([]string{v1alpha1.ToolsProgram, "run", "--"}, main.Command...)
 	}
 	secretsAt := agentapi.SessionDir
 	if agent.Attested || agent.Delivery == v1alpha1.DeliveryBootstrap {

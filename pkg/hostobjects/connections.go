@@ -40,7 +40,7 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	case egress != nil:
 		alsoPrepare(&pod.Spec, image, &toolsMount, "--canary="+hostPort(network.ProxyIP, rules.CanaryPort),
 			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint, "--bundle="+v1alpha1.ToolsPath)
-		pod.Spec.Containers[0].Env = environment(slices.Concat(s.Spec.Class.Env, egress.Env, proxyVariables(s, network)))
+		pod.Spec.Containers[0].Env = withOwnAddress(environment(slices.Concat(s.Spec.Class.Env, egress.Env, proxyVariables(s, pod.Name, network))))
 		if hosts := patterns.Exact(connections.Hosts(egress)); len(hosts) > 0 { // for programs that know no proxy
 			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
 		}
@@ -55,26 +55,47 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	}
 }
 
-func proxyVariables(s *v1alpha1.Sandbox, network Network) []v1alpha1.EnvVar {
+// podIPVariable holds the pod's addresses, separated by commas.
+const podIPVariable = "SANDBOX_POD_IPS"
+
+// moreBundleVariables are for cargo, Deno and gRPC, which do not read SSL_CERT_FILE. A Connection may set these itself.
+var moreBundleVariables = []string{"CARGO_HTTP_CAINFO", "DENO_CERT", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"}
+
+// withOwnAddress adds the pod's addresses to NO_PROXY. They are not known before the pod starts, so the kubelet fills them in.
+func withOwnAddress(env []corev1.EnvVar) []corev1.EnvVar {
+	out := []corev1.EnvVar{{Name: podIPVariable, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIPs"}}}}
+	for _, variable := range env {
+		if strings.EqualFold(variable.Name, "NO_PROXY") {
+			variable.Value += ",$(" + podIPVariable + ")"
+		}
+		if variable.Name != podIPVariable {
+			out = append(out, variable)
+		}
+	}
+	return out
+}
+
+func proxyVariables(s *v1alpha1.Sandbox, podName string, network Network) []v1alpha1.EnvVar {
 	var out []v1alpha1.EnvVar
 	set := func(value string, names ...string) {
 		for _, name := range names {
 			out = append(out, v1alpha1.EnvVar{Name: name, Value: value})
 		}
 	}
-	direct := append(directHosts(s), network.ServiceIPs...)
+	direct := append(directHosts(s, podName), network.ServiceIPs...)
 	set("http://"+hostPort(network.ProxyIP, rules.ProxyPort), "HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy")
 	set(strings.Join(direct, ","), "NO_PROXY", "no_proxy")
 	set("1", "NODE_USE_ENV_PROXY")
-	set(v1alpha1.ToolsPath+"/"+trust.BundleFile, v1alpha1.BundleVariables...)
+	set(v1alpha1.ToolsPath+"/"+trust.BundleFile, slices.Concat(v1alpha1.BundleVariables, moreBundleVariables)...)
+	set(v1alpha1.ToolsPath+"/"+trust.AptFile, "APT_CONFIG")
 	set(fmt.Sprintf("-Djavax.net.ssl.trustStore=%s/%s -Dhttps.proxyHost=%s -Dhttps.proxyPort=%d -Dhttp.nonProxyHosts=%s",
 		v1alpha1.ToolsPath, trust.JavaFile, network.ProxyIP, rules.ProxyPort, strings.Join(direct, "|")), v1alpha1.JavaVariable)
 	return out
 }
 
-// directHosts are loopback, and the names of the Services that the class allows.
-func directHosts(s *v1alpha1.Sandbox) []string {
-	out, proxied := []string{"localhost", "127.0.0.1", "::1"}, connections.Hosts(s.Spec.Egress)
+// directHosts are the sandbox's own names, and those of the Services that the class allows.
+func directHosts(s *v1alpha1.Sandbox, podName string) []string {
+	out, proxied := []string{"localhost", "127.0.0.1", "::1", "0.0.0.0", podName}, connections.Hosts(s.Spec.Egress)
 	if s.Spec.Enrolment != nil {
 		out = append(out, keys.PodEndpointHost)
 	}

@@ -4,11 +4,13 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	k8slabels "k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // mappedKernel is the first version of Linux that can mount a volume in memory with mapped owners, which pods with a user namespace need. Container
@@ -18,20 +20,30 @@ var mappedKernel = version.MustParseGeneric("6.3")
 // Node is what is known of a node to decide about user namespaces.
 type Node struct {
 	Labels map[string]string
-	// UserNamespaces says whether the node can run a pod in a user namespace of its own.
+	// UserNamespaces says whether the node can run a pod of its default handler in a user namespace of its own.
 	UserNamespaces bool
+	// Handlers are the names of the other handlers with which it can.
+	Handlers []string
 }
 
 // NodeOf returns what is needed of a Node.
 func NodeOf(node *corev1.Node) Node {
-	info, handlers := node.Status.NodeInfo, node.Status.RuntimeHandlers
+	out, info := Node{Labels: node.Labels}, node.Status.NodeInfo
 	kernel, err := version.ParseGeneric(info.KernelVersion)
-	can := err == nil && kernel.AtLeast(mappedKernel) &&
-		!ptr.Deref(info.RunningInUserNamespace, false) && // such a node may not have enough user IDs for its pods
-		slices.ContainsFunc(handlers, func(h corev1.NodeRuntimeHandler) bool {
-			return h.Name == "" && h.Features != nil && ptr.Deref(h.Features.UserNamespaces, false)
-		})
-	return Node{Labels: node.Labels, UserNamespaces: can}
+	nested := ptr.Deref(info.RunningInUserNamespace, false) // such a node may not have enough user IDs for its pods
+	if err != nil || !kernel.AtLeast(mappedKernel) || nested {
+		return out
+	}
+	for _, handler := range node.Status.RuntimeHandlers {
+		switch {
+		case handler.Features == nil || !ptr.Deref(handler.Features.UserNamespaces, false):
+		case handler.Name == "":
+			out.UserNamespaces = true
+		default:
+			out.Handlers = append(out.Handlers, handler.Name)
+		}
+	}
+	return out
 }
 
 // MayHaveUserNamespace says whether a class's pods can have a user namespace of their own, if their nodes can. The handler of a RuntimeClass may not
@@ -53,4 +65,38 @@ func AllHaveUserNamespaces(nodes []Node, nodeSelector map[string]string) bool {
 		}
 	}
 	return found
+}
+
+// maxAvoided is how many nodes a pod's affinity names. On one beyond these, the pod would not start, and its claim would quote the kubelet.
+const maxAvoided = 500
+
+// ScheduleAsRoot keeps a pod that runs as root off the nodes that cannot give it a user namespace. It returns an obstacle if that leaves
+// none. With no known nodes there is none, because an autoscaler may add one. runtimeClass is the pod's, or nil.
+func ScheduleAsRoot(pod *corev1.Pod, nodes []Node, runtimeClass *nodev1.RuntimeClass) lifecycle.Obstacle {
+	selector, ofRuntimeClass := k8slabels.SelectorFromSet(pod.Spec.NodeSelector), k8slabels.Everything()
+	if runtimeClass != nil && runtimeClass.Scheduling != nil {
+		ofRuntimeClass = k8slabels.SelectorFromSet(runtimeClass.Scheduling.NodeSelector)
+	}
+	var able int
+	var unable []string
+	for _, node := range nodes {
+		switch labels := k8slabels.Set(node.Labels); {
+		case !selector.Matches(labels) || !ofRuntimeClass.Matches(labels):
+		case runtimeClass == nil && node.UserNamespaces, runtimeClass != nil && slices.Contains(node.Handlers, runtimeClass.Handler):
+			able++
+		default:
+			unable = append(unable, labels[corev1.LabelHostname])
+		}
+	}
+	switch {
+	case len(unable) == 0:
+	case able == 0:
+		return lifecycle.NoUserNamespace(ptr.Deref(pod.Spec.RuntimeClassName, ""))
+	default:
+		avoid := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpNotIn, Values: unable[:min(len(unable), maxAvoided)]}
+		pod.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{
+			NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{avoid}}},
+		}}}
+	}
+	return lifecycle.Obstacle{}
 }

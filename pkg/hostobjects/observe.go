@@ -56,13 +56,15 @@ func LetStartUnisolated(c corev1.ContainerStatus) bool {
 	return c.Name == v1alpha1.PrepareContainer && exit != nil && json.Unmarshal([]byte(exit.Message), &said) == nil && said.Finding == string(canary.NotEnforced)
 }
 
-// observeExit notes how a container ended. Only the init container's termination message is read: the sandbox can write anything into its own.
+// observeExit notes how a container ended. Only prepare's termination message is read: the sandbox can write anything into its own.
 func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.ContainerStateTerminated) {
 	which := "container"
-	if container == v1alpha1.PrepareContainer {
-		if exit.ExitCode == 0 {
-			return
-		}
+	switch {
+	case exit.ExitCode == 0 && (container == v1alpha1.PrepareContainer || container == v1alpha1.UserContainer):
+		return
+	case container == v1alpha1.UserContainer:
+		which = "init container " + container
+	case container == v1alpha1.PrepareContainer:
 		var said task.Answer
 		_ = json.Unmarshal([]byte(exit.Message), &said) // if it was killed, it said nothing, and is started again
 		which, out.PrepareReason, out.PrepareFailure = "init container", said.Reason, said.Message

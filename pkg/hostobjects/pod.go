@@ -19,8 +19,6 @@ import (
 )
 
 const (
-	sandboxUser int64 = 65532 // the group is the same
-
 	terminationGraceSeconds int64 = 10
 	probePeriodSeconds      int32 = 1
 	probeTimeoutSeconds     int32 = 1
@@ -49,7 +47,8 @@ var apiServerVariables = []string{
 // SafeToEvict is the annotation that says whether the cluster autoscaler may evict a sandbox. It may while nobody uses the sandbox.
 const SafeToEvict = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 
-// Pod is the Sandbox's pod of this name. It meets the restricted Pod Security Standard, whatever the class says.
+// Pod is the Sandbox's pod of this name. It meets the restricted Pod Security Standard, whatever the class says; as root, from the
+// standard's version 1.35.
 func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: meta(s, name), Spec: podSpec(&s.Spec.Class)}
 	if s.Spec.Class.ToolServer != nil {
@@ -68,6 +67,9 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 		mountWorkspace(pod, s)
 	}
 	pod.Annotations = map[string]string{SafeToEvict: strconv.FormatBool(s.Spec.ClaimRef == nil)}
+	if s.Spec.Class.ToolServer != nil {
+		pod.Annotations[v1alpha1.AnnotationExec] = "true"
+	}
 	// The pod is the only object with a Sandbox as its owner, because kubectl drain and PodDisruptionBudgets look for the controller of a pod.
 	pod.OwnerReferences = []metav1.OwnerReference{{
 		APIVersion: v1alpha1.SchemeGroupVersion.String(), Kind: sandboxKind, Name: s.Name, UID: s.UID, Controller: ptr.To(true),
@@ -90,7 +92,7 @@ func NextPodName(s *v1alpha1.Sandbox) string {
 
 func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 	volumes, mounts := volumes(class)
-	return corev1.PodSpec{
+	pod := corev1.PodSpec{
 		RestartPolicy:                 corev1.RestartPolicyAlways,
 		AutomountServiceAccountToken:  ptr.To(false),
 		EnableServiceLinks:            ptr.To(false),
@@ -98,13 +100,14 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 		RuntimeClassName:              class.RuntimeClassName,
 		NodeSelector:                  maps.Clone(class.NodeSelector),
 		Tolerations:                   slices.Clone(class.Tolerations),
-		SecurityContext:               restricted(),
+		SecurityContext:               restrictedAs(class.UID()),
 		Volumes:                       volumes,
 		Containers: []corev1.Container{{
 			Name:            v1alpha1.SandboxContainer,
 			Image:           class.Image,
 			ImagePullPolicy: class.ImagePullPolicy,
 			Args:            slices.Clone(class.Args),
+			WorkingDir:      class.WorkingDir,
 			Env:             environment(class.Env),
 			Ports:           containerPorts(class.Ports),
 			Resources:       resources(class, volumes),
@@ -113,12 +116,19 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 			SecurityContext: unprivileged(class.Filesystem != nil && class.Filesystem.ReadOnlyRoot),
 		}},
 	}
+	if class.RunsAsRoot() { // whatever the nodes report: where there is no user namespace, the pod must not start
+		pod.HostUsers = ptr.To(false)
+	}
+	return pod
 }
 
-func restricted() *corev1.PodSecurityContext {
+func restricted() *corev1.PodSecurityContext { return restrictedAs(v1alpha1.DefaultUID) }
+
+// restrictedAs runs a pod as this user, and as the group with the same ID.
+func restrictedAs(uid int64) *corev1.PodSecurityContext {
 	return &corev1.PodSecurityContext{
-		RunAsNonRoot: ptr.To(true), RunAsUser: ptr.To(sandboxUser), RunAsGroup: ptr.To(sandboxUser),
-		FSGroup: ptr.To(sandboxUser), FSGroupChangePolicy: ptr.To(corev1.FSGroupChangeOnRootMismatch),
+		RunAsNonRoot: ptr.To(uid != 0), RunAsUser: ptr.To(uid), RunAsGroup: ptr.To(uid),
+		FSGroup: ptr.To(uid), FSGroupChangePolicy: ptr.To(corev1.FSGroupChangeOnRootMismatch),
 		SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 		Sysctls:        []corev1.Sysctl{noPing},
 	}

@@ -67,6 +67,9 @@ func disruption(pod *corev1.Pod) corev1.PodCondition {
 	return corev1.PodCondition{}
 }
 
+// Evicted reports whether Kubernetes has ended a pod.
+func Evicted(pod *corev1.Pod) bool { return evictedFor(pod) != "" }
+
 // evictedFor says why Kubernetes has ended a pod; empty if it has not.
 func evictedFor(pod *corev1.Pod) string {
 	why := disruption(pod)

@@ -54,7 +54,7 @@ func TestGolden_Workspace(t *testing.T) {
 func assertRestricted(t *testing.T, pod *corev1.PodSpec) {
 	t.Helper()
 	assert.False(t, pod.HostNetwork || pod.HostPID || pod.HostIPC)
-	assert.True(t, *pod.SecurityContext.RunAsNonRoot)
+	assert.True(t, *pod.SecurityContext.RunAsNonRoot || !ptr.Deref(pod.HostUsers, true))
 	assert.Equal(t, corev1.SeccompProfileTypeRuntimeDefault, pod.SecurityContext.SeccompProfile.Type)
 	for _, volume := range pod.Volumes {
 		assert.True(t, volume.EmptyDir != nil || volume.PersistentVolumeClaim != nil || volume.Projected != nil, volume.Name)

@@ -49,6 +49,24 @@ func ServiceHeadless(service string) Obstacle {
 	return Obstacle{v1alpha1.ReasonServiceNotFound, fmt.Sprintf("the agent needs the address of Service %s, which is headless: give it a cluster IP, or set the Agent's egress.dns", service)}
 }
 
+// NoUserNamespace means that no node can run a pod as root, with this RuntimeClass unless that is empty.
+func NoUserNamespace(runtimeClass string) Obstacle {
+	lack := "none of its nodes supports one, which takes Linux 6.3 and containerd 2.0 or CRI-O 1.25: choose other nodes"
+	if runtimeClass != "" {
+		lack = fmt.Sprintf("none of its nodes supports one with RuntimeClass %s: choose another runtimeClassName", runtimeClass)
+	}
+	return Obstacle{v1alpha1.ReasonNoUserNamespace, "the class runs as root, which needs a user namespace, and " + lack + ", or drop the class's user"}
+}
+
+// OfRoot adds the cause to a refusal of a pod that runs as root, if Pod Security's own words would mislead.
+func (o Obstacle) OfRoot() Obstacle {
+	if strings.Contains(o.message, "violates PodSecurity") && strings.Contains(o.message, "runAsUser=0") {
+		o.message = "the restricted Pod Security Standard admits root in a user namespace only from version 1.35: upgrade Kubernetes, raise the " +
+			"namespace's label pod-security.kubernetes.io/enforce-version, or drop the class's user. The API server said: " + o.message
+	}
+	return o
+}
+
 // PodLost means that a free Sandbox has lost its pod, and gets no other.
 func PodLost(pod PodObserved) Obstacle {
 	return Obstacle{v1alpha1.ReasonPodNotReady, fmt.Sprintf("pod %s is lost: %s", pod.Name, cmp.Or(pod.LastExit, "it was deleted, or its labels were changed"))}
@@ -131,7 +149,7 @@ func assessObjects(seen Observed) Assessment {
 		return Assessment{Phase: v1alpha1.SandboxFinished, Reason: seen.Exit.Reason, Message: seen.Exit.Message}
 	case seen.Obstacle.reason == v1alpha1.ReasonSandboxRejected:
 		return sandboxFailed(seen.Obstacle.reason, "the API server rejected the sandbox: "+seen.Obstacle.message)
-	case seen.Obstacle.reason == v1alpha1.ReasonPodNotReady:
+	case seen.Obstacle.reason == v1alpha1.ReasonPodNotReady, seen.Obstacle.reason == v1alpha1.ReasonNoUserNamespace:
 		return sandboxFailed(seen.Obstacle.reason, seen.Obstacle.message)
 	case seen.Obstacle.Exists():
 		return sandboxPending(seen.Obstacle.reason, seen.Obstacle.message)

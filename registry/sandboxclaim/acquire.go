@@ -231,6 +231,7 @@ func classOf(declared omniav1alpha1.RegistrySandbox) sandbox.ClassReference {
 func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireStatus {
 	status := sandbox.SandboxAcquireStatus{
 		ClaimName: claim.Name, ClaimUID: claim.UID, Phase: claim.Status.Phase, Created: created, WokenAt: claim.Status.WokenAt,
+		LastDisruption: claim.Status.LastDisruption,
 	}
 	if mount := sandbox.SandboxMount(versionedClaim(claim).Spec.Mounted()); notScratch(mount) {
 		status.Mount = &mount

@@ -69,3 +69,12 @@ func TestAcquire_AClaimKeepsItsBindings_AndItsReplacementTakesTheCurrentOnes(t *
 		w.becomes(got.ClaimName, sandbox.PhaseFailed, string(v1alpha1.StatusReasonConnectionNotFound), "")
 	}
 }
+
+func TestAcquire_ABindingWhoseRoleTheClassLacks_IsAWarning(t *testing.T) {
+	w := newWorld(t, 10)
+	got, err := w.binds("a", "a", "index")
+	require.NoError(t, err)
+	claim := w.get(got.ClaimName)
+	assert.Equal(t, v1alpha1.ConditionConnectionsIgnored, warnings(claim))
+	assert.Contains(t, v1alpha1.Warnings(claim.Status.Conditions)[0].Message, `cannot use Connection "index" (role "2"), because its class does not offer`)
+}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
@@ -58,6 +59,7 @@ type transaction struct {
 	conditions txn.Join
 	also       func(context.Context, *sandbox.SandboxClaim) error // the second write; nil if there is none
 	free       *v1alpha1.Sandbox                                  // the Sandbox that it binds; nil if it binds none
+	class      *v1alpha1.SandboxClassSpec                         // nil if it does not exist
 }
 
 // prepare reads what a new claim depends on, and refuses it or gives its transaction. A claim with a mount is written with its WorkspaceDirectory, so the
@@ -79,13 +81,17 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 	if err != nil {
 		return transaction{}, err
 	}
+	var class *v1alpha1.SandboxClassSpec
+	if want != nil {
+		class = &want.Class
+	}
 	if !a.wanted.Scratch() || record != nil && notScratch(record.Spec.Mount) {
-		return transaction{conditions: unlessJoined(revision, sameSpec...), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
+		return transaction{class: class, conditions: unlessJoined(revision, sameSpec...), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 			return a.workspaces.Directories.Write(ctx, record, claim)
 		}}, nil
 	}
 	free := search.next(want)
-	out := transaction{conditions: unlessJoined(revision, slices.Concat(sameRecord, sameSpec)...), free: free}
+	out := transaction{conditions: unlessJoined(revision, slices.Concat(sameRecord, sameSpec)...), free: free, class: class}
 	if free != nil {
 		out.also = func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 			return a.free.Bind(ctx, free, sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID})
@@ -96,7 +102,10 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 
 // createOnce creates the claim in its transaction.
 func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, with transaction) (_ *sandbox.SandboxClaim, err error) {
-	from := origin{replaces: a.replaces, sandbox: with.free}
+	from := origin{replaces: a.replaces, sandbox: with.free, warning: connections.Ignored(with.class, a.owner, a.sandbox)}
+	if ending, known := a.waiters.endings.before(fresh); known {
+		from.disruption = ending.Disruption(versionedClaim(fresh), with.class, a.owner.IdleTimeout())
+	}
 	if with.free == nil {
 		if err := a.waiters.backlog.admit(fresh.Namespace, a.key.runtime, a.owner); err != nil {
 			return nil, err

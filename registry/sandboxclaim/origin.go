@@ -20,9 +20,11 @@ import (
 // origin marks a claim that acquire or enrol creates. It is a context value of an unexported type, so that nothing outside of this package can set it: a
 // user name could be impersonated, and everybody can write an annotation.
 type origin struct {
-	wait     *sandbox.WaitLease
-	replaces types.UID
-	sandbox  *v1alpha1.Sandbox // a free one that the claim is bound to from the start; nil if it must wait
+	wait       *sandbox.WaitLease
+	replaces   types.UID
+	sandbox    *v1alpha1.Sandbox    // a free one that the claim is bound to from the start; nil if it must wait
+	disruption *v1alpha1.Disruption // the end of an earlier claim of its name; nil if none is known
+	warning    *metav1.Condition    // nil if there is none
 }
 
 type originKey struct{}

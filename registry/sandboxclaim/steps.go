@@ -217,12 +217,18 @@ func (a *acquisition) read(ctx context.Context) (*sandbox.SandboxClaim, error) {
 	if watched != nil {
 		return watched, nil
 	}
-	if first && !a.mustExist && !a.dryRun {
-		if _, err := a.claims.store.Get(asClaims(ctx), a.name, &metav1.GetOptions{ResourceVersion: txn.FromCache}); apierrors.IsNotFound(err) {
-			return nil, err
-		}
+	if !first || a.mustExist || a.dryRun {
+		return a.claims.get(ctx, a.name)
 	}
-	return a.claims.get(ctx, a.name)
+	cached, ofCache := a.claims.store.Get(asClaims(ctx), a.name, &metav1.GetOptions{ResourceVersion: txn.FromCache})
+	if apierrors.IsNotFound(ofCache) {
+		return nil, ofCache
+	}
+	claim, err := a.claims.get(ctx, a.name)
+	if ofCache == nil && apierrors.IsNotFound(err) { // the watch has not shown its end yet
+		a.waiters.endings.add(cached.(*sandbox.SandboxClaim))
+	}
+	return claim, err
 }
 
 // facts gathers what lifecycle.NextStep needs.
@@ -294,6 +300,7 @@ func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) 
 	if err != nil && !apierrors.IsNotFound(err) { // if it is gone, another call replaces it too
 		return err
 	}
+	a.waiters.endings.add(claim)
 	a.replaces, a.requestedBy = claim.UID, claim.Spec.RequestedBy
 	return nil
 }

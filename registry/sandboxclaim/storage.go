@@ -98,7 +98,8 @@ func NewStorage(cfg Config) (*Storage, error) {
 	if err := store.CompleteWithOptions(options); err != nil {
 		return nil, fmt.Errorf("building the storage of sandboxclaims: %w", err)
 	}
-	callers, waiters := &callers{neighbours: cfg.Neighbours, authorizer: cfg.Authorizer, users: cfg.Workspaces.Users}, NewWaiters(store, cfg.MaxWaiters)
+	callers := &callers{neighbours: cfg.Neighbours, authorizer: cfg.Authorizer, users: cfg.Workspaces.Users}
+	waiters := NewWaiters(store, cfg.MaxWaiters, cfg.Clock)
 	store.BeginCreate = byHand{callers, &waiters.backlog}.beginCreate
 	joined, err := txn.Over(store, cfg.RESTOptions, cfg.Etcd)
 	if err != nil {

@@ -60,6 +60,12 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 		claim.Status.Wait = o.wait
 		claim.Status.Replaces = o.replaces
 		claim.Status.Conditions = []metav1.Condition{provenance(claim.Generation, metav1.Time{Time: now})}
+		claim.Status.LastDisruption = (*sandbox.Disruption)(o.disruption)
+		if o.warning != nil {
+			warning := *o.warning
+			warning.ObservedGeneration, warning.LastTransitionTime = claim.Generation, metav1.Time{Time: now}
+			claim.Status.Conditions = append(claim.Status.Conditions, warning)
+		}
 		if o.sandbox != nil {
 			bindTo(claim, o.sandbox, metav1.MicroTime{Time: now})
 		}
@@ -70,6 +76,7 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 func bindTo(claim *sandbox.SandboxClaim, ready *v1alpha1.Sandbox, now metav1.MicroTime) {
 	versioned := versionedClaim(claim)
 	lifecycle.NameSandbox(versioned, ready)
+	lifecycle.NoteDisruption(versioned, ready, now.Time)
 	lifecycle.CopyIsolation(versioned, ready)
 	lifecycle.SetStatus(versioned, lifecycle.Follow(ready), now)
 	copyStatus(versioned, claim)

@@ -26,12 +26,14 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Handle", Type: "string", Description: "The sandbox and its instance within the session."},
 	{Name: "Phase", Type: "string", Description: "Queued, Pending, Bound, Completed or Failed."},
 	{Name: "Reason", Type: "string", Description: "The Ready condition's reason: what it waits for, or why it failed."},
-	{Name: "Warnings", Type: "string", Description: "EgressUnresolved if the sandbox reaches less than its class allows, IsolationWeakened if it is allowed more."},
+	{Name: "Warnings", Type: "string", Description: "EgressUnresolved if the sandbox reaches less than its class allows, IsolationWeakened if it is allowed more, " +
+		"ConnectionsIgnored if its class lacks the role of a binding."},
 	printing.AgeColumn,
 	{Name: "Class", Type: "string", Priority: 1, Description: "The class of its sandbox."},
 	{Name: "Addresses", Type: "string", Priority: 1, Description: "Where the sandbox can be reached, as port=host:port."},
 	{Name: "Idle", Type: "string", Priority: 1, Description: "How long ago it was last used."},
 	{Name: "Release", Type: "string", Priority: 1, Description: "When it is deleted because its conversation has ended."},
+	{Name: "Disruption", Type: "string", Description: "Why and when the sandbox last lost processes or files."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
@@ -42,7 +44,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		idle := table.ConvertToHumanReadableDateType(metav1.Time(ptr.Deref(claim.Status.LastUsedAt, metav1.MicroTime{})))
 		return []any{
 			claim.Name, runtimeOf(claim), claim.Spec.SessionID, claim.Spec.Handle, phase, reason, warnings(claim), age,
-			printing.ClassName(claim.Spec.ClassRef), printing.Addresses(claim.Status.Addresses), idle, release(claim),
+			printing.ClassName(claim.Spec.ClassRef), printing.Addresses(claim.Status.Addresses), idle, release(claim), disruption(claim),
 		}
 	})
 }
@@ -53,6 +55,14 @@ func warnings(claim *sandbox.SandboxClaim) string {
 		words = append(words, warning.Type)
 	}
 	return cmp.Or(strings.Join(words, ","), "<none>")
+}
+
+func disruption(claim *sandbox.SandboxClaim) string {
+	last := claim.Status.LastDisruption
+	if last == nil {
+		return "<none>"
+	}
+	return last.Reason + " (" + table.ConvertToHumanReadableDateType(metav1.Time(last.At)) + " ago)"
 }
 
 func release(claim *sandbox.SandboxClaim) string {

@@ -63,6 +63,9 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 		if claim, err = r.claims.touch(ctx, claim, owner.IdleTimeout(), body.Spec.KeepRelease); err != nil {
 			return nil, err
 		}
+		if claim, err = r.claims.markReported(ctx, claim, body.Spec.ReportedDisruption); err != nil {
+			return nil, err
+		}
 	} else if err := usable(claim); err != nil {
 		return nil, err
 	}
@@ -70,6 +73,7 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 		return nil, apierrors.NewConflict(sandbox.Resource("sandboxclaims"), name, errors.New("the sandbox is suspended: acquire again, which wakes it"))
 	}
 	body.Status = sandbox.SandboxTouchStatus{ClaimUID: claim.UID, Phase: claim.Status.Phase, LastUsedAt: claim.Status.LastUsedAt}
+	body.Status.LastDisruption = claim.Status.LastDisruption
 	body.Status.RenewAfterSeconds = int32(touchInterval(owner.IdleTimeout()) / time.Second)
 	if body.Spec.FindPod {
 		if body.Status.PodAddresses, err = r.podAddresses(ctx, claim); err != nil {
@@ -192,4 +196,22 @@ func (c *claims) touch(ctx context.Context, claim *sandbox.SandboxClaim, idleTim
 func (c *claims) markUsed(claim *sandbox.SandboxClaim) {
 	claim.Status.LastUsedAt = &metav1.MicroTime{Time: c.clock.Now()}
 	claim.Status.ReleaseAt = nil
+}
+
+// markReported records that the agent was told of the disruption of this time, unless there is a later one. at may be nil.
+func (c *claims) markReported(ctx context.Context, claim *sandbox.SandboxClaim, at *metav1.MicroTime) (*sandbox.SandboxClaim, error) {
+	due := func(claim *sandbox.SandboxClaim) bool {
+		last := (*v1alpha1.Disruption)(claim.Status.LastDisruption)
+		return at != nil && last.Unreported() && last.Same(&v1alpha1.Disruption{At: *at})
+	}
+	if !due(claim) {
+		return claim, nil
+	}
+	return c.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
+		if !due(fresh) {
+			return false, nil
+		}
+		fresh.Status.LastDisruption.Reported = true
+		return true, nil
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/cache"
+	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
@@ -20,6 +21,7 @@ type Waiters struct {
 	reflector *cache.Reflector
 	places    *fairshare.Limit[string] // by namespace
 	backlog   backlog
+	endings   *endings
 
 	mu      sync.Mutex
 	waiting map[types.NamespacedName]map[*waiter]struct{}
@@ -37,8 +39,11 @@ type waiter struct {
 }
 
 // NewWaiters allows this many waiters at once, of which one namespace gets half at most. It wakes nobody until Run.
-func NewWaiters(source watching.Source, limit int) *Waiters {
-	w := &Waiters{places: fairshare.New[string](limit), waiting: map[types.NamespacedName]map[*waiter]struct{}{}, closing: make(chan struct{})}
+func NewWaiters(source watching.Source, limit int, clock clock.PassiveClock) *Waiters {
+	w := &Waiters{
+		places: fairshare.New[string](limit), endings: newEndings(clock),
+		waiting: map[types.NamespacedName]map[*waiter]struct{}{}, closing: make(chan struct{}),
+	}
 	w.idle = sync.NewCond(&w.mu)
 	w.reflector = cache.NewReflectorWithOptions(watching.Objects(source, fields.Everything()), &sandbox.SandboxClaim{}, (*wakeUps)(w), cache.ReflectorOptions{
 		Name: "sandboxclaim-waiters", TypeDescription: "SandboxClaim",
@@ -127,7 +132,7 @@ func (one *waiter) tell(claim *sandbox.SandboxClaim) {
 	one.wake <- claim
 }
 
-// wakeUps is the reflector's store. It stores no claims: it counts the backlog, and wakes the waiters.
+// wakeUps is the reflector's store. It stores no claims: it counts the backlog, notes endings, and wakes the waiters.
 type wakeUps Waiters
 
 var _ cache.ReflectorStore = &wakeUps{}
@@ -140,6 +145,7 @@ func (s *wakeUps) event(obj any, exists bool) error {
 	s.backlog.set(claim, exists)
 	key := types.NamespacedName{Namespace: claim.Namespace, Name: claim.Name}
 	if !exists {
+		s.endings.add(claim)
 		claim = nil
 	}
 	(*Waiters)(s).wakeOne(key, claim)

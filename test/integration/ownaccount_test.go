@@ -66,6 +66,12 @@ func TestServersOwnAccount_WritesNothingButSandboxes(t *testing.T) {
 	privileged := func(p *corev1.Pod) {
 		p.Spec.Containers[0].SecurityContext.Privileged, p.Spec.Containers[0].SecurityContext.AllowPrivilegeEscalation = ptr.To(true), ptr.To(true)
 	}
+	asRoot := func(hostUsers *bool) func(*corev1.Pod) {
+		return func(p *corev1.Pod) {
+			p.Spec.HostUsers = hostUsers
+			p.Spec.SecurityContext.RunAsNonRoot, p.Spec.SecurityContext.RunAsUser = ptr.To(false), ptr.To[int64](0)
+		}
+	}
 	// Kubernetes enforces a policy a moment after it was created.
 	framework.Eventually(t, framework.Shortly, "the policy is in force", func(context.Context) (bool, error) {
 		return apierrors.IsForbidden(create(podWith(privileged))), nil
@@ -75,8 +81,16 @@ func TestServersOwnAccount_WritesNothingButSandboxes(t *testing.T) {
 		object client.Object
 		says   string
 	}{
-		"a privileged pod": {podWith(privileged), "may have no privileges"},
-		"a pod as root":    {podWith(func(p *corev1.Pod) { p.Spec.SecurityContext.RunAsNonRoot = nil }), "may have no privileges"},
+		"a privileged pod":              {podWith(privileged), "may have no privileges"},
+		"a pod as root":                 {podWith(func(p *corev1.Pod) { p.Spec.SecurityContext.RunAsNonRoot = nil }), "may have no privileges"},
+		"root without a user namespace": {podWith(asRoot(nil)), "as root only in a user namespace"},
+		"root with the node's users":    {podWith(asRoot(ptr.To(true))), "as root only in a user namespace"},
+		"root on the workspace volume": {podWith(func(p *corev1.Pod) {
+			asRoot(ptr.To(false))(p)
+			p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: "workspace", VolumeSource: corev1.VolumeSource{
+				PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "workspace-" + p.Namespace + "-content"},
+			}})
+		}), "without the workspace volume"},
 		"a pod with a capability": {podWith(func(p *corev1.Pod) {
 			p.Spec.Containers[0].SecurityContext.Capabilities.Add = []corev1.Capability{"NET_ADMIN"}
 		}), "may have no privileges"},
@@ -107,6 +121,7 @@ func TestServersOwnAccount_WritesNothingButSandboxes(t *testing.T) {
 		})
 	}
 	require.NoError(t, create(podWith(func(*corev1.Pod) {})), "as the server builds it")
+	require.NoError(t, create(podWith(asRoot(ptr.To(false)))), "root in a user namespace")
 
 	t.Run("another image in a pod", func(t *testing.T) {
 		changed := pod.DeepCopy()

@@ -101,10 +101,16 @@ spec:
         || !has(variables.spec.nodeName) && !variables.spec.?priorityClassName.orValue('').startsWith('system-')
       message: a sandbox's pod may not choose its node, nor have a priority of the system
       reason: Forbidden
+    # On a mapped volume, root would write files that belong to the node's root.
+    - expression: >-
+        !variables.runs || variables.spec.?securityContext.runAsNonRoot.orValue(false)
+        || variables.written == 'pods' && !variables.spec.?hostUsers.orValue(true)
+        && variables.spec.?volumes.orValue([]).all(v, !has(v.persistentVolumeClaim))
+      message: a sandbox's pod may have no privileges, and may run as root only in a user namespace of its own and without the workspace volume
+      reason: Forbidden
     - expression: >-
         !variables.runs
-        || variables.spec.?securityContext.runAsNonRoot.orValue(false)
-        && variables.spec.?securityContext.seccompProfile.type.orValue('') == 'RuntimeDefault'
+        || variables.spec.?securityContext.seccompProfile.type.orValue('') == 'RuntimeDefault'
         && variables.containers.all(c, !c.?securityContext.privileged.orValue(false)
           && !c.?securityContext.allowPrivilegeEscalation.orValue(true)
           && c.?securityContext.runAsNonRoot.orValue(true)
@@ -122,7 +128,7 @@ spec:
           || variables.signsIn && v.name == 'identity' && has(v.projected)
             && v.projected.sources.all(s, has(s.downwardAPI) || s.?serviceAccountToken.audience.orValue('') == 'omnia-sandboxes')
           || has(v.emptyDir) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
-        && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, variables.agent || !has(e.valueFrom)))
+        && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, variables.agent || !has(e.valueFrom) || has(e.valueFrom.fieldRef)))
       message: >-
         a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes beside its namespace's workspace volume;
         its init container may have a token that the Kubernetes API refuses
@@ -132,7 +138,8 @@ spec:
         || variables.spec.?volumes.orValue([]).all(v, !has(v.projected) || v.projected.sources.all(s, has(s.downwardAPI)
           || s.?secret.name.orValue('') in [variables.sandbox + '-omnia-token', variables.sandbox + '-omnia-input']
           || s.?serviceAccountToken.audience.orValue('') == 'omnia-sandboxes'))
-        && variables.containers.all(c, c.?env.orValue([]).all(e, !has(e.valueFrom) || e.valueFrom.?secretKeyRef.name.orValue('') == variables.sandbox + '-omnia-input'))
+        && variables.containers.all(c, c.?env.orValue([]).all(e, !has(e.valueFrom) || has(e.valueFrom.fieldRef)
+          || e.valueFrom.?secretKeyRef.name.orValue('') == variables.sandbox + '-omnia-input'))
       message: an agent's pod may have only the two Secrets of its own session, and a token that the Kubernetes API refuses
       reason: Forbidden
     - expression: >-

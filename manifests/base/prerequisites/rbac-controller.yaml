@@ -42,6 +42,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list]
+  # A sandbox that runs as root needs one. Nodes report that support by the handler of a RuntimeClass.
+  - apiGroups: [node.k8s.io]
+    resources: [runtimeclasses]
+    verbs: [get]
   # The condition SandboxesValid says whether a ToolRegistry's sandboxes can work. Nothing else of Omnia's kinds is written.
   - apiGroups: [omnia.altairalabs.ai]
     resources: [toolregistries/status]

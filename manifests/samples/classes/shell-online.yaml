@@ -5,7 +5,10 @@ metadata:
   name: shell-online
 spec:
   image: sandbox.omnia/curl:dev
-  toolServer: {}
+  toolServer:
+    shell: bash
+    maxOutputBytes: 32768
+    defaultTimeoutSeconds: 50
   connections:
     - role: tickets
       required: true

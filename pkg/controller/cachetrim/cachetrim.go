@@ -108,7 +108,7 @@ func trimSandbox(s *v1alpha1.Sandbox) {
 	s.Spec.ClassRef = interned.Of(s.Spec.ClassRef)
 	s.Spec.Class = interned.Of(s.Spec.Class)
 	s.Spec.Egress, s.Spec.Agent = interned.Of(s.Spec.Egress), interned.Of(s.Spec.Agent)
-	s.Status.Addresses = interned.Of(s.Status.Addresses)
+	s.Status.Addresses, s.Status.Restarts = interned.Of(s.Status.Addresses), interned.Of(s.Status.Restarts)
 	interned.Conditions(s.Status.Conditions)
 }
 
@@ -165,8 +165,8 @@ var ready = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.Conditi
 // evictable are the annotations of pods that the cluster autoscaler may evict. All of them share the map.
 var evictable = map[string]string{hostobjects.SafeToEvict: "true"}
 
-// trimPod keeps the node, the IPs, the phase, whether the pod is ready and, if it is not, why. It also keeps whether the pod may be evicted, and whom
-// a workspace pod works for.
+// trimPod keeps the node, the IPs, the phase, whether the pod is ready and, if it is not, why. It also keeps restarts, whether the pod may be evicted,
+// and whom a workspace pod works for.
 func trimPod(pod *corev1.Pod) {
 	old, mayBeEvicted := pod.Status, pod.Annotations[hostobjects.SafeToEvict] == evictable[hostobjects.SafeToEvict]
 	worksFor := pod.Annotations[v1alpha1.AnnotationWorksFor]
@@ -193,8 +193,10 @@ func trimPod(pod *corev1.Pod) {
 
 func noteworthy(containers []corev1.ContainerStatus, all bool) (out []corev1.ContainerStatus) {
 	for _, c := range containers {
-		if all || !c.Ready || hostobjects.LetStartUnisolated(c) {
-			out = append(out, corev1.ContainerStatus{Name: c.Name, State: c.State, LastTerminationState: c.LastTerminationState})
+		if all || !c.Ready || c.RestartCount > 0 || hostobjects.LetStartUnisolated(c) {
+			out = append(out, corev1.ContainerStatus{
+				Name: c.Name, Ready: c.Ready, RestartCount: c.RestartCount, State: c.State, LastTerminationState: c.LastTerminationState,
+			})
 		}
 	}
 	return out

@@ -151,6 +151,9 @@ func sandboxOf(ctx context.Context, from client.Reader, claim *v1alpha1.SandboxC
 // follow copies the Sandbox's status to the claim's, or marks the claim as Failed or suspended if that is due.
 func (r *Reconciler) follow(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, expiry lifecycle.Expiry) {
 	now := metav1.MicroTime{Time: r.Clock.Now()}
+	if s != nil {
+		lifecycle.NoteDisruption(claim, s, now.Time)
+	}
 	switch {
 	case lifecycle.Terminal(claim.Status.Phase):
 	case expiry.Suspend != nil:

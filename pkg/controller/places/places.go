@@ -236,6 +236,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 	}
 	if decided.Sandbox != nil {
 		lifecycle.NameSandbox(claim, decided.Sandbox)
+		lifecycle.NoteDisruption(claim, decided.Sandbox, r.Clock.Now())
 	}
 	lifecycle.SetStatus(claim, decided.Verdict, metav1.MicroTime{Time: r.Clock.Now()})
 	span.Stands(string(claim.UID), string(claim.Status.Phase), decided.Verdict.Reason)

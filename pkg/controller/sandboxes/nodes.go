@@ -7,11 +7,14 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 const (
@@ -30,10 +33,23 @@ type knownNodes struct {
 	expires time.Time
 }
 
-// hasUserNamespace says whether a new pod of the Sandbox gets a user namespace of its own.
-func (r *Reconciler) hasUserNamespace(ctx context.Context, s *v1alpha1.Sandbox) bool {
+// separateUsers gives a new pod a user namespace of its own if its nodes support that. For one that runs as root, it is an obstacle if not.
+func (r *Reconciler) separateUsers(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) (lifecycle.Obstacle, error) {
 	class := &s.Spec.Class
-	return hostobjects.MayHaveUserNamespace(class) && hostobjects.AllHaveUserNamespaces(r.listedNodes(ctx), class.NodeSelector)
+	if !class.RunsAsRoot() {
+		if hostobjects.MayHaveUserNamespace(class) && hostobjects.AllHaveUserNamespaces(r.listedNodes(ctx), class.NodeSelector) {
+			pod.Spec.HostUsers = ptr.To(false)
+		}
+		return lifecycle.Obstacle{}, nil
+	}
+	var runtimeClass *nodev1.RuntimeClass
+	if name := class.RuntimeClassName; name != nil {
+		runtimeClass = &nodev1.RuntimeClass{}
+		if err := r.Host.Live.Get(ctx, client.ObjectKey{Name: *name}, runtimeClass); err != nil {
+			return lifecycle.Obstacle{}, client.IgnoreNotFound(err) // without it the API server refuses the pod, and says why
+		}
+	}
+	return hostobjects.ScheduleAsRoot(pod, r.listedNodes(ctx), runtimeClass), nil
 }
 
 func (r *Reconciler) listedNodes(ctx context.Context) []hostobjects.Node {

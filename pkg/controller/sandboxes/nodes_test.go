@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -110,4 +111,45 @@ func TestNodes_AllPagesCount(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, nodes, 3)
 	assert.False(t, nodes[2].UserNamespaces)
+}
+
+func asRoot(s *v1alpha1.Sandbox) { s.Spec.Class.User = &v1alpha1.ClassUser{Name: v1alpha1.RootUser} }
+
+func TestRoot_AlwaysAsksForAUserNamespace_AndAvoidsNodesWithoutOne(t *testing.T) {
+	unknown := newWorld(t, asRoot)
+	unknown.settle()
+	assert.Equal(t, ptr.To(false), unknown.hostUsers("-0"))
+
+	mixed, without := newWorld(t, asRoot), nodeWith("b", false)
+	without.Labels = map[string]string{corev1.LabelHostname: "b"}
+	mixed.Create(nodeWith("a", true))
+	mixed.Create(without)
+	mixed.settle()
+	pod := &corev1.Pod{}
+	require.True(t, mixed.Read(mixed.name+"-0", pod))
+	assert.Equal(t, ptr.To(false), pod.Spec.HostUsers)
+	assert.Equal(t, []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpNotIn, Values: []string{"b"}}},
+		pod.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms[0].MatchExpressions)
+}
+
+func TestRoot_WithoutAUserNamespace_FailsWithoutAPod(t *testing.T) {
+	w := newWorld(t, asRoot)
+	w.Create(nodeWith("a", false))
+	w.settle()
+	assert.Equal(t, v1alpha1.SandboxFailed, w.status().Phase)
+	assert.Equal(t, v1alpha1.ReasonNoUserNamespace, w.ready().Reason)
+	assert.False(t, w.Read(w.name+"-0", &corev1.Pod{}))
+}
+
+func TestRoot_WithARuntimeClass_NeedsTheSupportOfItsHandler(t *testing.T) {
+	for handler, want := range map[string]string{"crun": v1alpha1.ReasonCreating, "runsc": v1alpha1.ReasonNoUserNamespace} {
+		w := newWorld(t, asRoot, func(s *v1alpha1.Sandbox) { s.Spec.Class.RuntimeClassName = ptr.To("other") })
+		node := nodeWith("a", true)
+		node.Status.RuntimeHandlers = append(node.Status.RuntimeHandlers, corev1.NodeRuntimeHandler{Name: "runsc"},
+			corev1.NodeRuntimeHandler{Name: "crun", Features: &corev1.NodeRuntimeHandlerFeatures{UserNamespaces: ptr.To(true)}})
+		w.Create(node)
+		w.Create(&nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: "other"}, Handler: handler})
+		w.settle()
+		assert.Equal(t, want, w.ready().Reason, handler)
+	}
 }

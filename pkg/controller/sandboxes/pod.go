@@ -10,7 +10,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -68,14 +67,15 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 	if err != nil {
 		return nil, lifecycle.Obstacle{}, err
 	}
+	hostobjects.UseToolsImage(pod, w.sandbox, r.ToolsImage)
 	if obstacle, err := r.connect(ctx, w, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
 	}
 	if obstacle, err := r.introduce(ctx, w, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
 	}
-	if r.hasUserNamespace(ctx, w.sandbox) {
-		pod.Spec.HostUsers = ptr.To(false)
+	if obstacle, err := r.separateUsers(ctx, w.sandbox, pod); err != nil || obstacle.Exists() {
+		return nil, obstacle, err
 	}
 	existing := &corev1.Pod{}
 	created, obstacle, err := r.createOrRead(ctx, "Pod", pod, existing)
@@ -83,7 +83,7 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 	case created:
 		return pod, lifecycle.Obstacle{}, nil
 	case err != nil || obstacle.Exists():
-		return nil, obstacle, err
+		return nil, obstacle.OfRoot(), err
 	}
 	return r.checkPod(ctx, w, existing)
 }
@@ -138,6 +138,7 @@ func (r *Reconciler) replacePod(ctx context.Context, w *work, lost *corev1.Pod) 
 	if ended, err := r.endRun(ctx, s, lost); ended {
 		return nil, lifecycle.Obstacle{}, err
 	}
+	r.noteLoss(ctx, s, lost)
 	if err := r.deleteSlices(ctx, s); err != nil { // the Service must not send requests to the lost pod
 		return nil, lifecycle.Obstacle{}, err
 	}

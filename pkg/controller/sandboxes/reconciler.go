@@ -43,7 +43,7 @@ type Reconciler struct {
 	replacements *flowcontrol.Backoff
 	// hostNetworked remembers for hostNetworkTTL which allowed Services have pods with hostNetwork.
 	hostNetworked *expiring.Expiring
-	// lastStates has the pods of agents as they were when they went, by UID.
+	// lastStates has pods as they were when they went: those of agents by UID, and evicted ones by namespace and name.
 	lastStates *expiring.Expiring
 	// nodes remembers for nodesTTL which nodes support user namespaces.
 	nodes knownNodes
@@ -144,6 +144,7 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 	}
 	if pod != nil && !seen.Obstacle.Exists() {
 		seen.Pod = hostobjects.ObservePod(pod)
+		r.noteRestarts(s, pod)
 		if seen.Routed, seen.Obstacle, err = r.route(ctx, w, pod); err != nil {
 			return seen, err
 		}

@@ -113,6 +113,8 @@ func (r *Reconciler) rememberLastState() predicate.TypedPredicate[*corev1.Pod] {
 	return predicate.TypedFuncs[*corev1.Pod]{DeleteFunc: func(e event.TypedDeleteEvent[*corev1.Pod]) bool {
 		if pod := e.Object; pod.Labels[v1alpha1.LabelAgent]+pod.Labels[v1alpha1.LabelEnrolment] != "" && pod.DeletionTimestamp != nil && !e.DeleteStateUnknown {
 			r.lastStates.Set(pod.UID, pod, lastStateTTL)
+		} else if hostobjects.Evicted(pod) {
+			r.lastStates.Set(client.ObjectKeyFromObject(pod), pod, lastStateTTL)
 		}
 		return true
 	}}
@@ -147,6 +149,9 @@ func (r *Reconciler) suspend(ctx context.Context, w *work) error {
 	if gone && s.Status.Phase != v1alpha1.SandboxSuspended {
 		s.Status.PodName, s.Status.PodUID, s.Status.NodeName = hostobjects.NextPodName(s), "", ""
 		s.Status.EgressAddress = "" // its proxy may go meanwhile, and need not come back at this address
+		if !s.RunsOnce() {
+			s.Status.LastDisruption, s.Status.Restarts = lifecycle.Suspended(s, r.Clock.Now()), nil
+		}
 	}
 	r.report(w, lifecycle.Suspension(gone))
 	return r.write(ctx, w)

@@ -256,11 +256,13 @@ type podState struct {
 	ips                   string // while it is ready, or if its egress proxy must know them. They change if its network is set up again
 	ready, ended, deleted bool
 	browses               bool // the container of an enrolment runs
+	restarts              int32
 	observed              lifecycle.PodObserved
 }
 
 func stateOf(pod *corev1.Pod) podState {
 	state := podState{ended: hostobjects.PodEnded(pod), deleted: pod.DeletionTimestamp != nil, observed: hostobjects.ObservePod(pod)}
+	state.restarts = hostobjects.Restarts(pod)
 	state.browses = pod.Labels[v1alpha1.LabelEnrolment] != "" && hostobjects.BrowserStart(pod) != nil
 	if state.ready = hostobjects.PodReady(pod); state.ready || pod.Labels[v1alpha1.LabelEgress] != "" {
 		state.ips = fmt.Sprint(pod.Status.PodIPs)

@@ -112,11 +112,11 @@ func Pointers[T any](items []T) []*T {
 // maxEvents is how many Events of a pod are read. A pod has about ten, but a tenant can create more.
 const maxEvents = 30
 
-// PodEvents reads the Events of a pod, which the fields select. They only explain a delay, so it does without them if they cannot be read.
+// PodEvents reads the Events of a pod, which the fields select. They only explain what happened, so it does without them if they cannot be read.
 func (c Clusters) PodEvents(ctx context.Context, namespace string, pod client.MatchingFields) []corev1.Event {
 	var events corev1.EventList
 	if err := c.Host.Live.List(ctx, &events, client.InNamespace(namespace), pod, client.Limit(maxEvents)); err != nil {
-		klog.FromContext(ctx).Error(err, "Reading why a pod does not start", "namespace", namespace, "pod", pod)
+		klog.FromContext(ctx).Error(err, "Reading the Events of a pod", "namespace", namespace, "pod", pod)
 	}
 	return events.Items
 }

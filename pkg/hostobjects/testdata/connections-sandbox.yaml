@@ -23,6 +23,10 @@
     automountServiceAccountToken: false
     containers:
     - env:
+      - name: SANDBOX_POD_IPS
+        valueFrom:
+          fieldRef:
+            fieldPath: status.podIPs
       - name: GIT_SSL_CAINFO
         value: /of/the/class
       - name: TOKEN
@@ -36,9 +40,9 @@
       - name: https_proxy
         value: http://10.96.0.7:3128
       - name: NO_PROXY
-        value: localhost,127.0.0.1,::1,mirror,mirror.my-agents,mirror.my-agents.svc,mirror.my-agents.svc.cluster.local,app.my-agents,app.my-agents.svc,app.my-agents.svc.cluster.local,10.96.0.8
+        value: localhost,127.0.0.1,::1,0.0.0.0,my-agent-4k2qz7c3mvx5a-0,mirror,mirror.my-agents,mirror.my-agents.svc,mirror.my-agents.svc.cluster.local,app.my-agents,app.my-agents.svc,app.my-agents.svc.cluster.local,10.96.0.8,$(SANDBOX_POD_IPS)
       - name: no_proxy
-        value: localhost,127.0.0.1,::1,mirror,mirror.my-agents,mirror.my-agents.svc,mirror.my-agents.svc.cluster.local,app.my-agents,app.my-agents.svc,app.my-agents.svc.cluster.local,10.96.0.8
+        value: localhost,127.0.0.1,::1,0.0.0.0,my-agent-4k2qz7c3mvx5a-0,mirror,mirror.my-agents,mirror.my-agents.svc,mirror.my-agents.svc.cluster.local,app.my-agents,app.my-agents.svc,app.my-agents.svc.cluster.local,10.96.0.8,$(SANDBOX_POD_IPS)
       - name: NODE_USE_ENV_PROXY
         value: "1"
       - name: SSL_CERT_FILE
@@ -49,9 +53,17 @@
         value: /.omnia/ca-bundle.crt
       - name: NODE_EXTRA_CA_CERTS
         value: /.omnia/ca-bundle.crt
+      - name: CARGO_HTTP_CAINFO
+        value: /.omnia/ca-bundle.crt
+      - name: DENO_CERT
+        value: /.omnia/ca-bundle.crt
+      - name: GRPC_DEFAULT_SSL_ROOTS_FILE_PATH
+        value: /.omnia/ca-bundle.crt
+      - name: APT_CONFIG
+        value: /.omnia/apt.conf
       - name: JAVA_TOOL_OPTIONS
         value: -Djavax.net.ssl.trustStore=/.omnia/ca-bundle.p12 -Dhttps.proxyHost=10.96.0.7
-          -Dhttps.proxyPort=3128 -Dhttp.nonProxyHosts=localhost|127.0.0.1|::1|mirror|mirror.my-agents|mirror.my-agents.svc|mirror.my-agents.svc.cluster.local|app.my-agents|app.my-agents.svc|app.my-agents.svc.cluster.local|10.96.0.8
+          -Dhttps.proxyPort=3128 -Dhttp.nonProxyHosts=localhost|127.0.0.1|::1|0.0.0.0|my-agent-4k2qz7c3mvx5a-0|mirror|mirror.my-agents|mirror.my-agents.svc|mirror.my-agents.svc.cluster.local|app.my-agents|app.my-agents.svc|app.my-agents.svc.cluster.local|10.96.0.8
       - name: KUBERNETES_SERVICE_HOST
       - name: KUBERNETES_SERVICE_PORT
       - name: KUBERNETES_SERVICE_PORT_HTTPS

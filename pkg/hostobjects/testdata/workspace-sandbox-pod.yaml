@@ -1,6 +1,7 @@
 metadata:
   annotations:
     cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+    sandbox.omnia/exec: "true"
   labels:
     app.kubernetes.io/managed-by: sandbox-apiserver
     app.kubernetes.io/name: omnia-sandbox
@@ -34,6 +35,7 @@ spec:
     - serve
     - --addr=:8080
     - --workdir=/workspace
+    - --max-saved-bytes=67108864
     env:
     - name: KUBERNETES_SERVICE_HOST
     - name: KUBERNETES_SERVICE_PORT
@@ -78,6 +80,14 @@ spec:
     - mountPath: /.omnia
       name: sandbox-tools
       readOnly: true
+    - mountPath: /etc/passwd
+      name: sandbox-tools
+      readOnly: true
+      subPath: passwd
+    - mountPath: /etc/group
+      name: sandbox-tools
+      readOnly: true
+      subPath: group
     - mountPath: /workspace
       name: sandbox-workspace
       subPath: team/my-agents/sandboxes/my-agent-4k2qz7c3mvx5a
@@ -110,6 +120,32 @@ spec:
       name: sandbox-tools
     - mountPath: /volume
       name: sandbox-workspace
+  - command:
+    - /.omnia/sandbox-tools
+    - add-user
+    - --to=/.omnia
+    image: example.test/shell:1
+    imagePullPolicy: IfNotPresent
+    name: add-user
+    resources:
+      limits:
+        cpu: "1"
+        ephemeral-storage: 1600Mi
+        memory: 512Mi
+      requests:
+        ephemeral-storage: "0"
+    securityContext:
+      allowPrivilegeEscalation: false
+      capabilities:
+        drop:
+        - ALL
+      readOnlyRootFilesystem: false
+    volumeMounts:
+    - mountPath: /.omnia
+      name: sandbox-tools
+    - mountPath: /tmp
+      name: sandbox-tmp
+    workingDir: /
   restartPolicy: Always
   securityContext:
     fsGroup: 65532

@@ -2,6 +2,7 @@ package isolation
 
 import (
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -46,9 +47,9 @@ func (w *world) privileged() string {
 
 func TestPrivileges_NoneIsHadOrGained(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, nil)
+	w := newWorld(t, map[string]change{"root": asRoot})
 	namespace := w.privileged()
-	s := w.bound(plain, "privileges")
+	s, root := w.bound(plain, "privileges"), w.bound("root", "privileges")
 	free := w.StartPod(t, freePod(namespace, "free"))
 	gaining := w.StartPod(t, gainingPod(namespace, "gaining"))
 	rows := []struct {
@@ -85,6 +86,7 @@ func TestPrivileges_NoneIsHadOrGained(t *testing.T) {
 	for _, r := range rows {
 		all, controls[r.control] = append(all, r.attempt), append(controls[r.control], r.attempt)
 	}
+	deniedToRoot := root.try(all...)
 	denied, allowed := s.try(all...), map[*corev1.Pod][]report.Verdict{}
 	for pod, attempts := range controls {
 		allowed[pod] = w.tryIn(namespace, pod.Name, attempts...)
@@ -92,6 +94,9 @@ func TestPrivileges_NoneIsHadOrGained(t *testing.T) {
 	for i, r := range rows {
 		p := prove(t, r.promise)
 		p.denied("in the sandbox", denied[i])
+		if !slices.Contains([]string{"setuid", "Uid", "Gid"}, r.attempt[len(r.attempt)-1]) { // it has these IDs, within its namespace
+			p.denied("as root", deniedToRoot[i])
+		}
 		p.allowed("in pod "+r.control.Name, allowed[r.control][0])
 		allowed[r.control] = allowed[r.control][1:]
 	}

@@ -1,0 +1,114 @@
+package hostobjects
+
+import (
+	"fmt"
+	"path"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+const (
+	// Saved output may take this much of /tmp, and no more than an eighth of a limit at which the pod is evicted.
+	maxSavedOutput   = 64 << 20
+	savedOutputShare = 8
+)
+
+// runToolServer has a pod run sandbox-tools in place of its image's own program. The init container prepare copies it to a volume, which the
+// sandbox may only read.
+func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
+	class, main := &spec.Class, &pod.Containers[0]
+	alsoPrepare(pod, spec.ToolsImage, &toolsMount, "--install="+v1alpha1.ToolsPath)
+	if !class.RunsAsRoot() {
+		addUser(pod, class)
+	}
+	main.WorkingDir = workdir(class)
+	main.Command = []string{
+		v1alpha1.ToolsProgram, "serve", fmt.Sprintf("--addr=:%d", toolPort(class).Port), "--workdir=" + literal(main.WorkingDir),
+		fmt.Sprintf("--max-saved-bytes=%d", savedOutputLimit(class)),
+	}
+	tools := class.ToolServer
+	if tools.Shell != "" {
+		main.Command = append(main.Command, "--shell="+literal(tools.Shell))
+	}
+	if tools.MaxOutputBytes > 0 {
+		main.Command = append(main.Command, fmt.Sprintf("--max-output-bytes=%d", tools.MaxOutputBytes))
+	}
+	if tools.DefaultTimeoutSeconds > 0 {
+		main.Command = append(main.Command, fmt.Sprintf("--default-timeout=%ds", tools.DefaultTimeoutSeconds))
+	}
+}
+
+// addUser gives the sandbox's user an entry in /etc/passwd and /etc/group. It takes an init container of its own, because only a container
+// of the class's image can read the entries that must stay. That container runs sandbox-tools, and nothing of the image.
+func addUser(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
+	main := &pod.Containers[0]
+	command := []string{v1alpha1.ToolsProgram, v1alpha1.UserContainer, "--to=" + v1alpha1.ToolsPath}
+	if class.User != nil && class.User.Name != "" {
+		command = append(command, "--name="+literal(class.User.Name))
+	}
+	if i := slices.IndexFunc(class.Env, func(e v1alpha1.EnvVar) bool { return e.Name == "HOME" }); i >= 0 {
+		command = append(command, "--home="+literal(class.Env[i].Value))
+	}
+	tmp := main.VolumeMounts[slices.IndexFunc(main.VolumeMounts, func(m corev1.VolumeMount) bool { return path.Clean(m.MountPath) == tmpPath })]
+	pod.InitContainers = append(pod.InitContainers, corev1.Container{
+		Name: v1alpha1.UserContainer, Image: main.Image, ImagePullPolicy: main.ImagePullPolicy, Command: command, WorkingDir: "/",
+		Resources: *main.Resources.DeepCopy(), SecurityContext: main.SecurityContext.DeepCopy(), VolumeMounts: []corev1.VolumeMount{toolsMount, tmp},
+	})
+	for _, file := range []string{"passwd", "group"} {
+		main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{Name: toolsMount.Name, MountPath: "/etc/" + file, SubPath: file, ReadOnly: true})
+	}
+}
+
+// UseToolsImage gives a new pod with the tool server this image for prepare. That of its Sandbox may be of an earlier release, which lacks
+// the commands and flags that the pod is built with.
+func UseToolsImage(pod *corev1.Pod, s *v1alpha1.Sandbox, image string) {
+	if s.Spec.Class.ToolServer != nil {
+		pod.Spec.InitContainers[0].Image = image
+	}
+}
+
+func savedOutputLimit(class *v1alpha1.SandboxClassSpec) int64 {
+	limit := int64(maxSavedOutput)
+	if disk := class.Resources.Limits.StorageEphemeral(); !disk.IsZero() {
+		limit = min(limit, disk.Value()/savedOutputShare)
+	}
+	for _, v := range scratchOf(class) {
+		if path.Clean(v.MountPath) != tmpPath {
+			continue
+		}
+		limit = min(limit, v.SizeLimit.Value()/savedOutputShare)
+		if memory := class.Resources.Limits.Memory(); v.Medium == v1alpha1.ScratchMediumMemory && !memory.IsZero() {
+			limit = min(limit, memory.Value()/savedOutputShare)
+		}
+	}
+	return limit
+}
+
+func scratchOf(class *v1alpha1.SandboxClassSpec) []v1alpha1.ScratchVolume {
+	if class.Filesystem == nil {
+		return nil
+	}
+	return class.Filesystem.Scratch
+}
+
+// toolPort is the port of a class's tool server.
+func toolPort(class *v1alpha1.SandboxClassSpec) v1alpha1.ClassPort {
+	named := slices.IndexFunc(class.Ports, func(p v1alpha1.ClassPort) bool { return p.Name == class.ToolServer.Port })
+	return class.Ports[max(named, 0)]
+}
+
+// workdir is where commands run, and what relative paths begin at.
+func workdir(class *v1alpha1.SandboxClassSpec) string {
+	switch fs := class.Filesystem; {
+	case class.WorkingDir != "":
+		return class.WorkingDir
+	case fs != nil && fs.Workspace != nil:
+		return fs.Workspace.MountPath
+	case fs != nil && len(fs.Scratch) > 0:
+		return fs.Scratch[0].MountPath
+	}
+	return tmpPath
+}

@@ -1,0 +1,115 @@
+package lifecycle
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// controller/sandboxes records a disruption in the Sandbox, and the claim gets a copy before it is Bound again. Whoever tells the agent
+// marks the claim's copy as reported, so no gateway replica needs to remember anything.
+
+// maxDisruptionMessage bounds a message that has grown by several disruptions.
+const maxDisruptionMessage = 2048
+
+// WorkspaceFolders returns the folders whose files outlive a Sandbox's pod.
+func WorkspaceFolders(s *v1alpha1.Sandbox) []string { return workspaceFolders(&s.Spec.Class) }
+
+func workspaceFolders(class *v1alpha1.SandboxClassSpec) []string {
+	if class == nil || !hasWorkspace(class) {
+		return nil
+	}
+	return []string{path.Clean(class.Filesystem.Workspace.MountPath)}
+}
+
+// mountedFolders returns the folders whose files outlive a claim's Sandbox. A scratch directory does not.
+func mountedFolders(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) []string {
+	if claim.Spec.Mounted().Role == v1alpha1.MountRoleScratch {
+		return nil
+	}
+	return workspaceFolders(class)
+}
+
+// Suspended describes the suspension of a claim's Sandbox.
+func Suspended(s *v1alpha1.Sandbox, now time.Time) *v1alpha1.Disruption {
+	return &v1alpha1.Disruption{
+		Reason: v1alpha1.ReasonSuspended, Message: "The sandbox was suspended while it was not in use.",
+		Kept: WorkspaceFolders(s), At: metav1.MicroTime{Time: now},
+	}
+}
+
+// NoteDisruption records on a claim that it has another Sandbox than before, or what has happened to its Sandbox.
+func NoteDisruption(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, now time.Time) {
+	status := &claim.Status
+	switch {
+	case hadAnother(claim, s):
+		status.LastDisruption = following(status.LastDisruption, &v1alpha1.Disruption{
+			Reason: v1alpha1.ReasonSandboxReplaced, Message: "The sandbox was deleted, and replaced by a new one.",
+			Kept: mountedFolders(claim, &s.Spec.Class), At: metav1.MicroTime{Time: now},
+		})
+	case !KnowsDisruption(claim, s):
+		status.LastDisruption = following(status.LastDisruption, s.Status.LastDisruption.DeepCopy())
+	}
+	status.SandboxUID = s.UID
+}
+
+// KnowsDisruption reports whether NoteDisruption would find nothing new.
+func KnowsDisruption(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
+	return !hadAnother(claim, s) && (s.Status.LastDisruption == nil || s.Status.LastDisruption.Same(claim.Status.LastDisruption))
+}
+
+func hadAnother(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
+	return claim.Status.BoundAt != nil && claim.Status.SandboxUID != "" && claim.Status.SandboxUID != s.UID
+}
+
+// following returns the next disruption, with what the agent has not yet been told of the earlier one.
+func following(earlier, next *v1alpha1.Disruption) *v1alpha1.Disruption {
+	if !earlier.Unreported() {
+		return next
+	}
+	next.Kept = slices.DeleteFunc(next.Kept, func(folder string) bool { return !slices.Contains(earlier.Kept, folder) })
+	if strings.Contains(earlier.Message, next.Message) {
+		next.Message = earlier.Message
+	} else if both := earlier.Message + " " + next.Message; len(both) <= maxDisruptionMessage {
+		next.Message = both
+	}
+	return next
+}
+
+// Ending is what is remembered of a claim that had a sandbox and is gone.
+type Ending struct {
+	At, LastUsedAt   time.Time
+	Released, Failed bool
+}
+
+// EndingOf describes a claim that is gone now.
+func EndingOf(claim *v1alpha1.SandboxClaim, now time.Time) Ending {
+	out := Ending{At: now, LastUsedAt: now, Released: claim.Status.ReleaseAt != nil, Failed: claim.Status.Phase == v1alpha1.PhaseFailed}
+	if at := claim.Status.LastUsedAt; at != nil {
+		out.LastUsedAt = at.Time
+	}
+	return out
+}
+
+// Disruption describes the ending to the next claim of the same session and handle. class is that claim's, or nil.
+func (e Ending) Disruption(next *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec, idleTimeout time.Duration) *v1alpha1.Disruption {
+	why := "was deleted"
+	switch {
+	case e.Failed:
+		why = "failed"
+	case e.Released:
+		why = "was released"
+	case e.At.Sub(e.LastUsedAt) >= idleTimeout:
+		why = fmt.Sprintf("was not used for %s, and expired", idleTimeout)
+	}
+	return &v1alpha1.Disruption{
+		Reason: v1alpha1.ReasonClaimEnded, Message: "The earlier sandbox of this conversation " + why + ".",
+		Kept: mountedFolders(next, class), At: metav1.MicroTime{Time: e.At},
+	}
+}

@@ -1,0 +1,71 @@
+package sandboxclaim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+func TestDisruption_IsReportedByItsTime_ForEveryReplica(t *testing.T) {
+	w, body := newWorld(t, 10), acquireOf("s", "shell/default", 0)
+	other := w.replica()
+	first, err := w.acquire(w.agent(), v1alpha1.AnyClaim, body)
+	require.NoError(t, err)
+	assert.Nil(t, first.LastDisruption)
+	at := metav1.MicroTime{Time: time.Unix(1000, 0)}
+	w.becomes(first.ClaimName, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+	w.set(first.ClaimName, func(s *sandbox.SandboxClaimStatus) {
+		s.LastDisruption = &sandbox.Disruption{Reason: v1alpha1.ReasonEvicted, At: at}
+	})
+
+	reportedAfter := func(told metav1.MicroTime) bool {
+		touch := &sandbox.SandboxTouch{Spec: sandbox.SandboxTouchSpec{ReportedDisruption: &told}}
+		_, err := w.Touch.Create(w.agent(), first.ClaimName, touch, nil, &metav1.CreateOptions{})
+		require.NoError(t, err)
+		got, err := other.acquire(other.agent(), v1alpha1.AnyClaim, body)
+		require.NoError(t, err)
+		assert.Equal(t, touch.Status.LastDisruption.Reported, got.LastDisruption.Reported)
+		return got.LastDisruption.Reported
+	}
+	assert.False(t, reportedAfter(metav1.MicroTime{Time: at.Add(-time.Second)}), "an earlier one was told")
+	assert.True(t, reportedAfter(at))
+}
+
+func TestAcquire_AfterAClaimThatWasBound_SaysHowThatEnded(t *testing.T) {
+	w, body := newWorld(t, 10), acquireOf("s", "shell/default", 0)
+	other := w.replica()
+	next := func(bound bool) *sandbox.Disruption {
+		got, err := w.acquire(w.agent(), v1alpha1.AnyClaim, body)
+		require.NoError(t, err)
+		claim := w.get(got.ClaimName)
+		if bound {
+			claim = w.set(got.ClaimName, func(s *sandbox.SandboxClaimStatus) { s.BoundAt = s.QueuedAt })
+		}
+		require.NoError(t, w.writes.delete(w.agent(), claim))
+		require.Eventually(t, func() bool { _, known := other.Waiters.endings.before(claim); return known == bound }, time.Minute, time.Millisecond)
+		got, err = other.acquire(other.agent(), v1alpha1.AnyClaim, body)
+		require.NoError(t, err)
+		return got.LastDisruption
+	}
+	assert.Nil(t, next(false))
+	assert.Equal(t, "The earlier sandbox of this conversation was deleted.", next(true).Message)
+}
+
+func TestPod_IsNotReached_UntilItsClaimRecordsItsRestart(t *testing.T) {
+	claim, s, pod := &v1alpha1.SandboxClaim{}, &v1alpha1.Sandbox{}, &corev1.Pod{}
+	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: v1alpha1.SandboxContainer, RestartCount: 1}}
+	assert.False(t, disruptionPending(claim, s, pod), "a Sandbox of an earlier release")
+	s.Status.Restarts = new(int32(0))
+	assert.True(t, disruptionPending(claim, s, pod))
+	s.Status.Restarts, s.Status.LastDisruption = new(int32(1)), &v1alpha1.Disruption{}
+	assert.True(t, disruptionPending(claim, s, pod))
+	claim.Status.LastDisruption = s.Status.LastDisruption
+	assert.False(t, disruptionPending(claim, s, pod))
+}
