@@ -37,7 +37,7 @@ type call struct {
 	*Gateway
 	*request
 	progress *progress
-	notice   string // set once a sandbox was created for it
+	loss     loss
 }
 
 func (c *call) listTools(ctx context.Context, asked *mcp.ListToolsRequest) (mcp.Result, error) {
@@ -54,7 +54,7 @@ func (c *call) listTools(ctx context.Context, asked *mcp.ListToolsRequest) (mcp.
 		return nil, err
 	}
 	result := &toolList{ResultType: resultComplete, Tools: list(answer.Tools), NextCursor: answer.NextCursor}
-	result.Meta, result.CacheScope = mcp.Meta(answer.Meta), "private"
+	result.Meta, result.CacheScope = c.loss.describe(mcp.Meta(answer.Meta)), "private"
 	return result, nil
 }
 
@@ -75,9 +75,7 @@ func (c *call) callTool(ctx context.Context, asked *mcp.CallToolRequest) (mcp.Re
 		result = &toolResult{Content: list(answer.Content), StructuredContent: answer.StructuredContent, IsError: answer.IsError}
 		result.Meta = mcp.Meta(answer.Meta)
 	}
-	if c.notice != "" { // Also after a refusal: the next call finds the sandbox, and cannot know that it is new.
-		result.addText(c.notice)
-	}
+	c.loss.tell(result) // Also after a refusal: the next call finds the sandbox, and cannot know that it is new.
 	result.ResultType = resultComplete
 	return result, nil
 }
@@ -93,7 +91,7 @@ func (c *call) forward(ofSDK context.Context, asked upstream.Call) (*sandboxResu
 	began, reason := c.Clock.Now(), metav1.StatusReason("Answered")
 	result, err := c.sendOnce(ctx, asked)
 	if own, ok := errors.AsType[*jsonrpc.Error](err); ok {
-		err = &jsonrpc.Error{Code: own.Code, Message: strings.TrimSpace(own.Message + " " + c.notice)} // With data it could pass for a refusal.
+		err = &jsonrpc.Error{Code: own.Code, Message: strings.TrimSpace(own.Message + " " + c.loss.notice())} // With data it could pass for a refusal.
 	} else if err != nil {
 		refused := refusalOf(err)
 		reason, err = refused.reason, refused
@@ -137,7 +135,7 @@ func (c *call) acquire(ctx context.Context, timeout time.Duration) (*sandboxclie
 	route, helper := c.route, sandboxclient.New(c.API, c.route.Namespace)
 	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, c.Clock
 	options := []sandboxclient.AcquireOption{sandboxclient.WithProgress(func(s v1alpha1.SandboxAcquireStatus) {
-		c.noteCreated(s.Created, s.Mount)
+		c.loss.note(s.Created, s.Mount, s.LastDisruption)
 		c.progress.waiting(waitsFor(s.Phase, s.Reason, s.Message))
 	})}
 	if c.progress != nil {
@@ -148,23 +146,14 @@ func (c *call) acquire(ctx context.Context, timeout time.Duration) (*sandboxclie
 	if apierrors.ReasonForError(err) == v1alpha1.StatusReasonDelegationRefused {
 		// A client with fixed headers still declares when its delegation token has expired. A sandbox that has the mount already needs none.
 		spec.MustExist = true
-		if found, err := helper.Acquire(ctx, spec, options...); err == nil && route.declares(found.Mount) {
-			return found, nil
+		if found, again := helper.Acquire(ctx, spec, options...); again == nil && route.declares(found.Mount) {
+			sandbox, err = found, nil
 		}
 	}
 	if err == nil {
-		c.noteCreated(sandbox.Created, sandbox.Mount)
+		c.loss.note(sandbox.Created, sandbox.Mount, sandbox.LastDisruption)
 	}
 	return sandbox, err
-}
-
-func (c *call) noteCreated(created bool, mount *v1alpha1.SandboxMount) {
-	switch {
-	case created && mount != nil:
-		c.notice = newSandboxWithMount
-	case created:
-		c.notice = NewSandbox
-	}
 }
 
 // send calls a sandbox, and keeps it in use meanwhile.
@@ -177,10 +166,16 @@ func (c *call) send(ctx context.Context, sandbox *sandboxclient.Sandbox, asked u
 		return nil, err
 	}
 	defer done()
+	defer c.progress.keepAlive(c.Clock)()
 	data, err := session.Call(ctx, asked)
 	var result *sandboxResult
 	if err == nil {
 		result, err = parseResult(data)
+	}
+	if tool, isCall := asked.Params["name"].(string); isCall && err == nil {
+		c.reportLoss(ctx, sandbox, session, tool, result)
+	} else if isCall && isBroken(err) {
+		c.awaitCause(ctx, sandbox)
 	}
 	_, own := errors.AsType[*jsonrpc.Error](err)
 	if _, notSent := errors.AsType[upstream.NotSentError](err); err == nil || own || notSent {
@@ -197,6 +192,9 @@ func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *
 	}
 	key := sessionKey{namespace: sandbox.Namespace, claim: sandbox.UID, wokenAt: sandbox.WokenAt.UnixMicro(),
 		port: port, path: c.route.path(), sse: c.route.Transport == transportSSE}
+	if last := sandbox.LastDisruption; last != nil {
+		key.disruptedAt = last.At.UnixMicro()
+	}
 	ctx, cancel := context.WithTimeout(ctx, c.Wait)
 	defer cancel()
 	session, done, err := c.sessions.use(ctx, key, func() (*upstream.Session, error) {

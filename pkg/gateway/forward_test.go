@@ -5,9 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -21,6 +25,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
 )
 
@@ -252,4 +257,34 @@ func TestWokenSandbox_GetsANewSession_AndIsNotCalledNew(t *testing.T) {
 		assert.Contains(t, said, fmt.Sprint(`"Calls":`, calls))
 		assert.NotContains(t, said, NewSandbox)
 	}
+}
+
+// breaksOnDemand is a connection whose end has not been noticed yet.
+type breaksOnDemand struct {
+	net.Conn
+	broken *atomic.Bool
+}
+
+func (c breaksOnDemand) Write(data []byte) (int, error) {
+	if c.broken.Load() {
+		return 0, syscall.EPIPE
+	}
+	return c.Conn.Write(data)
+}
+
+func TestCall_OfWhichAKeptConnectionTookNothing_IsNotSent(t *testing.T) {
+	w, broken := newWorld(t, stateful), &atomic.Bool{}
+	transport := &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if broken.Load() {
+			return nil, syscall.ECONNREFUSED
+		}
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return breaksOnDemand{conn, broken}, err
+	}}
+	session, err := upstream.Open(t.Context(), upstream.Endpoint{Transport: transport, URL: &url.URL{Scheme: "http", Host: w.pod, Path: "/mcp"}}, nil)
+	require.NoError(t, err)
+	defer session.Close()
+	broken.Store(true)
+	_, err = session.Call(t.Context(), upstream.Call{Method: "tools/list"})
+	assert.ErrorAs(t, err, &upstream.NotSentError{})
 }

@@ -31,18 +31,28 @@ func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) 
 		return &http.Transport{
 			DisableCompression: true, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: sessionIdleTimeout,
 			DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-				ctx, cancel := context.WithTimeout(ctx, renewTimeout)
-				defer cancel()
-				addresses, err := sandbox.PodAddresses(ctx)
+				status, err := findPod(ctx, sandbox)
 				if err != nil {
 					return nil, err
 				}
-				ctx, cancel = context.WithTimeout(ctx, dialTimeout)
+				if !status.LastDisruption.Same(sandbox.LastDisruption) { // the call acquires again, and learns of it
+					return nil, errors.New("the sandbox was disrupted since it was acquired")
+				}
+				ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 				defer cancel()
-				return dialer.DialContext(ctx, network, addresses[port])
+				return dialer.DialContext(ctx, network, status.PodAddresses[port])
 			},
 		}
 	}
+}
+
+// findPod keeps nothing of ctx but the caller's token. The trace of the call would take the connection to the API server for one to the
+// sandbox, and a call that was never sent would count as interrupted.
+func findPod(ctx context.Context, sandbox *sandboxclient.Sandbox) (v1alpha1.SandboxTouchStatus, error) {
+	untraced, cancel := context.WithTimeout(withToken(context.Background(), tokenOf(ctx)), renewTimeout)
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	return sandbox.Status(untraced, true)
 }
 
 // ByProxy is the Reach of a gateway outside of the cluster: the subresource proxy, with the rights of this config.

@@ -2,10 +2,10 @@ package gateway
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -17,10 +17,6 @@ const (
 	ownMeta = "sandbox.omnia/"
 	// MetaReason is the key in the _meta of a result that says why the sandbox did not answer. A sandbox cannot set it.
 	MetaReason = ownMeta + "reason"
-	// NewSandbox is added to the result of a tool call for which a sandbox was created.
-	NewSandbox = "This is a new sandbox: files and processes of an earlier one are gone."
-	// newSandboxWithMount takes its place if the sandbox's files outlive it.
-	newSandboxWithMount = "This is a new sandbox: processes of an earlier one are gone, and so are its files outside of the workspace."
 )
 
 // The results leave encoded what a sandbox sent. Decoded, it could take fifty times the memory, and long numbers would lose digits.
@@ -78,6 +74,15 @@ func (r *toolResult) addText(text string) {
 	r.Content = append(append(open, item...), ']')
 }
 
+func (r *toolResult) prependText(text string) {
+	item, _ := json.Marshal(&mcp.TextContent{Text: text}) // Any text can be encoded.
+	rest := bytes.TrimSpace(list(r.Content)[1:])
+	if len(rest) > 1 {
+		item = append(item, ',')
+	}
+	r.Content = slices.Concat([]byte("["), item, rest)
+}
+
 // sandboxMeta is a sandbox's _meta without what only the gateway may say. One that is too large to be decoded is left out.
 type sandboxMeta mcp.Meta
 
@@ -94,43 +99,4 @@ func (m *sandboxMeta) UnmarshalJSON(data []byte) error {
 		}
 	}
 	return err
-}
-
-// progress tells a caller first what its sandbox waits for, and then what the tool reports.
-type progress struct {
-	send  func(*mcp.ProgressNotificationParams)
-	waits float64 // how often it was told to wait. The tool's figures go on from there, because they must grow
-}
-
-// progressOf is nil if the caller gave no progress token. ctx must be the one that the SDK gave.
-func progressOf(ctx context.Context, session *mcp.ServerSession, token any) *progress {
-	if token == nil {
-		return nil
-	}
-	return &progress{send: func(params *mcp.ProgressNotificationParams) {
-		params.ProgressToken = token
-		_ = session.NotifyProgress(ctx, params) // It fails only if the caller has gone, which cancels the call.
-	}}
-}
-
-func (p *progress) waiting(message string) {
-	if p != nil {
-		p.send(&mcp.ProgressNotificationParams{Progress: p.waits, Message: message})
-		p.waits++
-	}
-}
-
-func (p *progress) passOn(params json.RawMessage) {
-	var told struct {
-		Meta            sandboxMeta `json:"_meta"`
-		Message         string
-		Progress, Total float64
-	}
-	if json.Unmarshal(params, &told) != nil {
-		return
-	}
-	if told.Total > 0 {
-		told.Total += p.waits
-	}
-	p.send(&mcp.ProgressNotificationParams{Meta: mcp.Meta(told.Meta), Message: told.Message, Progress: p.waits + told.Progress, Total: told.Total})
 }

@@ -21,11 +21,12 @@ const (
 )
 
 type sessionKey struct {
-	namespace  string
-	claim      types.UID
-	wokenAt    int64 // a session ends with a suspension, and not every server says so in a way that allows sending the call again
-	port, path string
-	sse        bool
+	namespace string
+	claim     types.UID
+	// A session ends with a suspension or another disruption, and not every server says so in a way that allows sending the call again.
+	wokenAt, disruptedAt int64
+	port, path           string
+	sse                  bool
 }
 
 // sessions are the MCP sessions with sandboxes. They are kept between calls, because a browser or a shell may live in one.

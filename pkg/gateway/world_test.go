@@ -44,15 +44,17 @@ type world struct {
 	sandbox *httptest.Server
 	api     *rest.Config
 
-	mu       sync.Mutex
-	serves   http.Handler
-	claims   int // how many were created
-	exists   bool
-	pending  bool
-	wokenAt  *metav1.MicroTime
-	pod      string
-	refusals map[string]*apierrors.StatusError // by subresource
-	asked    []string                          // each a subresource, its delegation token and its body
+	mu           sync.Mutex
+	serves       http.Handler
+	claims       int // how many were created
+	exists       bool
+	pending      bool
+	wokenAt      *metav1.MicroTime
+	disruption   *v1alpha1.Disruption
+	afterAcquire func()
+	pod          string
+	refusals     map[string]*apierrors.StatusError // by subresource
+	asked        []string                          // each a subresource, its delegation token and its body
 
 	running, cancelled chan struct{} // of the tool hang
 }
@@ -102,19 +104,28 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	action := path.Base(r.URL.Path)
 	w.asked = append(w.asked, fmt.Sprintf("%s %s %s", action, r.Header.Get(v1alpha1.DelegationHeader), body))
 	out.Header().Set("Content-Type", "application/json")
-	var answer any = v1alpha1.SandboxTouch{Status: v1alpha1.SandboxTouchStatus{RenewAfterSeconds: 30, PodAddresses: map[string]string{"mcp": w.pod}}}
+	if strings.Contains(string(body), "reportedDisruption") {
+		w.disruption.Reported = true
+	}
+	var answer any = v1alpha1.SandboxTouch{Status: v1alpha1.SandboxTouchStatus{
+		RenewAfterSeconds: 30, PodAddresses: map[string]string{"mcp": w.pod}, LastDisruption: w.disruption,
+	}}
 	if refused := w.refusals[action]; refused != nil {
 		refused.ErrStatus.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 		out.WriteHeader(int(refused.ErrStatus.Code))
 		answer = refused.ErrStatus
 	} else if action == "acquire" {
 		answer = v1alpha1.SandboxAcquire{Status: w.acquired()}
+		if w.afterAcquire != nil {
+			w.afterAcquire()
+		}
 	}
 	_ = json.NewEncoder(out).Encode(answer)
 }
 
 func (w *world) acquired() v1alpha1.SandboxAcquireStatus {
 	s := v1alpha1.SandboxAcquireStatus{ClaimName: "claim", Created: !w.exists, Phase: v1alpha1.PhaseBound, Addresses: map[string]string{"mcp": "192.0.2.1:1", "web": "192.0.2.1:2"}}
+	s.LastDisruption = w.disruption
 	if s.WokenAt = w.wokenAt; !w.exists {
 		w.exists, w.claims = true, w.claims+1
 	}

@@ -265,7 +265,10 @@ func (s *Session) post(ctx context.Context, m *message, tool string) (*http.Resp
 
 func (s *Session) roundTrip(ctx context.Context, method string, header http.Header, body io.Reader) (*http.Response, error) {
 	var connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { connected.Store(false) }, // The transport asks again only if it wrote nothing of a POST to the last one.
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	})
 	request, err := http.NewRequestWithContext(ctx, method, s.endpoint.URL.String(), body)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,145 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
+)
+
+const evicted = "It was evicted. All processes and files from before are gone."
+
+// disrupt is called with the world's lock.
+func (w *world) disrupt(reason string) {
+	w.clock.Step(time.Millisecond)
+	w.disruption = &v1alpha1.Disruption{Reason: reason, Message: "It was evicted.", At: metav1.MicroTime{Time: w.clock.Now()}}
+}
+
+// withOurTools adds a tool whose schema declares the notice, and one that fails. They are on the last page of the list.
+func withOurTools(*mcp.Server) http.Handler {
+	server := toolschema.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox"}, &mcp.ServerOptions{PageSize: 1}))
+	type out struct{ Calls int }
+	mcp.AddTool(server.Server, &mcp.Tool{Name: "foreign"}, func(context.Context, *mcp.CallToolRequest, any) (*mcp.CallToolResult, out, error) {
+		return nil, out{1}, nil
+	})
+	toolschema.Add(server, &mcp.Tool{Name: "ours"}, func(context.Context, *mcp.CallToolRequest, struct{}) (*mcp.CallToolResult, out, error) {
+		return nil, out{1}, nil
+	})
+	toolschema.Add(server, &mcp.Tool{Name: "fails"}, func(context.Context, *mcp.CallToolRequest, struct{}) (*mcp.CallToolResult, out, error) {
+		return nil, out{}, errors.New("no such file")
+	})
+	return stateful(server.Server)
+}
+
+func TestDisruption_IsToldInTheFirstResult_WhereTheSchemaAllows(t *testing.T) {
+	w := newWorld(t, withOurTools)
+	w.post("", toolsList)
+	for tool, want := range map[string]string{
+		"ours":    `{"type":"text","text":"` + evicted + `"}],"structuredContent":{"Calls":1,"sandbox_notice":"` + evicted + `"}`,
+		"foreign": `{"type":"text","text":"` + evicted + `"}],"structuredContent":{"Calls":1}`,
+		"fails":   `"content":[{"type":"text","text":"` + evicted + `"},{"type":"text","text":"no such file"}]`,
+	} {
+		w.with(func() { w.disrupt(v1alpha1.ReasonEvicted) })
+		assert.Contains(t, w.post("", toolsList), `"sandbox.omnia/disruption":{"reason":"Evicted"`, "a list shows it, and does not use it up")
+		first := w.post("", toolCall(tool))
+		assert.Contains(t, first, want)
+		assert.Contains(t, first, `"sandbox.omnia/notice":"`+evicted)
+		assert.NotContains(t, w.post("", toolCall(tool)), "gone")
+	}
+}
+
+func TestNewSandbox_IsToldInTheStructuredContent_AlsoIfAListCreatedIt(t *testing.T) {
+	w := newWorld(t, withOurTools)
+	assert.Contains(t, w.post("", toolCall("ours")), `"sandbox_notice":"`+NewSandbox)
+	assert.NotContains(t, w.heard(), "reportedDisruption", "a first sandbox costs no write")
+	w.with(func() { w.exists = false; w.disrupt(v1alpha1.ReasonClaimEnded) })
+	w.post("", toolsList)
+	assert.Contains(t, w.post("", toolCall("ours")), `"sandbox_notice":"It was evicted. `+NewSandbox)
+}
+
+func TestDisruption_BetweenAcquireAndConnection_IsNotMissed(t *testing.T) {
+	w := newWorld(t, withOurTools)
+	w.with(func() {
+		w.exists = true
+		w.afterAcquire = func() { w.afterAcquire = nil; w.disrupt(v1alpha1.ReasonEvicted) }
+	})
+	assert.Contains(t, w.post("", toolCall("ours")), `"sandbox_notice":"`+evicted)
+}
+
+func TestDisruption_ThatInterruptsACall_IsItsCause(t *testing.T) {
+	w := newWorld(t, stateful)
+	hangs := w.begin("", toolCall("hang"))
+	<-w.running
+	w.with(func() { w.disrupt(v1alpha1.ReasonOutOfMemory) })
+	w.sandbox.CloseClientConnections()
+	assert.Regexp(t, evicted+".*Interrupted: the sandbox ended", <-hangs)
+	assert.Contains(t, w.post("", toolCall("count")), evicted, "a client may have retried without showing the refusal")
+}
+
+func TestTakesNotice_OnlyIfAnyTextIsValid(t *testing.T) {
+	for schema, want := range map[string]bool{
+		`{"type":"object","properties":{"sandbox_notice":{"type":"string"}},"additionalProperties":false}`: true,
+		`{"type":"object","properties":{"sandbox_notice":{"type":"string","maxLength":5}}}`:                false,
+		`{"type":"object","properties":{"sandbox_notice":{"type":"integer"}}}`:                             false,
+		`{"type":"object","properties":{"sandbox_notice":{"type":"string"}},"maxProperties":1}`:            false,
+		`{"type":"object"}`: false, `[]`: false, ``: false,
+	} {
+		assert.Equal(t, want, takesNotice(json.RawMessage(schema)), schema)
+	}
+}
+
+func TestWithNotice(t *testing.T) {
+	for given, want := range map[string]string{
+		`{ }`:                                   `{ "sandbox_notice":"new"}`,
+		`{"n":12345678901234567890}`:            `{"n":12345678901234567890,"sandbox_notice":"new"}`,
+		`{"sandbox_notice" : "own" , "a": [1]}`: `{"sandbox_notice" : "new own" , "a": [1]}`,
+		`{"a":{"sandbox_notice":1}}`:            `{"a":{"sandbox_notice":1},"sandbox_notice":"new"}`,
+		`[1]`:                                   `[1]`,
+	} {
+		assert.Equal(t, want, string(withNotice(json.RawMessage(given), "new")))
+	}
+}
+
+func TestSilentTool_TheCallerGetsProgress(t *testing.T) {
+	w := newWorld(t, stateful)
+	hangs := w.begin("", toolCall("hang"))
+	<-w.running
+	require.Eventually(t, func() bool { w.clock.Step(silenceCheck); return strings.Count(w.heard(), "touch ") > 5 }, patience, time.Millisecond)
+	w.sandbox.CloseClientConnections()
+	assert.Contains(t, <-hangs, `"method":"notifications/progress","params":{"progressToken":"p","progress":1}`)
+}
+
+func TestProgress_OfGatewayAndTool_AlwaysGrows(t *testing.T) {
+	var figures []float64
+	p := &progress{send: func(params *mcp.ProgressNotificationParams) { figures = append(figures, params.Progress) }}
+	p.waiting("Pending")
+	p.breakSilence()
+	p.passOn(json.RawMessage(`{"progress":0}`))
+	p.breakSilence() // the tool was heard
+	p.breakSilence()
+	p.passOn(json.RawMessage(`{"progress":0.5}`))
+	assert.Len(t, figures, 5)
+	assert.IsIncreasing(t, figures)
+}
+
+func TestPodThatIsLost_BeforeItsClaimSaysSo_TheCallWaitsForTheNext(t *testing.T) {
+	w := newWorld(t, stateful)
+	w.with(func() {
+		w.exists = true
+		w.refusals["touch"] = &apierrors.StatusError{ErrStatus: metav1.Status{Status: "Failure", Code: 409, Reason: v1alpha1.StatusReasonNotBound}}
+		w.afterAcquire = func() { w.afterAcquire = func() { clear(w.refusals) } }
+	})
+	assert.Contains(t, w.post("", toolCall("count")), `"Calls":1`)
+}
