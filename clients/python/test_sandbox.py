@@ -7,11 +7,12 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from datetime import datetime, timezone
 from pathlib import Path
 from unittest.mock import Mock, patch
 from urllib.request import ProxyHandler, Request, build_opener
 
-from omnia_sandboxes import CommandResult, Ended, Interrupted, Limit, NotReady, Sandbox, SandboxError, ToolError
+from omnia_sandboxes import CommandResult, Disruption, Ended, Interrupted, Limit, NotReady, Sandbox, SandboxError, ToolError
 
 GATEWAY = os.environ["OMNIA_SANDBOX_GATEWAY"]
 ROOT = Path(__file__).parents[2]
@@ -84,6 +85,21 @@ class SandboxTest(unittest.TestCase):
         self.assertEqual(self.command(["echo", "$A"]).stdout, "$A\n")
         self.assertTrue(self.command("sleep 30", timeout=0.1).timed_out)
         self.assertTrue(self.command("seq 200000").truncated)
+
+    def test_the_limit_of_a_class_is_lifted(self):
+        self.assertEqual(len(self.command("seq 200000").stdout), 1 << 20)
+
+    def test_losses_are_shown(self):
+        self.assertIsNone(self.sandbox.last_disruption())
+        last = {"reason": "Evicted", "message": "full", "kept": ["/w"], "at": "2026-01-02T03:04:05.000006Z"}
+        killed = {"stdout": "", "stderr": "", "exit_code": 137, "timed_out": False, "truncated": False, "out_of_memory": True}
+        script(
+            {"result": {"_meta": {"sandbox.omnia/disruption": last}}},
+            {"result": {"structuredContent": killed, "_meta": {"sandbox.omnia/notice": "gone"}}},
+        )
+        at = datetime(2026, 1, 2, 3, 4, 5, 6, timezone.utc)
+        self.assertEqual(self.sandbox.last_disruption(), Disruption("Evicted", "full", ("/w",), at))
+        self.assertEqual(self.command("true"), CommandResult("", "", 137, False, False, True, "gone"))
 
     def test_output_arrives_before_the_command_ends(self):
         stderr = []

@@ -5,6 +5,7 @@ requests since then. A request without a step is forwarded. A step is one of:
 
     {"status": 429, "body": "...", "headers": {}}   answer this
     {"reason": "NotReady"}                          refuse in MCP
+    {"result": {}}                                  answer this in MCP
     {"fault": "close" | "end" | "cut"}              forward, and then send nothing, a stream without a result, or half of the stream
     {"fault": "hang"}                               report progress until the client leaves
 """
@@ -50,6 +51,8 @@ class Gateway(BaseHTTPRequestHandler):
         body, step = self.body(), self.next_step()
         if "status" in step:
             self.answer(**step)
+        elif "result" in step:
+            self.answer(200, json.dumps({"jsonrpc": "2.0", "id": 1, "result": step["result"]}), JSON)
         elif "reason" in step:
             self.refuse(step["reason"])
         else:
@@ -106,7 +109,9 @@ class Gateway(BaseHTTPRequestHandler):
 
 def main(binary, *command):
     with tempfile.TemporaryDirectory() as workdir, ThreadingHTTPServer(("127.0.0.1", 0), Gateway) as server:
-        with subprocess.Popen([binary, "serve", "--addr=127.0.0.1:0", f"--workdir={workdir}"], stderr=subprocess.PIPE, text=True) as tools:
+        # The limit is for models, and must change nothing for the packages.
+        serve = [binary, "serve", "--addr=127.0.0.1:0", f"--workdir={workdir}", "--max-output-bytes=1024"]
+        with subprocess.Popen(serve, stderr=subprocess.PIPE, text=True) as tools:
             try:
                 server.tool_server = re.search("http://(.*?)/mcp", tools.stderr.readline())[1]
                 threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -113,6 +113,7 @@ export async function request(url, method, params, { headers, onProgress, signal
     "io.modelcontextprotocol/protocolVersion": protocolVersion,
     "io.modelcontextprotocol/clientCapabilities": {},
     progressToken: onProgress && "progress",
+    ...(method === "tools/call" && { "sandbox.omnia/fullOutput": true }), // A class's limit of output is meant for models.
   };
   const allHeaders = withoutEmpty({
     "Content-Type": "application/json", Accept: "application/json, text/event-stream",

@@ -16,7 +16,7 @@ export * from "./errors.js";
  * @property {string} [cwd]
  * @property {Record<string, string>} [envs]
  * @property {string} [stdin]
- * @property {number} [timeout] After how many seconds the command is killed. The default is 60, the maximum 3600.
+ * @property {number} [timeout] After how many seconds the command is killed. The default is the class's, the maximum 3600.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
  * @property {AbortSignal} [signal] Cancels the call, which kills the command.
@@ -28,9 +28,18 @@ export * from "./errors.js";
  * @property {number} exitCode
  * @property {boolean} timedOut
  * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last MiB.
+ * @property {boolean} [outOfMemory] A process was killed at the sandbox's memory limit while the command ran.
+ * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
  */
-/** @typedef {{path: string, type: "file" | "directory" | "symlink" | "other", size: number, mode: string, modified: Date}} Entry */
-/** @typedef {{content: {type: string, text?: string, [field: string]: unknown}[], structuredContent?: any}} ToolResult */
+/**
+ * @typedef {object} Disruption An event that ended all processes of a sandbox, and removed its files except for those in `kept`.
+ * @property {string} reason
+ * @property {string} message
+ * @property {string[]} kept
+ * @property {Date} at
+ */
+/** @typedef {{path: string, type: "file" | "directory" | "symlink" | "other", size: number, mode: string, modified: Date, note?: string}} Entry */
+/** @typedef {{content: {type: string, text?: string, [field: string]: unknown}[], structuredContent?: any, _meta?: Record<string, any>}} ToolResult */
 /** One sandbox, from create or connect. `await using` releases it. */
 export class Sandbox {
     /**
@@ -64,6 +73,11 @@ export class Sandbox {
     call(tool: string, args?: Record<string, unknown>, { signal }?: {
         signal?: AbortSignal;
     }): Promise<ToolResult>;
+    /**
+     * Returns the sandbox's most recent loss of processes or files, if it had one.
+     * @returns {Promise<Disruption | undefined>}
+     */
+    lastDisruption(): Promise<Disruption | undefined>;
     /** Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. */
     kill(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
@@ -74,7 +88,7 @@ export class Commands {
     /** @param {string} url */
     constructor(url: string);
     /**
-     * Runs a string with /bin/sh, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
+     * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
      * @param {string | readonly string[]} cmd @param {RunOptions} [options]
      * @returns {Promise<CommandResult>}
      */
@@ -164,7 +178,7 @@ export type RunOptions = {
     envs?: Record<string, string> | undefined;
     stdin?: string | undefined;
     /**
-     * After how many seconds the command is killed. The default is 60, the maximum 3600.
+     * After how many seconds the command is killed. The default is the class's, the maximum 3600.
      */
     timeout?: number | undefined;
     onStdout?: ((text: string) => unknown) | undefined;
@@ -183,6 +197,23 @@ export type CommandResult = {
      * The beginning of stdout or stderr is missing: each holds at most the last MiB.
      */
     truncated: boolean;
+    /**
+     * A process was killed at the sandbox's memory limit while the command ran.
+     */
+    outOfMemory?: boolean | undefined;
+    /**
+     * Which files or processes the sandbox has lost since the last call, and why.
+     */
+    notice?: string | undefined;
+};
+/**
+ * An event that ended all processes of a sandbox, and removed its files except for those in `kept`.
+ */
+export type Disruption = {
+    reason: string;
+    message: string;
+    kept: string[];
+    at: Date;
 };
 export type Entry = {
     path: string;
@@ -190,6 +221,7 @@ export type Entry = {
     size: number;
     mode: string;
     modified: Date;
+    note?: string;
 };
 export type ToolResult = {
     content: {
@@ -198,4 +230,5 @@ export type ToolResult = {
         [field: string]: unknown;
     }[];
     structuredContent?: any;
+    _meta?: Record<string, any>;
 };

@@ -30,7 +30,7 @@ const maxTimerMs = 2 ** 31 - 1;
  * @property {string} [cwd]
  * @property {Record<string, string>} [envs]
  * @property {string} [stdin]
- * @property {number} [timeout] After how many seconds the command is killed. The default is 60, the maximum 3600.
+ * @property {number} [timeout] After how many seconds the command is killed. The default is the class's, the maximum 3600.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
  * @property {AbortSignal} [signal] Cancels the call, which kills the command.
@@ -43,11 +43,21 @@ const maxTimerMs = 2 ** 31 - 1;
  * @property {number} exitCode
  * @property {boolean} timedOut
  * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last MiB.
+ * @property {boolean} [outOfMemory] A process was killed at the sandbox's memory limit while the command ran.
+ * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
  */
 
-/** @typedef {{path: string, type: "file" | "directory" | "symlink" | "other", size: number, mode: string, modified: Date}} Entry */
+/**
+ * @typedef {object} Disruption An event that ended all processes of a sandbox, and removed its files except for those in `kept`.
+ * @property {string} reason
+ * @property {string} message
+ * @property {string[]} kept
+ * @property {Date} at
+ */
 
-/** @typedef {{content: {type: string, text?: string, [field: string]: unknown}[], structuredContent?: any}} ToolResult */
+/** @typedef {{path: string, type: "file" | "directory" | "symlink" | "other", size: number, mode: string, modified: Date, note?: string}} Entry */
+
+/** @typedef {{content: {type: string, text?: string, [field: string]: unknown}[], structuredContent?: any, _meta?: Record<string, any>}} ToolResult */
 
 /** One sandbox, from create or connect. `await using` releases it. */
 export class Sandbox {
@@ -110,6 +120,16 @@ export class Sandbox {
     return call(this.#url, tool, args, { signal });
   }
 
+  /**
+   * Returns the sandbox's most recent loss of processes or files, if it had one.
+   * @returns {Promise<Disruption | undefined>}
+   */
+  async lastDisruption() {
+    const listed = await retry(() => gateway.request(gateway.mustExist(this.#url), "tools/list", {}, {}));
+    const last = listed._meta?.["sandbox.omnia/disruption"];
+    return last && { reason: last.reason, message: last.message, kept: last.kept ?? [], at: new Date(last.at) };
+  }
+
   /** Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. */
   kill() {
     return retry(() => gateway.release(this.#url));
@@ -130,7 +150,7 @@ export class Commands {
   }
 
   /**
-   * Runs a string with /bin/sh, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
+   * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
    * @param {string | readonly string[]} cmd @param {RunOptions} [options]
    * @returns {Promise<CommandResult>}
    */
@@ -139,8 +159,12 @@ export class Commands {
     const callbacks = new Map([["stdout", onStdout], ["stderr", onStderr]]);
     /** @type {gateway.RequestOptions["onProgress"]} */
     const onProgress = onStdout || onStderr ? (stream, text) => callbacks.get(stream ?? "")?.(text) : undefined;
-    const result = (await call(this.#url, "run_command", args, { onProgress, signal })).structuredContent;
-    return { stdout: result.stdout, stderr: result.stderr, exitCode: result.exit_code, timedOut: result.timed_out, truncated: result.truncated };
+    const { structuredContent: result, _meta } = await call(this.#url, "run_command", args, { onProgress, signal });
+    const notice = result.sandbox_notice ?? _meta?.["sandbox.omnia/notice"];
+    return {
+      stdout: result.stdout, stderr: result.stderr, exitCode: result.exit_code, timedOut: result.timed_out, truncated: result.truncated,
+      ...(result.out_of_memory && { outOfMemory: true }), ...(notice && { notice }),
+    };
   }
 }
 
@@ -252,7 +276,7 @@ async function acquire(url, headers, timeout = 180) {
  * @returns {Promise<ToolResult>}
  */
 async function call(url, name, args, options) {
-  /** @type {ToolResult & {isError?: boolean, _meta?: Record<string, string>}} */
+  /** @type {ToolResult & {isError?: boolean}} */
   const result = await gateway.request(gateway.mustExist(url), "tools/call", { name, arguments: args }, { ...options, headers: { "Mcp-Name": name } });
   if (!result.isError) return result;
   throw gateway.errorFor(result._meta?.["sandbox.omnia/reason"] ?? "ToolError", result.content?.flatMap((part) => part.text ?? []).join("\n"));

@@ -76,6 +76,19 @@ test("commands", async () => {
   assert.ok((await commands.run("seq 200000")).truncated);
 });
 
+test("the limit of a class is lifted", async () => {
+  assert.equal((await commands.run("seq 200000")).stdout.length, 1 << 20);
+});
+
+test("losses are shown", async () => {
+  assert.equal(await sandbox.lastDisruption(), undefined);
+  const last = { reason: "Evicted", message: "full", kept: ["/w"], at: "2026-01-02T03:04:05.000006Z" };
+  const killed = { stdout: "", stderr: "", exit_code: 137, timed_out: false, truncated: false, out_of_memory: true };
+  await script({ result: { _meta: { "sandbox.omnia/disruption": last } } }, { result: { structuredContent: killed, _meta: { "sandbox.omnia/notice": "gone" } } });
+  assert.deepEqual(await sandbox.lastDisruption(), { ...last, at: new Date("2026-01-02T03:04:05Z") });
+  assert.deepEqual(await commands.run("true"), { stdout: "", stderr: "", exitCode: 137, timedOut: false, truncated: false, outOfMemory: true, notice: "gone" });
+});
+
 test("output arrives before the command ends", async () => {
   const stderr = [];
   const command = "echo €; until [ -e seen ]; do sleep 0.05; done; cat seen >&2";

@@ -5,9 +5,9 @@
 """
 
 from ._errors import Ended, Forbidden, Interrupted, Limit, NotReady, SandboxError, ToolError
-from ._sandbox import CommandResult, Commands, Entry, Files, Sandbox
+from ._sandbox import CommandResult, Commands, Disruption, Entry, Files, Sandbox
 
 __all__ = [
-    "CommandResult", "Commands", "Ended", "Entry", "Files", "Forbidden", "Interrupted", "Limit", "NotReady", "Sandbox",
-    "SandboxError", "ToolError",
+    "CommandResult", "Commands", "Disruption", "Ended", "Entry", "Files", "Forbidden", "Interrupted", "Limit", "NotReady",
+    "Sandbox", "SandboxError", "ToolError",
 ]

@@ -79,6 +79,8 @@ def request(
 ) -> dict[str, Any]:
     """Sends one MCP request, once, and returns its result. on_progress gets the name of the output stream, if any, and the text."""
     meta: dict[str, Any] = {"io.modelcontextprotocol/protocolVersion": PROTOCOL_VERSION, "io.modelcontextprotocol/clientCapabilities": {}}
+    if method == "tools/call":
+        meta["sandbox.omnia/fullOutput"] = True  # A class's limit of output is meant for models.
     if on_progress:
         meta["progressToken"] = "progress"
     all_headers = {

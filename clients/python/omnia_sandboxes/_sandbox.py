@@ -21,24 +21,43 @@ RETRY_DELAYS = (0.2, 1.0)
 
 @dataclass(frozen=True)
 class CommandResult:
-    """stdout and stderr hold at most the last MiB each. truncated says that a beginning is missing."""
+    """stdout and stderr hold at most the last MiB each. truncated says that a beginning is missing.
+
+    notice says which files or processes the sandbox has lost since the last call, and why.
+    """
 
     stdout: str
     stderr: str
     exit_code: int
     timed_out: bool
     truncated: bool
+    out_of_memory: bool = False
+    notice: str | None = None
+
+
+@dataclass(frozen=True)
+class Disruption:
+    """An event that ended all processes of a sandbox, and removed its files except for those in the folders that were kept."""
+
+    reason: str
+    message: str
+    kept: tuple[str, ...]
+    at: datetime
 
 
 @dataclass(frozen=True)
 class Entry:
-    """A file or folder. Its path begins with the path that was listed, and its mode is octal, like "0644"."""
+    """A file or folder. Its path begins with the path that was listed, and its mode is octal, like "0644".
+
+    note is set if the path cannot be used as it stands, and says what to do.
+    """
 
     path: str
     type: Literal["file", "directory", "symlink", "other"]
     size: int
     mode: str
     modified: datetime
+    note: str | None = None
 
 
 class Sandbox:
@@ -88,6 +107,12 @@ class Sandbox:
         """Calls any tool, once. Returns MCP's result, with "content" and perhaps "structuredContent"."""
         return _call(self._url, tool, arguments or {})
 
+    def last_disruption(self) -> Disruption | None:
+        """Returns the sandbox's most recent loss of processes or files, if it had one."""
+        listed = _retry(lambda: _gateway.request(_gateway.must_exist(self._url), "tools/list", {}))
+        last = listed.get("_meta", {}).get("sandbox.omnia/disruption")
+        return Disruption(last["reason"], last["message"], tuple(last.get("kept", ())), _time(last["at"])) if last else None
+
     def kill(self) -> None:
         """Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before."""
         _retry(lambda: _gateway.release(self._url))
@@ -113,7 +138,7 @@ class Commands:
         self, cmd: str | Sequence[str], cwd: str | None = None, envs: Mapping[str, str] | None = None, timeout: float | None = None,
         on_stdout: Callable[[str], object] | None = None, on_stderr: Callable[[str], object] | None = None, *, stdin: str | None = None,
     ) -> CommandResult:
-        """Runs a string with /bin/sh, or a list without a shell, once. Neither an exit code nor the timeout (60 seconds) raises an error."""
+        """Runs a string with the class's shell, or a list without a shell, once. Neither an exit code nor the timeout raises an error."""
 
         def on_progress(stream: str | None, text: str) -> None:
             if callback := {"stdout": on_stdout, "stderr": on_stderr}.get(stream or ""):
@@ -122,8 +147,12 @@ class Commands:
         options = {"cwd": cwd, "env": dict(envs or {}), "timeout_seconds": timeout, "stdin": stdin}
         arguments: dict[str, Any] = {"command": cmd} if isinstance(cmd, str) else {"args": list(cmd)}
         arguments.update((name, value) for name, value in options.items() if value)
-        result = _call(self._url, "run_command", arguments, on_progress if on_stdout or on_stderr else None)["structuredContent"]
-        return CommandResult(result["stdout"], result["stderr"], result["exit_code"], result["timed_out"], result["truncated"])
+        answer = _call(self._url, "run_command", arguments, on_progress if on_stdout or on_stderr else None)
+        result = answer["structuredContent"]
+        return CommandResult(
+            result["stdout"], result["stderr"], result["exit_code"], result["timed_out"], result["truncated"],
+            result.get("out_of_memory", False), result.get("sandbox_notice") or answer.get("_meta", {}).get("sandbox.omnia/notice"),
+        )
 
 
 class Files:
@@ -162,7 +191,7 @@ class Files:
         if result["truncated"]:
             raise SandboxError(f"{path} has too many entries for one list: give a smaller depth, or run find", "TooManyEntries")
         return [
-            Entry(e["path"], e["type"], e["size"], e["mode"], datetime.fromisoformat(e["modified"].replace("Z", "+00:00")))
+            Entry(e["path"], e["type"], e["size"], e["mode"], _time(e["modified"]), e.get("note"))
             for e in result["entries"]
         ]
 
@@ -182,6 +211,10 @@ class Files:
 
     def _query(self, tool: str, **arguments: object) -> Any:
         return _retry(lambda: _call(self._url, tool, arguments))["structuredContent"]
+
+
+def _time(text: str) -> datetime:
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))
 
 
 def _acquire(url: str, headers: Mapping[str, str], timeout: float) -> None:
