@@ -2,81 +2,129 @@ package plugin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
 	"slices"
+	"strings"
 	"text/template"
 	"time"
 
 	"github.com/distribution/reference"
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/discovery"
+	"sigs.k8s.io/yaml"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxvalidation "github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 )
 
 //go:embed init.yaml.tmpl
 var initTemplate string
 
-const omniaHint = `This cluster has Omnia, so only the class is new. Add to the spec of your ToolRegistry:
+const omniaHint = `This cluster has Omnia, so init leaves out the ToolRegistry and the AgentRuntime. Add to the spec of your ToolRegistry:
 
   sandboxes:
     - name: shell
-      classRef: {kind: SandboxClass, name: %s-shell}
+      classRef: {kind: SandboxClass, name: {{.Name}}-shell}
 
 and to the spec of the AgentRuntime that refers to it:
 
   sandbox:
     enabled: true
+{{- template "bindings" .}}
 
 `
+
+// requestedMemory is what a sandbox requests, and so the least that its limit may be.
+var requestedMemory = resource.MustParse("64Mi")
+
+var smallestDisk = resource.MustParse("1Mi")
 
 // registrationTime is how long kube-apiserver may take to list a group that was just installed.
 const registrationTime = 5 * time.Second
 
 // initOptions are the flags of init, and the data of its template.
 type initOptions struct {
-	Name, Image string
-	HasOmnia    bool
-	apply       bool
-	timeout     time.Duration
+	Name, Image, Workdir string
+	Memory, Disk         string
+	Root, HasOmnia       bool
+	Connections          []*v1alpha1.Connection
+	access               access
+	apply                bool
+	timeout              time.Duration
 }
 
 func (p *plugin) initCommand() *cobra.Command {
 	var o initOptions
 	cmd := &cobra.Command{
 		Use: "init", Short: "Print or apply what a namespace needs for its first sandbox", Args: arguments(0, 0),
-		Example: "  kubectl sandbox init --image node:24-slim --apply\n  kubectl sandbox init >sandbox.yaml",
-		RunE:    p.connected(func(cmd *cobra.Command, _ []string) error { return p.init(cmd, o) }),
+		Example: "  kubectl sandbox init --image node:24-slim --apply\n" +
+			"  kubectl sandbox init --root --workdir /testbed --allow packages.example.com --apply\n  kubectl sandbox init >sandbox.yaml",
+		RunE: p.connected(func(cmd *cobra.Command, _ []string) error { return p.init(cmd, o) }),
 	}
 	cmd.Flags().StringVar(&o.Image, "image", "python:3.13-slim", "The image of the sandboxes")
 	cmd.Flags().StringVar(&o.Name, "name", "my-agent", "The name of the AgentRuntime, after which the other objects are named")
+	cmd.Flags().BoolVar(&o.Root, "root", false, "Run as root, in a user namespace and without capabilities")
+	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, and not in the empty volume /work")
+	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox")
+	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder")
+	cmd.Flags().StringSliceVar(&o.access.hosts, "allow", nil, "Let sandboxes reach these `HOSTS` outside the cluster, separated by commas")
+	o.access.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.apply, "apply", false, "Apply the objects, as soon as the server is available")
 	timeoutFlag(cmd, &o.timeout)
 	return cmd
 }
 
-func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
+// complete checks the flags, and builds the Connections that they ask for.
+func (o *initOptions) complete() (err error) {
 	if _, err := reference.ParseNormalizedNamed(o.Image); err != nil {
 		return fmt.Errorf("--image is %q: %w: write a name such as python:3.13-slim", o.Image, err)
 	}
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
 	}
+	if errs := sandboxvalidation.ValidateWorkingDir(o.Workdir, field.NewPath("--workdir")); len(errs) > 0 {
+		return errs[0]
+	}
+	if err := cmp.Or(checkSize("--memory", o.Memory, requestedMemory), checkSize("--disk", o.Disk, smallestDisk), o.access.check()); err != nil {
+		return err
+	}
+	o.Connections, err = o.access.connections(o.Name, "")
+	return err
+}
+
+// checkSize has a minimum, because 512 and 512m are valid quantities that nobody means.
+func checkSize(flag, value string, least resource.Quantity) error {
+	if size, err := resource.ParseQuantity(value); err != nil || size.Cmp(least) < 0 {
+		return fmt.Errorf("%s is %q: give a size of at least %s, such as 2Gi", flag, value, &least)
+	}
+	return nil
+}
+
+func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
+	if err := o.complete(); err != nil {
+		return err
+	}
 	if o.apply {
 		if err := p.awaitServer(cmd.Context(), o.timeout); err != nil {
 			return err
 		}
 	}
+	manifests := template.Must(template.New("init").Funcs(template.FuncMap{"manifest": manifest}).Parse(initTemplate))
 	if o.HasOmnia = p.hasOmnia(); o.HasOmnia {
-		fmt.Fprintf(p.ErrOut, omniaHint, o.Name)
+		if err := template.Must(manifests.New("hint").Parse(omniaHint)).Execute(p.ErrOut, o); err != nil {
+			return err
+		}
 	}
 	var objects bytes.Buffer
-	if err := template.Must(template.New("init").Parse(initTemplate)).Execute(&objects, o); err != nil {
+	if err := manifests.Execute(&objects, o); err != nil {
 		return err
 	}
 	if !o.apply {
@@ -85,6 +133,12 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 	}
 	// Its own field manager, so that what somebody else has set is a conflict, and is not overwritten.
 	return p.kubectl(cmd, &objects, "apply", "--server-side", "--field-manager=kubectl-sandbox", "--filename=-")
+}
+
+// manifest returns a Connection as YAML, without its empty status.
+func manifest(c *v1alpha1.Connection) (string, error) {
+	text, err := yaml.Marshal(map[string]any{"apiVersion": c.APIVersion, "kind": c.Kind, "metadata": c.ObjectMeta, "spec": c.Spec})
+	return strings.TrimSpace(string(text)), err
 }
 
 // hasOmnia says whether Omnia's group has other kinds than those of omnia-crds.yaml. Without a cluster, init prints what one without Omnia needs.

@@ -62,7 +62,7 @@ func TestCommands(t *testing.T) {
 		"mcp --listen nowhere":      {asIs, 1, "", "give --listen a free port"},
 		"version --client":          {asIs, 0, "", "^Client Version: dev\n$"},
 		"init --image b --name n":   {asIs, 0, "", `(?s)image: "b".*kind: ToolRegistry.*kind: AgentRuntime.*"n-facade"\n$`},
-		"init --apply":              {func(w *world) { w.served.Resources[0].APIResources[0].Kind = "PromptPack" }, 0, apply, `(?s)cluster has Omnia.*512Mi}\n$`},
+		"init --apply":              {func(w *world) { w.served.Resources[0].APIResources[0].Kind = "PromptPack" }, 0, apply, `(?s)cluster has Omnia.*512Mi"}\n$`},
 		"__complete why a":          {asIs, 0, "", "^a\n"},
 		"__complete run s":          {asIs, 0, "", "^shell\n"},
 		"__complete run --runtime=": {asIs, 0, "", "^my-agent\n"},

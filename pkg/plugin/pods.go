@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"context"
 	"errors"
 	"math"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
@@ -36,8 +38,17 @@ func (p *plugin) shell(cmd *cobra.Command, claim string, command []string) error
 		command = anyShell
 	}
 	return p.usePod(cmd.Context(), claim, "exec", func(pod string) error {
-		return p.kubectl(cmd, p.In, "exec", slices.Concat(flags, []string{pod, "--"}, command)...)
+		return p.kubectl(cmd, p.In, "exec", slices.Concat(flags, []string{pod, "--"}, p.execPrefix(cmd.Context(), pod), command)...)
 	})
+}
+
+// execPrefix returns what gives a command the same environment as an agent's; nothing if the pod does not offer that.
+func (p *plugin) execPrefix(ctx context.Context, name string) []string {
+	pod := &corev1.Pod{}
+	if p.get(ctx, name, pod) != nil || pod.Annotations[v1alpha1.AnnotationExec] != "true" { // kubectl reports the error
+		return nil
+	}
+	return []string{v1alpha1.ToolsProgram, "exec", "--"}
 }
 
 func (p *plugin) logsCommand() *cobra.Command {

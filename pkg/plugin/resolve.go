@@ -103,22 +103,45 @@ func (p *plugin) runtime(ctx context.Context, given string) (string, error) {
 	}
 }
 
-// sandboxNames are the sandboxes that a runtime's ToolRegistry declares.
-func (p *plugin) sandboxNames(ctx context.Context, runtimeName string) (names []string, err error) {
+func (p *plugin) runtimeAndRegistry(ctx context.Context, name string) (*omniav1alpha1.AgentRuntime, *omniav1alpha1.ToolRegistry, error) {
 	runtime, registry := &omniav1alpha1.AgentRuntime{}, &omniav1alpha1.ToolRegistry{}
-	if err := p.get(ctx, runtimeName, runtime); err != nil {
-		return nil, err
+	err := p.get(ctx, name, runtime)
+	if err != nil {
+		return nil, nil, err
 	}
 	if ref := runtime.Spec.ToolRegistryRef; ref != nil {
 		err = p.get(ctx, ref.Name, registry)
 	}
 	if runtime.Spec.ToolRegistryRef == nil || apierrors.IsNotFound(err) {
-		return nil, errors.New(lifecycle.RegistryMissing(runtime))
+		return nil, nil, errors.New(lifecycle.RegistryMissing(runtime))
 	}
+	return runtime, registry, err
+}
+
+// sandboxNames are the sandboxes that a runtime's ToolRegistry declares.
+func (p *plugin) sandboxNames(ctx context.Context, runtimeName string) ([]string, error) {
+	_, registry, err := p.runtimeAndRegistry(ctx, runtimeName)
+	if err != nil {
+		return nil, err
+	}
+	return namesOf(registry), nil
+}
+
+func namesOf(registry *omniav1alpha1.ToolRegistry) (names []string) {
 	for _, declared := range registry.Spec.Sandboxes {
 		names = append(names, declared.Name)
 	}
-	return names, err
+	return names
+}
+
+// emptyClass returns an object to read a class of either kind into, and its spec.
+func emptyClass(ref v1alpha1.ClassReference) (client.Object, *v1alpha1.SandboxClassSpec) {
+	if ref.Kind == v1alpha1.ClusterSandboxClassKind {
+		shared := &v1alpha1.ClusterSandboxClass{}
+		return shared, &shared.Spec.SandboxClassSpec
+	}
+	own := &v1alpha1.SandboxClass{}
+	return own, &own.Spec
 }
 
 // sandbox is the sandbox that was given, or else the runtime's only one.

@@ -100,11 +100,7 @@ func (p *plugin) podEvents(ctx context.Context, s *v1alpha1.Sandbox) ([]corev1.E
 
 // class reads a class of either kind; nil if there is none.
 func (p *plugin) class(ctx context.Context, ref v1alpha1.ClassReference) (*v1alpha1.SandboxClassSpec, error) {
-	own, shared := &v1alpha1.SandboxClass{}, &v1alpha1.ClusterSandboxClass{}
-	object, spec := client.Object(own), &own.Spec
-	if ref.Kind == v1alpha1.ClusterSandboxClassKind {
-		object, spec = shared, &shared.Spec.SandboxClassSpec
-	}
+	object, spec := emptyClass(ref)
 	if err := p.get(ctx, ref.Name, object); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}

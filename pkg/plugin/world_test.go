@@ -41,10 +41,11 @@ type world struct {
 	runtime  *omniav1alpha1.AgentRuntime
 	registry *omniav1alpha1.ToolRegistry
 	others   []client.Object
+	objects  client.Client // as the last command line has left them
 	served   *fakediscovery.FakeDiscovery
 
 	forbidden  bool                    // whatever concerns pods
-	answers    map[string]func() error // of list, acquire, touch, release and kubectl
+	answers    map[string]func() error // of list, patch, acquire, touch, release and kubectl
 	unreadable map[string]error        // by kind
 	interrupt  func()
 	promoted   v1alpha1.ProjectVersionStatus // the answer of sync, undo and retry
@@ -78,9 +79,18 @@ func (w *world) run(line string) (int, string) {
 	objects := fake.NewClientBuilder().WithScheme(kinds()).WithObjects(append(w.others, w.claim, w.runtime, w.registry)...).
 		WithIndex(&corev1.Event{}, "involvedObject.name", func(client.Object) []string { return []string{"box-0"} }).
 		WithInterceptorFuncs(interceptor.Funcs{
-			Create: func(_ context.Context, _ client.WithWatch, review client.Object, _ ...client.CreateOption) error {
-				review.(*authorizationv1.SelfSubjectAccessReview).Status.Allowed = !w.forbidden
-				return nil
+			Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+				if review, ok := o.(*authorizationv1.SelfSubjectAccessReview); ok {
+					review.Status.Allowed = !w.forbidden
+					return nil
+				}
+				return c.Create(ctx, o, opts...)
+			},
+			Patch: func(ctx context.Context, c client.WithWatch, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
+				if answer := w.answers["patch"]; answer != nil {
+					return answer()
+				}
+				return c.Patch(ctx, o, patch, opts...)
 			},
 			Delete: func(_ context.Context, _ client.WithWatch, o client.Object, _ ...client.DeleteOption) error {
 				return w.call("delete", o.GetName())
@@ -95,6 +105,7 @@ func (w *world) run(line string) (int, string) {
 				return cmp.Or(w.unreadable[reflect.TypeOf(into).Elem().Name()], c.Get(ctx, key, into))
 			},
 		}).Build()
+	w.objects = objects
 	var out strings.Builder
 	p := &plugin{IOStreams: genericiooptions.IOStreams{Out: &out, ErrOut: &out}, clock: w.clock, namespace: "agents", objects: objects, actions: w, discovery: w.served}
 	p.config = &rest.Config{}

@@ -1,0 +1,133 @@
+package plugin
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// withClass gives the sandbox a class, whose role index is bound to a Connection for index.example.com.
+func withClass(t *testing.T) *world {
+	w := newWorld(t)
+	class, index := &v1alpha1.SandboxClass{ObjectMeta: named("class")}, &v1alpha1.Connection{ObjectMeta: named("index")}
+	class.Spec.Connections, index.Spec.Hosts = []v1alpha1.ClassConnection{{Role: "index"}}, []string{"index.example.com"}
+	w.runtime.Spec.Sandbox.Connections = []omniav1alpha1.ConnectionBinding{{Role: "index", Connection: "index"}}
+	w.registry.Spec.Sandboxes[0].ClassRef.Name, w.registry.Spec.Sandboxes[0].ClassRef.Kind = "class", "SandboxClass"
+	w.others = append(w.others, class, index)
+	return w
+}
+
+func (w *world) connections() []v1alpha1.Connection {
+	var list v1alpha1.ConnectionList
+	require.NoError(w.t, w.objects.List(w.t.Context(), &list))
+	return list.Items
+}
+
+func TestAllow_CreatesOffersAndBinds(t *testing.T) {
+	for flags, want := range map[string]string{
+		"index.example.com Files.example.com": `{hosts: [files.example.com]}`,
+		"--internet":                          `{allPublicHosts: true}`,
+		"*.example.org --secret s --port 8443": `{hosts: ["*.example.org"], port: 8443,
+			credentials: [{type: Bearer, secretRef: {name: s, key: token}, hosts: ["*.example.org"]}]}`,
+		"git.example.com --secret s:key --username robot": `{hosts: [git.example.com],
+			credentials: [{type: Basic, username: robot, secretRef: {name: s, key: key}, hosts: [git.example.com]}]}`,
+		"api.example.com --secret s --header X-Key --name own": `{hosts: [api.example.com],
+			credentials: [{type: Header, header: X-Key, secretRef: {name: s, key: token}, hosts: [api.example.com]}]}`,
+	} {
+		t.Run(flags, func(t *testing.T) {
+			w := withClass(t)
+			code, said := w.run("allow " + flags)
+			require.Zero(t, code, said)
+			var spec v1alpha1.ConnectionSpec
+			require.NoError(t, yaml.UnmarshalStrict([]byte(strings.ReplaceAll(want, "\t", " ")), &spec))
+			require.Len(t, w.connections(), 2)
+			created, class := w.connections()[1], &v1alpha1.SandboxClass{}
+			assert.Equal(t, spec, created.Spec)
+			require.NoError(t, errors.Join(w.objects.Get(t.Context(), client.ObjectKey{Namespace: "agents", Name: "class"}, class),
+				w.objects.Get(t.Context(), client.ObjectKeyFromObject(w.runtime), w.runtime)))
+			assert.Equal(t, []v1alpha1.ClassConnection{{Role: "index"}, {Role: created.Name}}, class.Spec.Connections)
+			assert.Equal(t, omniav1alpha1.ConnectionBinding{Role: created.Name, Connection: created.Name}, w.runtime.Spec.Sandbox.Connections[1])
+		})
+	}
+}
+
+func TestAllow_Refused_ChangesNothing(t *testing.T) {
+	for flags, want := range map[string]string{
+		"":                                   "kubectl sandbox allow HOST..., or give --internet",
+		"https://a.example.com/simple":       "write no address, scheme, port or path",
+		"*.co.uk":                            "anybody can register",
+		"--internet --secret s":              "apply to named hosts",
+		"a.example.com --username u":         "name its Secret by --secret",
+		"a.example.com --ca-file none":       "reading --ca-file",
+		"a.example.com --sandbox none":       `has the sandboxes ["shell"]: choose one by --sandbox`,
+		"a.example.com --name index":         "a different Connection index exists",
+		"index.example.com --secret s":       "both name index.example.com",
+		"*.example.com":                      "both name index.example.com",
+		"a.example.com --name no-right-here": "nothing was changed: forbidden",
+	} {
+		w := withClass(t)
+		w.answers["patch"] = func() error { return errors.New("forbidden") }
+		code, said := w.run("allow " + flags)
+		assert.Equal(t, 1, code, flags)
+		assert.Contains(t, said, want)
+		assert.Len(t, w.connections(), 1, flags)
+	}
+}
+
+func TestInit_WritesWhatItsFlagsSay(t *testing.T) {
+	code, said := newWorld(t).run(`init --root --workdir /a"b --memory 2Gi --disk 5Gi --allow a.example.com,b.example.com --secret s --internet`)
+	require.Zero(t, code, said)
+	var hosts, internet v1alpha1.Connection
+	var class v1alpha1.SandboxClass
+	var runtime omniav1alpha1.AgentRuntime
+	manifests := strings.Split(said, "\n---\n")
+	require.Len(t, manifests, 6)
+	for i, into := range map[int]any{0: &hosts, 1: &internet, 2: &class, 4: &runtime} {
+		require.NoError(t, yaml.UnmarshalStrict([]byte(manifests[i]), into), manifests[i])
+	}
+	assert.Equal(t, []string{"a.example.com", "b.example.com"}, hosts.Spec.Credentials[0].Hosts)
+	assert.True(t, internet.Spec.AllPublicHosts)
+	assert.True(t, class.Spec.RunsAsRoot())
+	assert.Equal(t, `/a"b`, class.Spec.WorkingDir)
+	assert.Equal(t, &v1alpha1.ToolServer{Shell: "bash", MaxOutputBytes: 32 << 10, DefaultTimeoutSeconds: 50}, class.Spec.ToolServer)
+	assert.Equal(t, "2Gi 5Gi", class.Spec.Resources.Limits.Memory().String()+" "+class.Spec.Filesystem.Scratch[0].SizeLimit.String())
+	assert.Equal(t, []v1alpha1.ClassConnection{{Role: hosts.Name}, {Role: internet.Name}}, class.Spec.Connections)
+	assert.Equal(t, []omniav1alpha1.ConnectionBinding{{Role: hosts.Name, Connection: hosts.Name}, {Role: internet.Name, Connection: internet.Name}},
+		runtime.Spec.Sandbox.Connections)
+
+	_, said = newWorld(t).run("init")
+	assert.NotContains(t, said, "kind: Connection", "the default stays closed")
+	omnia := newWorld(t)
+	omnia.served.Resources[0].APIResources[0].Kind = "PromptPack"
+	_, said = omnia.run("init --internet")
+	assert.Contains(t, said, "enabled: true\n    connections:\n      - {role: \"my-agent-internet\"")
+}
+
+func TestInit_BadFlags_AreNamed(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--memory 512": `--memory is "512": give a size of at least 64Mi`, "--disk 1GB": `--disk is "1GB"`, "--workdir testbed": "--workdir: Invalid value",
+		"--allow 10.0.0.1": "must be a DNS name", "--secret s": "apply to named hosts",
+	} {
+		w := newWorld(t)
+		_, said := w.run("init --apply " + flags)
+		assert.Contains(t, said, want)
+		assert.Empty(t, w.calls())
+	}
+}
+
+func TestShell_InAPodThatOffersIt_HasTheEnvironmentOfAnAgent(t *testing.T) {
+	w, pod := newWorld(t), &corev1.Pod{ObjectMeta: named("box-0")}
+	pod.Annotations = map[string]string{v1alpha1.AnnotationExec: "true"}
+	w.others = append(w.others, pod)
+	w.run("shell a -- git status")
+	assert.Contains(t, w.calls(), "box-0 -- /.omnia/sandbox-tools exec -- git status")
+}
