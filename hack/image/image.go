@@ -1,7 +1,7 @@
 // Package image makes container images without a registry or a container builder: one static Go binary, a numeric
 // user, and a tarball that `ctr images import` and `docker load` read. The same binary gives the same bytes.
 //
-// It refuses to be a general builder: no base image, no second layer, no root user.
+// Every image has one layer. For tests, WriteSystem makes that of a whole Debian system.
 package image
 
 import (
@@ -70,33 +70,33 @@ func Build(spec Spec) (v1.Image, error) {
 	if err != nil {
 		return nil, err
 	}
+	img, err := ofLayer(layer, cmp.Or(spec.Arch, runtime.GOARCH), v1.Config{
+		Entrypoint: []string{entrypoint(spec.Binary)},
+		Cmd:        spec.Args,
+		Env:        spec.Env,
+		User:       User,
+		WorkingDir: "/",
+	})
+	if err != nil {
+		return nil, fmt.Errorf("building %s: %w", spec.Reference, err)
+	}
+	return img, nil
+}
+
+// ofLayer makes a Linux image of one layer.
+func ofLayer(layer v1.Layer, arch string, config v1.Config) (v1.Image, error) {
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
 	img, err := mutate.AppendLayers(base, layer)
 	if err != nil {
-		return nil, fmt.Errorf("adding the layer of %s: %w", spec.Reference, err)
-	}
-	config := &v1.ConfigFile{
-		Architecture: cmp.Or(spec.Arch, runtime.GOARCH),
-		OS:           "linux",
-		Created:      v1.Time{Time: epoch},
-		Config: v1.Config{
-			Entrypoint: []string{entrypoint(spec.Binary)},
-			Cmd:        spec.Args,
-			Env:        spec.Env,
-			User:       User,
-			WorkingDir: "/",
-		},
+		return nil, err
 	}
 	before, err := img.ConfigFile()
 	if err != nil {
-		return nil, fmt.Errorf("reading the config of %s: %w", spec.Reference, err)
+		return nil, err
 	}
-	config.RootFS, config.History = before.RootFS, before.History
-	img, err = mutate.ConfigFile(img, config)
-	if err != nil {
-		return nil, fmt.Errorf("writing the config of %s: %w", spec.Reference, err)
-	}
-	return img, nil
+	return mutate.ConfigFile(img, &v1.ConfigFile{
+		Architecture: arch, OS: "linux", Created: v1.Time{Time: epoch}, Config: config, RootFS: before.RootFS, History: before.History,
+	})
 }
 
 // Write builds the image, writes it as a tarball to file, and gives its digest.

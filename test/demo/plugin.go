@@ -17,7 +17,12 @@ func usePlugin(ctx context.Context, s *story, c *framework.Cluster) error {
 	if err := errors.Join(image.Compile(ctx, c.Root, "./cmd/kubectl-sandbox", c.Info.Bin("kubectl-sandbox")), c.LoadBusyboxImage(ctx)); err != nil {
 		return err
 	}
-	for _, line := range []string{"sandbox init --image " + framework.BusyboxImage + " --apply", "sandbox run -- echo hello"} {
+	return askKubectl(ctx, s, c, "sandbox init --image "+framework.BusyboxImage+" --apply", "sandbox run -- echo hello")
+}
+
+// askKubectl runs each line with a kubectl that finds the plugin.
+func askKubectl(ctx context.Context, s *story, c *framework.Cluster, lines ...string) error {
+	for _, line := range lines {
 		err := s.ask("kubectl "+line, func() (string, error) {
 			cmd := exec.CommandContext(ctx, c.Info.Bin("kubectl"), strings.Fields(line)...)
 			cmd.Env = append(os.Environ(), "KUBECONFIG="+c.Info.Kubeconfig(), "PATH="+c.Info.Bin(""))

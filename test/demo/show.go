@@ -41,6 +41,7 @@ func show(ctx context.Context, out io.Writer) error {
 		{"A sandbox calls a service outside, with a key that it never holds", callOutside},
 		{"A person gets a shell in an image that knows nothing of sandboxes", usePlugin},
 		{"Any MCP client gets a sandbox at one URL of the gateway", callGateway},
+		{"A coding agent fixes a test in a Debian image, and pushes with a key that it never sees", playCodingAgent},
 		{"An agent runs once with an identity of its own, and its time is recorded", runSession},
 		{"What a person sees", look},
 		{"Somebody else's ServiceAccount asks for the same sandbox", refuseStranger},

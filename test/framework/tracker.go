@@ -39,6 +39,8 @@ type Tracker struct {
 	Forum *doubles.Forum
 	*http.Server
 
+	others sync.Map // of a host to the http.Handler that answers for it
+
 	mu    sync.Mutex
 	heard []*http.Request
 }
@@ -84,6 +86,10 @@ func (t *Tracker) answer(w http.ResponseWriter, r *http.Request) {
 		t.mu.Lock()
 		t.heard = append(t.heard, r.Clone(context.Background()))
 		t.mu.Unlock()
+	}
+	if other, found := t.others.Load(r.Host); found {
+		other.(http.Handler).ServeHTTP(w, r)
+		return
 	}
 	token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 	switch name := path.Base(r.URL.Path); {

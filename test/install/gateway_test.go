@@ -32,12 +32,14 @@ type agent struct {
 	ip, token string
 }
 
-func (p person) usesGateway() {
-	ip, err := p.InstalledGatewayIP(p.t.Context())
-	require.NoError(p.t, err)
+func (p person) installsNPMClient() {
 	p.does(`command -v npm && command -v python3 || { apt-get update; DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends npm python3; }
 		cp -r "$ROOT/test/install/testdata/npm" .; cd npm; npm ci --ignore-scripts --prefer-offline --no-audit
 		ln -s "$ROOT/clients/typescript" node_modules/omnia-sandboxes; cp "$ROOT/examples/agent/agent.ts" agent.mjs`)
+}
+
+func (p person) usesGateway() {
+	p.installsNPMClient()
 	for name, test := range map[string]func(agent){
 		"examples":   agent.runsExamples,
 		"Go client":  agent.usesGoClient,
@@ -47,8 +49,7 @@ func (p person) usesGateway() {
 	} {
 		p.t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := p.in(t).inits()
-			test(agent{p, ip, p.does("kubectl create token -n $NS my-agent-facade --audience=sandbox-gateway")})
+			test(p.in(t).inits().withToken())
 		})
 	}
 }

@@ -26,3 +26,5 @@ patches:
     patch: |
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=tracker.example.com=203.0.113.10}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=forum.example.com=203.0.113.10}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=git.example.com=203.0.113.10}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=packages.example.com=203.0.113.10}

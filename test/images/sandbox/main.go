@@ -19,7 +19,7 @@ func main() {
 	flag.Parse()
 	program.Main("sandbox", func(ctx context.Context, _ []string) error {
 		if *first == "" {
-			return toolserver.Run(ctx, *addr, *workdir)
+			return toolserver.Options{Addr: *addr, Workdir: *workdir, MaxSaved: toolserver.DefaultMaxSaved}.Run(ctx)
 		}
 		// The shell takes this process's place, so that the container ends as a failing command line does.
 		script := `cd "$2"; eval "$3"; exec "$0" -addr="$1" -workdir="$2"`

@@ -1,0 +1,78 @@
+package framework
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
+	"github.com/altairalabs/omnia-sandboxes/test/doubles"
+)
+
+// DebianImage stands for the image of a coding agent. As in most benchmark images, its repository /testbed belongs to root.
+const DebianImage = "sandbox.omnia/debian:dev"
+
+var debianSystem = image.System{
+	Reference: DebianImage,
+	Packages:  []string{"ca-certificates", "curl", "git", "nodejs", "npm", "procps", "python3", "python3-pip", "python3-venv"},
+	Setup: `useradd --uid 1000 --create-home app
+		git init --quiet /testbed
+		echo original >/testbed/file
+		rm -rf /etc/apt/sources.list.d/*
+		echo 'deb [trusted=yes] https://` + doubles.PackagesHost + `/debian ./' >/etc/apt/sources.list`,
+}
+
+// LoadDebianImage loads DebianImage on the real node. The first time it builds the image, which takes about two minutes.
+func (c *Cluster) LoadDebianImage(ctx context.Context) error {
+	file := c.Info.Bin(fmt.Sprintf("debian-%.4x.tar", sha256.Sum256(fmt.Append(nil, debianSystem))))
+	if _, err := os.Stat(file); err != nil {
+		if err := image.WriteSystem(ctx, file, debianSystem); err != nil {
+			return err
+		}
+	}
+	return c.launcher(ctx, "load", file)
+}
+
+// CodingHosts are the git host and the package host that a coding agent uses.
+type CodingHosts struct {
+	*doubles.Forge
+	// CAFile has their certificate authority.
+	CAFile string
+}
+
+// ServeCodingHosts has the Tracker also answer for doubles.ForgeHost and doubles.PackagesHost. Their files go to an empty folder.
+func (t *Tracker) ServeCodingHosts(ctx context.Context, dir string) (*CodingHosts, error) {
+	forge, ofForge := doubles.NewForge(ctx, dir)
+	packages, ofPackages := doubles.NewPackages(ctx, dir)
+	hosts := &CodingHosts{Forge: forge, CAFile: filepath.Join(dir, "ca.crt")}
+	if err := errors.Join(ofForge, ofPackages, os.WriteFile(hosts.CAFile, []byte(t.CABundle), 0o600)); err != nil {
+		return nil, err
+	}
+	t.others.Store(doubles.ForgeHost, forge)
+	t.others.Store(doubles.PackagesHost, packages)
+	return hosts, nil
+}
+
+// CodingStep is a tool call, and a text that its result must have.
+type CodingStep struct {
+	Tool      string
+	Arguments map[string]any
+	Want      string
+}
+
+func runStep(command, want string) CodingStep {
+	return CodingStep{"run_command", map[string]any{"command": command}, want}
+}
+
+// CodingTask is how an agent fixes the failing test of the Forge's repository.
+var CodingTask = []CodingStep{
+	runStep("git clone https://"+doubles.ForgeHost+"/shop.git . && git status", "working tree clean"),
+	runStep("python3 -m venv .venv && source .venv/bin/activate && pip install -i https://"+doubles.PackagesHost+"/simple coins", "Successfully installed coins-1.0"),
+	runStep(".venv/bin/python -B -m unittest", "200 != 350"),
+	{"edit_file", map[string]any{"path": "price.py", "old_text": "max(", "new_text": "sum("}, `"line":5`},
+	runStep(".venv/bin/python -B -m unittest", `OK\n`),
+	runStep("git -c user.name=Agent -c user.email=agent@example.com commit -am 'Add the prices up' && git push", `"exit_code":0`),
+}

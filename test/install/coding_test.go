@@ -1,0 +1,231 @@
+package install
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
+	"github.com/altairalabs/omnia-sandboxes/test/doubles"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+)
+
+// TestCodingAgent uses sandboxes as a coding agent does: a Debian image, the classes that init writes, and somebody else's client.
+func TestCodingAgent(t *testing.T) {
+	p := person{world: install(t, framework.LocalOverlay, nil), dir: t.TempDir()}
+	p.kubeconfig = p.Info.Kubeconfig()
+	ctx := t.Context()
+	plugin := filepath.Join(p.dir, "kubectl-sandbox")
+	require.NoError(t, errors.Join(p.LoadDebianImage(ctx), p.LoadBusyboxImage(ctx), image.Compile(ctx, p.Root, "./cmd/kubectl-sandbox", plugin)))
+	p.installsNPMClient()
+	tracker, closeTracker, err := p.OpenTracker(ctx)
+	require.NoError(t, err)
+	t.Cleanup(closeTracker)
+	hosts, err := tracker.ServeCodingHosts(ctx, t.TempDir())
+	require.NoError(t, err)
+
+	for name, test := range map[string]func(coder){
+		"fixes a test and pushes":            coder.fixesATest,
+		"everyday commands":                  coder.runsEverydayCommands,
+		"as root":                            coder.worksAsRoot,
+		"root where it cannot run":           coder.isRefusedRoot,
+		"busybox, and a long silent command": coder.worksInBusybox,
+		"is told what it lost":               coder.losesItsSandbox,
+		"is told of limits":                  coder.exceedsLimits,
+		"all public hosts":                   coder.reachesOnlyPublicHosts,
+		"a class without the new fields":     coder.usesAnEarlierClass,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := coder{p.in(t), hosts}
+			c.does("kubectl label --overwrite namespace $NS pod-security.kubernetes.io/enforce=restricted")
+			test(c)
+		})
+	}
+}
+
+// coder is a person in a namespace that enforces the restricted Pod Security Standard.
+type coder struct {
+	person
+	hosts *framework.CodingHosts
+}
+
+func (c coder) inits(image, flags string) {
+	c.t.Helper()
+	c.does("kubectl sandbox init -n $NS --apply --image $1 "+flags, image)
+}
+
+func (c coder) fixesATest() {
+	c.inits(framework.DebianImage, "--allow "+doubles.PackagesHost+" --ca-file "+c.hosts.CAFile)
+	c.does("kubectl create secret generic -n $NS forge --from-literal=token=$1", doubles.ForgeKey)
+	const allow = "kubectl sandbox allow -n $NS $1 --secret forge --username $2 --ca-file $3"
+	assert.Contains(c.t, c.does(allow, doubles.ForgeHost, doubles.ForgeUser, c.hosts.CAFile), "AgentRuntime my-agent now binds")
+	assert.Equal(c.t, "Nothing had to be changed.", c.does(allow, doubles.ForgeHost, doubles.ForgeUser, c.hosts.CAFile))
+
+	agent := c.withToken().connects()
+	for _, step := range framework.CodingTask {
+		result := agent.call(step.Tool, step.Arguments).text()
+		c.t.Logf("%s %v\n%s", step.Tool, step.Arguments, result)
+		require.Contains(c.t, result, step.Want)
+	}
+	commit, err := c.hosts.LastCommit(c.t.Context())
+	require.NoError(c.t, err)
+	assert.Regexp(c.t, `(?s)^Add the prices up\n.*\+    return sum\(`, commit)
+	assert.NotContains(c.t, agent.prints("env; cat .git/config; GIT_TRACE_CURL=1 GIT_TRACE_REDACT=0 git fetch 2>&1"), doubles.ForgeKey)
+
+	assert.Equal(c.t, "350", agent.prints("pip install -q --user -i https://"+doubles.PackagesHost+"/simple coins && python3 -c 'import coins; print(coins.cents(3.5))'"))
+	assert.Equal(c.t, "200 200 200", agent.prints(`python3 -m http.server 9000 &>/dev/null &
+		curl -so /dev/null --retry 20 --retry-connrefused --retry-delay 1 localhost:9000
+		echo $(for own in 0.0.0.0 $(hostname) $(hostname -i); do curl -so /dev/null -w '%{http_code} ' $own:9000; done)`))
+}
+
+func (c coder) runsEverydayCommands() {
+	c.inits(framework.DebianImage, "")
+	agent := c.withToken().connects()
+	for _, row := range [][2]string{
+		{"git init -q . && git status --short && echo clean", "clean"},
+		{"git -C /testbed status --short && git clone -q /testbed /tmp/copy 2>/dev/null", "?? file"},
+		{"echo 'A=set' >/tmp/e; source /tmp/e; echo $A {1..3}", "set 1 2 3"},
+		{"echo $(whoami) $(id -gn) ~sandbox $HOME", "sandbox sandbox /home/sandbox /home/sandbox"},
+		{`node -p 'const u = os.userInfo(); u.username + u.homedir'`, "sandbox/home/sandbox"},
+		{"id -u app", "1000"},
+		{`mkdir -p ~/.local/bin; printf '#!/bin/sh\necho mine' >~/.local/bin/mine; chmod +x ~/.local/bin/mine; mine`, "mine"},
+		{`mkdir /tmp/x; cd /tmp/x; echo '{"name": "x", "version": "1.0.0", "bin": "x.js"}' >package.json
+			printf '#!/usr/bin/env node\nconsole.log("installed")' >x.js; npm pack -s >/dev/null; npm install -gs --offline ./x-1.0.0.tgz; x`, "installed"},
+		{"df -k --output=size /dev/shm | tail -1", "65536"},
+		{"git status --short", ""},
+	} {
+		assert.Equal(c.t, row[1], agent.prints(row[0]), row[0])
+	}
+	for _, tool := range agent.listTools().Tools {
+		if tool.Name == "run_command" {
+			assert.Regexp(c.t, "/bash .* /work, as the user sandbox.* 50 seconds", tool.Description)
+		}
+	}
+	long := agent.run("seq 1 200000")
+	assert.Less(c.t, len(long.text()), 33<<10)
+	assert.Equal(c.t, "200000", agent.prints(fmt.Sprintf("wc -l <%s", long.StructuredContent["stdout_file"])))
+
+	late := agent.call("run_command", map[string]any{"timeout_seconds": "1", "cwd": nil,
+		"command": `timeout 300 sleep 302 & (setsid env -i sleep 304 &); bash -c 'set -m; sleep 303 & wait'`})
+	assert.Equal(c.t, true, late.StructuredContent["timed_out"])
+	assert.Equal(c.t, "0", agent.prints("timeout 20 sh -c 'while pgrep -x sleep; do :; done' >/dev/null; echo $?"))
+
+	assert.Equal(c.t, "sandbox", c.does("kubectl sandbox run -n $NS -- sh -c 'git init -q . && git status --short && whoami' 2>&1 | tail -1"))
+	assert.Equal(c.t, "1048576", c.does(agent.exports()+`PYTHONPATH="$ROOT/clients/python" python3 -Bc "$1"`,
+		"from omnia_sandboxes import *; print(len(Sandbox.connect('my-agent', 's').commands.run('seq 1 200000').stdout))"))
+}
+
+func (c coder) worksAsRoot() {
+	c.inits(framework.DebianImage, "--root --workdir /testbed --memory 1Gi --disk 2Gi --allow "+doubles.PackagesHost+" --ca-file "+c.hosts.CAFile)
+	agent := c.withToken().connects()
+	assert.Equal(c.t, "root /root /testbed", agent.prints("echo $(whoami) $HOME $PWD"))
+	assert.NotEqual(c.t, "0", agent.prints("read inside outside size </proc/self/uid_map; echo $outside"))
+	installed := agent.prints("apt-get update && apt-get install -y greeter && greeter")
+	c.t.Log(installed)
+	assert.Regexp(c.t, `(?s)Setting up greeter.*greetings$`, installed)
+	assert.False(c.t, agent.call("edit_file", map[string]any{"path": "file", "old_text": "original", "new_text": "edited"}).IsError)
+	assert.Equal(c.t, "?? file\nedited", agent.prints("git status --short; cat file"))
+	assert.Equal(c.t, "root", agent.prints("tar -cf /tmp/a.tar --owner=1000 file && tar -xf /tmp/a.tar -C /work && stat -c %U /work/file"))
+}
+
+func (c coder) isRefusedRoot() {
+	c.inits(framework.BusyboxImage, "--root")
+	c.does("kubectl label --overwrite namespace $NS pod-security.kubernetes.io/enforce-version=v1.34")
+	said, _ := c.tries(c.t.Context(), "kubectl sandbox run -n $NS --keep --timeout 1s -- true")
+	c.t.Log(said)
+	c.sees("admits root in a user namespace only from version 1.35", "kubectl get sbclaim -n $NS -o yaml | tr -s ' \n' ' '")
+
+	c.does(`kubectl apply -f - <<<"{apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: $NS}, handler: other}"
+		kubectl patch -n $NS sbc my-agent-shell --type=merge -p "{\"spec\": {\"runtimeClassName\": \"$NS\"}}"`)
+	said, err := c.tries(c.t.Context(), "trap 'kubectl delete runtimeclass $NS' EXIT; kubectl sandbox run -n $NS -- true")
+	require.Error(c.t, err)
+	assert.Contains(c.t, said, "none of its nodes supports one with RuntimeClass "+c.namespace)
+}
+
+func (c coder) worksInBusybox() {
+	c.inits(framework.BusyboxImage, "")
+	c.does(`kubectl patch -n $NS sbc my-agent-shell --type=merge -p '{"spec": {"user": {"name": "agent", "uid": 1234}, "filesystem": {"readOnlyRoot": true}}}'
+		kubectl patch -n $NS agentruntime my-agent --type=merge -p '{"spec": {"sandbox": {"connections": [{"role": "typo", "connection": "index"}]}}}'`)
+	agent := c.withToken().connects()
+	assert.Equal(c.t, "/bin/sh agent 1234", agent.prints("touch file ~/file && echo $0 $(whoami) $(id -u)"))
+	assert.Contains(c.t, c.does("kubectl sandbox ls -n $NS"), "ConnectionsIgnored")
+	agent.patience = 20 * time.Second
+	assert.Equal(c.t, "done", agent.prints("sleep 22; echo done"))
+}
+
+// atEachReplica connects a client to each of the gateway's two replicas.
+func (c coder) atEachReplica() (one, other *conversation) {
+	replicas, err := c.GatewayReplicas(c.t.Context())
+	require.NoError(c.t, err)
+	require.Len(c.t, replicas, 2)
+	a := c.withToken()
+	a.ip = replicas[0].Status.PodIP
+	one = a.connects()
+	a.ip = replicas[1].Status.PodIP
+	return one, a.connects()
+}
+
+func (c coder) losesItsSandbox() {
+	c.inits(framework.BusyboxImage, "")
+	one, other := c.atEachReplica()
+	assert.Len(c.t, one.run("touch kept").Content, 1, "nothing is lost yet")
+
+	one.run("kill 1; sleep 60")
+	other.isTold(`restarted because its main process \(PID 1\) ended.* outside of /work, /home/sandbox, /tmp\.$`, one)
+	assert.Equal(c.t, "kept", one.prints("ls"))
+
+	c.does("kubectl delete pods -n $NS --all")
+	one.isTold("its pod was deleted. All processes and files from before are gone.", other)
+	assert.Contains(c.t, c.does("kubectl sandbox ls -n $NS"), "PodLost (")
+	assert.Regexp(c.t, `Disrupted: .* ago \(PodLost\): .*its pod was deleted`, c.does("kubectl sandbox why -n $NS $(kubectl sandbox ls -n $NS -o jsonpath={..metadata.name})"))
+	assert.Equal(c.t, "PodLost\nPodLost", c.does(one.exports()+`PYTHONPATH="$ROOT/clients/python" python3 -Bc "$1"; cd npm; node --input-type=module -e "$2"`,
+		"from omnia_sandboxes import *; print(Sandbox.connect('my-agent', 's').last_disruption().reason)",
+		"import { Sandbox } from 'omnia-sandboxes'; console.log((await (await Sandbox.connect('my-agent', 's')).lastDisruption()).reason)"))
+
+	c.does("kubectl delete sbx -n $NS $(kubectl get sbx -n $NS -o jsonpath={..metadata.name}) --wait=false; kubectl wait -n $NS --for=delete pods --all --timeout=2m")
+	other.isTold("deleted, and replaced by a new one", one)
+
+	c.does(deleteClaims + " --cascade=foreground")
+	one.listTools() // as frameworks do before each turn
+	other.isTold("The earlier sandbox of this conversation was deleted. This is a new sandbox", one)
+}
+
+func (c coder) exceedsLimits() {
+	c.inits(framework.BusyboxImage, "--memory 96Mi --disk 8Mi")
+	one, other := c.atEachReplica()
+	// With cgroup v1 the command alone is killed, and with v2 the whole container.
+	assert.Regexp(c.t, "memory limit of 96 ?Mi", one.run("dd if=/dev/zero of=/dev/null bs=200M count=1").text())
+	one.run("true")
+
+	one.prints("dd if=/dev/zero of=large bs=1M count=16")
+	c.sees("Evicted (", "kubectl sandbox ls -n $NS")
+	other.isTold(`evicted .*volume "work" at /work exceeds the limit "8Mi"`, one)
+}
+
+// The played hosts have an address that is not public, so the proxy's own tests show that a public one is reached.
+func (c coder) reachesOnlyPublicHosts() {
+	c.inits(framework.DebianImage, "--internet")
+	c.does("kubectl sandbox allow -n $NS $1 --ca-file $2", doubles.PackagesHost, c.hosts.CAFile)
+	agent := c.withToken().connects()
+	assert.Contains(c.t, agent.prints("curl -sS https://"+doubles.PackagesHost+"/simple/"), "coins")
+	assert.Contains(c.t, agent.prints("curl -sS https://"+doubles.ForgeHost), "AddressNotAllowed: "+doubles.ForgeHost+":443 has no public address")
+	c.sees(`"connection":"my-agent-internet","method":"GET","host":"`+doubles.ForgeHost, "kubectl logs -n $NS -l sandbox.omnia/egress-proxy")
+}
+
+func (c coder) usesAnEarlierClass() {
+	c.inits(framework.DebianImage, "")
+	c.does(`kubectl patch -n $NS sbc my-agent-shell --type=json -p '[{"op": "replace", "path": "/spec/toolServer", "value": {}},
+		{"op": "remove", "path": "/spec/env"}, {"op": "remove", "path": "/spec/filesystem/scratch/1"}]'`)
+	agent := c.withToken().connects()
+	assert.Equal(c.t, "/bin/sh {1..3} /work /tmp 65532", agent.prints("echo $0 {1..3} $PWD $HOME $(id -u)"))
+	assert.Equal(c.t, "sandbox /tmp", agent.prints("git init -q . && git status --short && echo $(whoami) ~sandbox"))
+	long := agent.call("run_command", map[string]any{"command": "seq 1 $LAST", "env": map[string]string{"LAST": "200000"}}).StructuredContent
+	assert.Len(c.t, long, 5, "it has no further fields")
+	assert.Len(c.t, long["stdout"], 1<<20)
+}
