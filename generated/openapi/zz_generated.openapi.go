@@ -1522,7 +1522,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It allows neither credentials nor browserSession.",
+							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -2343,7 +2343,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It allows neither credentials nor browserSession.",
+							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -2686,7 +2686,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It allows neither credentials nor browserSession.",
+							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/net/publicsuffix"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 
@@ -108,6 +109,9 @@ func directHosts(s *v1alpha1.Sandbox, podName string) []string {
 	}
 	// An entry of NO_PROXY also matches the names below it, so a Service "app" would keep example.app from the proxy.
 	return slices.DeleteFunc(out, func(name string) bool {
+		if suffix, public := publicsuffix.PublicSuffix(name); public && suffix == name && connections.AllowsAllHosts(s.Spec.Egress) {
+			return true
+		}
 		return slices.ContainsFunc(proxied, func(host string) bool { return strings.HasSuffix("."+host, "."+name) })
 	})
 }

@@ -31,3 +31,12 @@ func TestSavedOutput_CannotFillAVolume(t *testing.T) {
 	class.Filesystem = &v1alpha1.Filesystem{Scratch: []v1alpha1.ScratchVolume{{MountPath: "/tmp/", SizeLimit: resource.MustParse("16Mi")}}}
 	assert.EqualValues(t, 2<<20, savedOutputLimit(&class))
 }
+
+func TestDirectHosts_WithAllPublicHosts_HideNoTopLevelDomain(t *testing.T) {
+	s := &v1alpha1.Sandbox{}
+	s.Namespace = "team"
+	s.Spec.Class.Egress = &v1alpha1.Egress{AllowedServices: []v1alpha1.AllowedService{{Name: "app"}, {Name: "mirror"}}}
+	s.Spec.Egress = &v1alpha1.SandboxEgress{Connections: []v1alpha1.BoundConnection{{ConnectionAccess: v1alpha1.ConnectionAccess{AllPublicHosts: true}}}}
+	assert.Subset(t, directHosts(s, "pod"), []string{"mirror", "app.team"})
+	assert.NotContains(t, directHosts(s, "pod"), "app")
+}

@@ -91,7 +91,7 @@ type ConnectionAccess struct {
 	// +k8s:maxItems=64
 	Hosts []string `json:"hosts,omitempty"`
 	// allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the
-	// sandbox names. It allows neither credentials nor browserSession.
+	// sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.
 	// +optional
 	AllPublicHosts bool `json:"allPublicHosts,omitempty"`
 	// port is the hosts' port, by default 443. The proxy always speaks TLS to it.

@@ -92,6 +92,9 @@ func validateAllPublicHosts(spec *sandbox.ConnectionSpec, at *field.Path) field.
 	}
 	if spec.BrowserSession != nil {
 		errs = append(errs, field.Forbidden(at.Child("browserSession"), "cannot be set with allPublicHosts, because the session could be sent to any host: name the site's hosts"))
+	} else if spec.TLS == sandbox.TLSPassthrough { // the default with a browser session
+		errs = append(errs, field.Forbidden(at.Child("tls"),
+			"cannot be Passthrough with allPublicHosts, because any name could then lead to a host that another Connection limits: name the hosts that need it"))
 	}
 	return errs
 }

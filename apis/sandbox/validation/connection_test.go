@@ -38,7 +38,8 @@ func TestValidateConnection(t *testing.T) {
 			browserSession.signedOutURLs[0] browserSession.signedOutURLs[1] browserSession.signedOutURLs[2] browserSession.signedOutURLs[3] browserSession.signedOutURLs[4]`,
 
 		`hosts: [], allPublicHosts: true, requests: [{methods: [GET]}], env: [{name: DENO_CERT}]`: "",
-		`allPublicHosts: true`: "hosts",
+		`allPublicHosts: true`:                              "hosts",
+		`hosts: [], allPublicHosts: true, tls: Passthrough`: "tls",
 		`hosts: [], allPublicHosts: true, clientCredentials: Remove, credentials: [{type: Bearer, REF}]`: "credentials",
 		`hosts: [], allPublicHosts: true, browserSession: {signInURL: "https://a.example.com"}`:          "browserSession",
 
