@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
@@ -30,7 +32,7 @@ func (p *plugin) allowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "allow HOST...", Short: "Let new sandboxes reach hosts outside the cluster",
 		Long: "Let new sandboxes reach hosts outside the cluster. This creates a Connection, adds a role for it to the sandbox's class,\n" +
-			"and binds the two in the AgentRuntime.",
+			"and binds the two in the AgentRuntime. If that has several sandboxes, it binds them in the ToolRegistry, for one sandbox alone.",
 		Example: "  kubectl sandbox allow packages.example.com files.example.com\n" +
 			"  kubectl sandbox allow git.example.com --secret git-token --username robot\n  kubectl sandbox allow --internet",
 		Args: arguments(0, math.MaxInt),
@@ -49,6 +51,7 @@ func (p *plugin) allowCommand() *cobra.Command {
 // grant has the objects that say what one sandbox of a runtime may reach.
 type grant struct {
 	runtime  *omniav1alpha1.AgentRuntime
+	registry *omniav1alpha1.ToolRegistry
 	declared omniav1alpha1.RegistrySandbox
 	class    client.Object
 	spec     *v1alpha1.SandboxClassSpec // within class
@@ -99,12 +102,15 @@ func (p *plugin) grantOf(ctx context.Context, o allowOptions) (*grant, error) {
 	if !runtime.SandboxesEnabled() {
 		return nil, fmt.Errorf("AgentRuntime %s may not have sandboxes: set its spec.sandbox.enabled to true", name)
 	}
-	g := &grant{runtime: runtime}
+	g := &grant{runtime: runtime, registry: registry}
 	var found bool
 	if all := registry.Spec.Sandboxes; o.sandbox == "" && len(all) == 1 {
 		g.declared = all[0]
 	} else if g.declared, found = registry.Sandbox(o.sandbox); !found {
 		return nil, fmt.Errorf("AgentRuntime %s has the sandboxes %q: choose one by --sandbox", name, namesOf(registry))
+	}
+	if err := p.checkUnshared(ctx, g); err != nil {
+		return nil, err
 	}
 	ref := lifecycle.ClassOf(g.declared)
 	g.class, g.spec = emptyClass(ref)
@@ -120,6 +126,27 @@ func (p *plugin) grantOf(ctx context.Context, o allowOptions) (*grant, error) {
 		}
 	}
 	return g, nil
+}
+
+// bindsInRegistry reports whether a binding in the runtime would reach other sandboxes than the chosen one.
+func (g *grant) bindsInRegistry() bool { return len(g.registry.Spec.Sandboxes) > 1 }
+
+// checkUnshared refuses a binding in a ToolRegistry that would reach the sandboxes of another runtime.
+func (p *plugin) checkUnshared(ctx context.Context, g *grant) error {
+	if !g.bindsInRegistry() {
+		return nil
+	}
+	var runtimes omniav1alpha1.AgentRuntimeList
+	if err := p.objects.List(ctx, &runtimes, client.InNamespace(p.namespace)); err != nil {
+		return fmt.Errorf("looking for other users of ToolRegistry %s: %w", g.registry.Name, err)
+	}
+	for _, other := range runtimes.Items {
+		if ref := other.Spec.ToolRegistryRef; other.Name != g.runtime.Name && ref != nil && ref.Name == g.registry.Name {
+			return fmt.Errorf("ToolRegistry %s has several sandboxes and also serves AgentRuntime %s, so others would get this access too: "+
+				"give each runtime a ToolRegistry of its own, or write the Connection and its binding yourself", g.registry.Name, other.Name)
+		}
+	}
+	return nil
 }
 
 // dropAllowed leaves out what the bound Connections allow already, because two Connections of a sandbox may have no host in common.
@@ -139,10 +166,15 @@ func (p *plugin) dropAllowed(a *access, bound []*v1alpha1.Connection) {
 	}
 }
 
-// change is a write of one object. before is nil if the object is created.
+// change is a write of one object. It patches, because the types of Omnia's kinds here lack most of their fields.
 type change struct {
-	object, before client.Object
-	done           string
+	object client.Object
+	patch  client.Patch // nil if the object is created
+	done   string
+}
+
+func changesSince(object client.Object) client.Patch {
+	return client.MergeFromWithOptions(object.DeepCopyObject().(client.Object), client.MergeFromWithOptimisticLock{})
 }
 
 // creation returns the change that creates a Connection; none if the same one exists. It changes no other, which more sandboxes may use.
@@ -159,11 +191,10 @@ func (p *plugin) creation(ctx context.Context, c *v1alpha1.Connection) ([]change
 	return nil, nil
 }
 
-// bind returns the changes that give each Connection a role of its own name, in the class and in the runtime.
+// bind returns the changes that give each Connection a role of its own name, and bind it to that.
 func (g *grant) bind(wanted []*v1alpha1.Connection) ([]change, error) {
-	classBefore, runtimeBefore := g.class.DeepCopyObject().(client.Object), g.runtime.DeepCopy()
-	bindings := &g.runtime.Spec.Sandbox.Connections
-	var offered, bound []string
+	classPatch, existing := changesSince(g.class), slices.Concat(g.runtime.Spec.Sandbox.Connections, g.declared.Connections)
+	var offered, unbound []string
 	for _, c := range wanted {
 		others := slices.DeleteFunc(slices.Clone(g.bound), func(other *v1alpha1.Connection) bool { return other.Name == c.Name })
 		if refusal := connections.Conflict(others, c); refusal != nil {
@@ -173,23 +204,44 @@ func (g *grant) bind(wanted []*v1alpha1.Connection) ([]change, error) {
 			g.spec.Connections = append(g.spec.Connections, v1alpha1.ClassConnection{Role: c.Name})
 			offered = append(offered, c.Name)
 		}
-		switch i := slices.IndexFunc(*bindings, func(b omniav1alpha1.ConnectionBinding) bool { return b.Role == c.Name }); {
+		switch i := slices.IndexFunc(existing, func(b omniav1alpha1.ConnectionBinding) bool { return b.Role == c.Name }); {
 		case i < 0:
-			*bindings = append(*bindings, omniav1alpha1.ConnectionBinding{Role: c.Name, Connection: c.Name})
-			bound = append(bound, c.Name)
-		case (*bindings)[i].Connection != c.Name:
-			return nil, fmt.Errorf("AgentRuntime %s binds the role %s to another Connection: choose another --name", g.runtime.Name, c.Name)
+			unbound = append(unbound, c.Name)
+		case existing[i].Connection != c.Name:
+			return nil, fmt.Errorf("the role %s is bound to another Connection: choose another --name", c.Name)
 		}
 	}
 	var changes []change
 	if len(offered) > 0 {
 		ref := lifecycle.ClassOf(g.declared)
-		changes = append(changes, change{g.class, classBefore, fmt.Sprintf("%s %s now offers %s", ref.Kind, ref.Name, strings.Join(offered, ", "))})
+		changes = append(changes, change{g.class, classPatch, fmt.Sprintf("%s %s now offers %s", ref.Kind, ref.Name, strings.Join(offered, ", "))})
 	}
-	if len(bound) > 0 {
-		changes = append(changes, change{g.runtime, runtimeBefore, fmt.Sprintf("AgentRuntime %s now binds %s", g.runtime.Name, strings.Join(bound, ", "))})
+	if len(unbound) == 0 {
+		return changes, nil
 	}
-	return changes, nil
+	binding, err := g.binding(unbound)
+	return append(changes, binding), err
+}
+
+// binding returns the change that binds Connections to the roles of their names.
+func (g *grant) binding(names []string) (change, error) {
+	var added []omniav1alpha1.ConnectionBinding
+	for _, name := range names {
+		added = append(added, omniav1alpha1.ConnectionBinding{Role: name, Connection: name})
+	}
+	if !g.bindsInRegistry() {
+		patch := changesSince(g.runtime)
+		g.runtime.Spec.Sandbox.Connections = append(g.runtime.Spec.Sandbox.Connections, added...)
+		return change{g.runtime, patch, fmt.Sprintf("AgentRuntime %s now binds %s", g.runtime.Name, strings.Join(names, ", "))}, nil
+	}
+	// A merge patch would replace the whole list of sandboxes.
+	at := fmt.Sprintf("/spec/sandboxes/%d/connections", slices.Index(namesOf(g.registry), g.declared.Name))
+	patch, err := json.Marshal([]map[string]any{
+		{"op": "replace", "path": "/metadata/resourceVersion", "value": g.registry.ResourceVersion},
+		{"op": "add", "path": at, "value": slices.Concat(g.declared.Connections, added)},
+	})
+	done := fmt.Sprintf("ToolRegistry %s now binds %s for sandbox %s", g.registry.Name, strings.Join(names, ", "), g.declared.Name)
+	return change{g.registry, client.RawPatch(types.JSONPatchType, patch), done}, err
 }
 
 // applyAll tries all changes as a dry run first, so that a missing right leaves nothing half done.
@@ -213,11 +265,10 @@ func (p *plugin) applyAll(ctx context.Context, changes []change) error {
 	return nil
 }
 
-// apply patches, because the type of an AgentRuntime here lacks most of Omnia's fields.
 func (c change) apply(ctx context.Context, by client.Client) error {
 	object := c.object.DeepCopyObject().(client.Object)
-	if c.before == nil {
+	if c.patch == nil {
 		return by.Create(ctx, object)
 	}
-	return by.Patch(ctx, object, client.MergeFromWithOptions(c.before, client.MergeFromWithOptimisticLock{}))
+	return by.Patch(ctx, object, c.patch)
 }

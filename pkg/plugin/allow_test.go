@@ -60,6 +60,32 @@ func TestAllow_CreatesOffersAndBinds(t *testing.T) {
 	}
 }
 
+func TestAllow_OneOfSeveralSandboxes_TheOthersGetNothing(t *testing.T) {
+	several := func() *world {
+		w := withClass(t)
+		build := w.registry.Spec.Sandboxes[0]
+		build.Name = "build"
+		w.registry.Spec.Sandboxes = append(w.registry.Spec.Sandboxes, build)
+		return w
+	}
+	const command = "allow git.example.com --secret s --sandbox build --name git --runtime "
+	w := several()
+	code, said := w.run(command + w.runtime.Name)
+	require.Zero(t, code, said)
+	for _, object := range []client.Object{w.registry, w.runtime} {
+		require.NoError(t, w.objects.Get(t.Context(), client.ObjectKeyFromObject(object), object))
+	}
+	assert.Len(t, w.runtime.Spec.Sandbox.Connections, 1)
+	assert.Empty(t, w.registry.Spec.Sandboxes[0].Connections)
+	assert.Equal(t, []omniav1alpha1.ConnectionBinding{{Role: "git", Connection: "git"}}, w.registry.Spec.Sandboxes[1].Connections)
+
+	w = several()
+	w.others = append(w.others, &omniav1alpha1.AgentRuntime{ObjectMeta: named("other"), Spec: w.runtime.Spec})
+	_, said = w.run(command + w.runtime.Name)
+	assert.Contains(t, said, "also serves AgentRuntime other")
+	assert.Len(t, w.connections(), 1)
+}
+
 func TestAllow_Refused_ChangesNothing(t *testing.T) {
 	for flags, want := range map[string]string{
 		"":                                   "kubectl sandbox allow HOST..., or give --internet",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
@@ -88,13 +89,22 @@ func (p *plugin) cpCommand() *cobra.Command {
 			claim, path, _ := strings.Cut(args[remote], ":")
 			return p.usePod(cmd.Context(), claim, "exec", func(pod string) error {
 				args[remote] = pod + ":" + path
-				return p.kubectl(cmd, nil, "cp", slices.Concat(given(cmd.LocalFlags()), []string{inSandbox, "--"}, args)...)
+				flags := given(cmd.LocalFlags())
+				if p.runsAsRoot(cmd.Context(), pod) { // its tar would fail to give the files their local owner
+					flags = append(flags, "--no-preserve")
+				}
+				return p.kubectl(cmd, nil, "cp", slices.Concat(flags, []string{inSandbox, "--"}, args)...)
 			})
 		}),
 	}
 	cmd.Flags().Bool("no-preserve", false, "Do not keep the files' owners and permissions")
 	cmd.Flags().Int("retries", 0, "How often to go on with a copy from the sandbox that was cut off")
 	return cmd
+}
+
+func (p *plugin) runsAsRoot(ctx context.Context, name string) bool {
+	pod := &corev1.Pod{}
+	return p.get(ctx, name, pod) == nil && pod.Spec.SecurityContext != nil && ptr.Equal(pod.Spec.SecurityContext.RunAsUser, new(int64(0)))
 }
 
 func isRemote(path string) bool {
