@@ -29,7 +29,7 @@ func serveCommand(flags *flag.FlagSet) func() error {
 // addUserCommand declares the flags of add-user, and returns what runs it.
 func addUserCommand(flags *flag.FlagSet) func() error {
 	user := toolserver.User{ID: os.Getuid()}
-	to := flags.String("to", "", "folder to write passwd and group to")
+	to := flags.String("to", "", "folder to write passwd, group and gitconfig to")
 	flags.StringVar(&user.Name, "name", "", "name of the user; by default the image's, or sandbox")
 	flags.StringVar(&user.Home, "home", "", "home folder of the user; by default the image's HOME if that is writable, or /tmp")
 	return func() error {

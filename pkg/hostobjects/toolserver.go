@@ -41,8 +41,8 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	}
 }
 
-// addUser gives the sandbox's user an entry in /etc/passwd and /etc/group. It takes an init container of its own, because only a container
-// of the class's image can read the entries that must stay. That container runs sandbox-tools, and nothing of the image.
+// addUser gives the sandbox's user an entry in /etc/passwd and /etc/group, and git's trust. It takes an init container of its own, because
+// only a container of the class's image can read the entries that must stay. That container runs sandbox-tools, and nothing of the image.
 func addUser(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	main := &pod.Containers[0]
 	command := []string{v1alpha1.ToolsProgram, v1alpha1.UserContainer, "--to=" + v1alpha1.ToolsPath}
@@ -52,12 +52,13 @@ func addUser(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	if i := slices.IndexFunc(class.Env, func(e v1alpha1.EnvVar) bool { return e.Name == "HOME" }); i >= 0 {
 		command = append(command, "--home="+literal(class.Env[i].Value))
 	}
-	tmp := main.VolumeMounts[slices.IndexFunc(main.VolumeMounts, func(m corev1.VolumeMount) bool { return path.Clean(m.MountPath) == tmpPath })]
+	_, mounts := volumes(class) // the image's HOME may be on one of them
+	mounts[slices.IndexFunc(mounts, func(m corev1.VolumeMount) bool { return m.Name == toolsMount.Name })] = toolsMount
 	pod.InitContainers = append(pod.InitContainers, corev1.Container{
 		Name: v1alpha1.UserContainer, Image: main.Image, ImagePullPolicy: main.ImagePullPolicy, Command: command, WorkingDir: "/",
-		Resources: *main.Resources.DeepCopy(), SecurityContext: main.SecurityContext.DeepCopy(), VolumeMounts: []corev1.VolumeMount{toolsMount, tmp},
+		Resources: *main.Resources.DeepCopy(), SecurityContext: main.SecurityContext.DeepCopy(), VolumeMounts: mounts,
 	})
-	for _, file := range []string{"passwd", "group"} {
+	for _, file := range []string{"passwd", "group", "gitconfig"} {
 		main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{Name: toolsMount.Name, MountPath: "/etc/" + file, SubPath: file, ReadOnly: true})
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 )
 
 const (
@@ -60,8 +62,8 @@ func (e *environment) setDefault(name, value string) bool {
 type account struct {
 	name, home string
 	root       bool
-	// settings is the folder with the files that Prepare has written.
-	settings string
+	// aptSettings is the path of the file that Prepare writes.
+	aptSettings string
 }
 
 // commandEnvironment is the environment of this process, with what common programs need to work in a sandbox.
@@ -71,7 +73,7 @@ func commandEnvironment(workdir string) environment {
 		who.name = entry.Username
 	}
 	if program, err := os.Executable(); err == nil {
-		who.settings = filepath.Dir(program)
+		who.aptSettings = filepath.Join(filepath.Dir(program), trust.AptFile)
 	}
 	return who.complete(os.Environ())
 }
@@ -87,10 +89,12 @@ func (a account) complete(env environment) environment {
 		}
 	}
 	env.set("PATH", strings.Join(path, ":"))
-	a.trustRepositories(&env)
+	trustRepositories(&env)
 	if a.root {
 		// Without capabilities, root can neither become apt's own user nor give files to others.
-		a.useSettings(&env, "APT_CONFIG", aptConfigFile)
+		if _, err := os.Stat(a.aptSettings); err == nil {
+			env.setDefault("APT_CONFIG", a.aptSettings)
+		}
 		env.setDefault("TAR_OPTIONS", "--no-same-owner")
 		return env
 	}
@@ -101,19 +105,9 @@ func (a account) complete(env environment) environment {
 	return env
 }
 
-// useSettings points a variable to a file that Prepare has written, and reports whether it did.
-func (a account) useSettings(env *environment, variable, file string) bool {
-	path := filepath.Join(a.settings, file)
-	_, err := os.Stat(path)
-	return err == nil && env.setDefault(variable, path)
-}
-
 // trustRepositories has git accept repositories of other users. Volumes and the image's folders belong to root, and the sandbox has no other
-// user to distrust. A file also reaches the git at the other end of a local clone. Root keeps /etc/gitconfig, which it may want to write.
-func (a account) trustRepositories(env *environment) {
-	if !a.root && a.useSettings(env, "GIT_CONFIG_SYSTEM", gitConfigFile) {
-		return
-	}
+// user to distrust. These variables are for a git that does not read the /etc/gitconfig that User.AddTo writes.
+func trustRepositories(env *environment) {
 	count, _ := strconv.Atoi(env.get("GIT_CONFIG_COUNT"))
 	env.set(fmt.Sprintf("GIT_CONFIG_KEY_%d", count), "safe.directory")
 	env.set(fmt.Sprintf("GIT_CONFIG_VALUE_%d", count), "*")

@@ -22,7 +22,7 @@ func TestHome_IsTheFirstThatCanBeWritten(t *testing.T) {
 func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
 	settings, home := t.TempDir(), t.TempDir()
 	require.NoError(t, Prepare(settings, os.DevNull))
-	user, root := account{name: "agent", home: home, settings: settings}, account{name: "root", home: "/root", root: true, settings: settings}
+	user, root := account{name: "agent", home: home}, account{name: "root", home: "/root", root: true, aptSettings: settings + "/apt.conf"}
 	for name, tt := range map[string]struct {
 		who           account
 		given         string
@@ -30,13 +30,13 @@ func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
 	}{
 		"a user": {user, "PATH=/none", []string{
 			"USER=agent", "LOGNAME=agent", "PATH=/none:" + home + "/.local/bin:" + home + "/go/bin:" + home + "/.cargo/bin",
-			"GIT_CONFIG_SYSTEM=" + settings + "/gitconfig", "NPM_CONFIG_PREFIX=" + home + "/.local", "PIP_BREAK_SYSTEM_PACKAGES=1",
+			"GIT_CONFIG_KEY_0=safe.directory", "NPM_CONFIG_PREFIX=" + home + "/.local", "PIP_BREAK_SYSTEM_PACKAGES=1",
 		}, []string{"APT_CONFIG", "TAR_OPTIONS"}},
 		"root": {root, "", []string{
 			"APT_CONFIG=" + settings + "/apt.conf", "TAR_OPTIONS=--no-same-owner", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory",
-		}, []string{"NPM_CONFIG_PREFIX", "GIT_CONFIG_SYSTEM"}},
-		"a user's own": {user, "PATH=/none USER=a npm_config_prefix=/npm GIT_CONFIG_SYSTEM=/git GIT_CONFIG_COUNT=1 PIP_BREAK_SYSTEM_PACKAGES=0", []string{
-			"USER=a", "GIT_CONFIG_SYSTEM=/git", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_1=safe.directory", "PIP_BREAK_SYSTEM_PACKAGES=0",
+		}, []string{"NPM_CONFIG_PREFIX"}},
+		"a user's own": {user, "PATH=/none USER=a npm_config_prefix=/npm GIT_CONFIG_COUNT=1 PIP_BREAK_SYSTEM_PACKAGES=0", []string{
+			"USER=a", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_1=safe.directory", "PIP_BREAK_SYSTEM_PACKAGES=0",
 		}, []string{"NPM_CONFIG_PREFIX", "GIT_CONFIG_KEY_0"}},
 		"root's own": {root, "APT_CONFIG=/apt TAR_OPTIONS=", []string{"APT_CONFIG=/apt", "TAR_OPTIONS="}, nil},
 		"nvm":        {user, "PATH=/none NVM_DIR=/nvm", nil, []string{"NPM_CONFIG_PREFIX"}},
@@ -70,8 +70,10 @@ func TestUser_GetsAnEntry_AndTheImageKeepsItsOwn(t *testing.T) {
 	} {
 		assert.Equal(t, tt.want, tt.user.withEntry(tt.image, "rest"), name)
 	}
-	folder := t.TempDir()
-	require.NoError(t, User{ID: 7, Home: "/home/a"}.AddTo(t.TempDir(), folder))
+	etc, folder := t.TempDir(), t.TempDir()
+	require.NoError(t, os.WriteFile(etc+"/gitconfig", []byte("[user]\n"), 0o600))
+	require.NoError(t, User{ID: 7, Home: "/home/a"}.AddTo(etc, folder))
+	assert.Equal(t, "[safe]\n\tdirectory = *\n[user]\n", string(readSmallFile(folder+"/gitconfig")))
 	assert.Regexp(t, "^sandbox:x:7:7::/home/a:/bin/(ba)?sh\n$", string(readSmallFile(folder+"/passwd")))
 	assert.Equal(t, "sandbox:x:7:\n", string(readSmallFile(folder+"/group")))
 }

@@ -14,16 +14,11 @@ import (
 // reasonPrepareFailed is spelled here because the API's package would bring Kubernetes' libraries with it.
 const reasonPrepareFailed = "PrepareFailed"
 
-const gitConfigFile, aptConfigFile = "gitconfig", trust.AptFile
+// aptSettings are read before those of the image, which therefore win.
+const aptSettings = "APT::Sandbox::User \"root\";\n"
 
-// settings are read before those of the image, which therefore win.
-var settings = map[string]string{
-	gitConfigFile: "[safe]\n\tdirectory = *\n[include]\n\tpath = /etc/gitconfig\n",
-	aptConfigFile: "APT::Sandbox::User \"root\";\n",
-}
-
-// Prepare is the work of the init container: it copies the running program to folder, as sandbox-tools, and writes settings for git and
-// apt beside it. It may run again, also while that copy runs. A failure is written to terminationLog too, from where it reaches the claim.
+// Prepare is the work of the init container: it copies the running program to folder, as sandbox-tools, and writes settings for apt
+// beside it. It may run again, also while that copy runs. A failure is written to terminationLog too, from where it reaches the claim.
 func Prepare(folder, terminationLog string) error {
 	err := install(folder)
 	if err == nil {
@@ -35,10 +30,8 @@ func Prepare(folder, terminationLog string) error {
 }
 
 func install(folder string) error {
-	for name, text := range settings {
-		if err := replace(filepath.Join(folder, name), strings.NewReader(text), 0o644); err != nil {
-			return err
-		}
+	if err := replace(filepath.Join(folder, trust.AptFile), strings.NewReader(aptSettings), 0o644); err != nil {
+		return err
 	}
 	path, err := os.Executable()
 	if err != nil {

@@ -18,8 +18,12 @@ type User struct {
 	Name, Home string
 }
 
-// AddTo writes copies of the files passwd and group of the folder etc to another folder, with an entry for the user. The pod mounts them in
-// place of the image's, which only root could change.
+// gitSettings let the user work in folders that belong to root. Only a file reaches every version of git, and the other end of a local clone.
+// The image's settings follow, and therefore win.
+const gitSettings = "[safe]\n\tdirectory = *\n"
+
+// AddTo writes copies of the files passwd, group and gitconfig of the folder etc to another folder, with what the user needs in them. The pod
+// mounts them in place of the image's, which only root could change.
 func (u User) AddTo(etc, folder string) error {
 	shell := defaultShell
 	if _, err := os.Stat("/bin/bash"); err == nil {
@@ -29,15 +33,19 @@ func (u User) AddTo(etc, folder string) error {
 	if strings.ContainsAny(home, ":\n") { // the format has no escapes
 		home = "/"
 	}
+	ofImage := func(file string) string { return string(readSmallFile(filepath.Join(etc, file))) }
 	var errs []error
-	for file, rest := range map[string]string{"passwd": fmt.Sprintf("%d::%s:%s", u.ID, home, shell), "group": ""} {
-		text := u.withEntry(string(readSmallFile(filepath.Join(etc, file))), rest)
+	for file, text := range map[string]string{
+		"passwd":    u.withEntry(ofImage("passwd"), fmt.Sprintf("%d::%s:%s", u.ID, home, shell)),
+		"group":     u.withEntry(ofImage("group"), ""),
+		"gitconfig": gitSettings + ofImage("gitconfig"),
+	} {
 		errs = append(errs, replace(filepath.Join(folder, file), strings.NewReader(text), 0o644))
 	}
 	return errors.Join(errs...)
 }
 
-// withEntry adds an entry to the text of either file. rest are its fields after the ID. An entry that the image has for the ID stays,
+// withEntry adds an entry to the text of passwd or group. rest are its fields after the ID. An entry that the image has for the ID stays,
 // unless the class gives another name.
 func (u User) withEntry(text, rest string) string {
 	name, id := cmp.Or(u.Name, defaultUserName), strconv.Itoa(u.ID)

@@ -90,6 +90,7 @@ func (c coder) runsEverydayCommands() {
 	for _, row := range [][2]string{
 		{"git init -q . && git status --short && echo clean", "clean"},
 		{"git -C /testbed status --short && git clone -q /testbed /tmp/copy 2>/dev/null", "?? file"},
+		{"env -u GIT_CONFIG_COUNT git status --short && echo as an old git would", "as an old git would"},
 		{"echo 'A=set' >/tmp/e; source /tmp/e; echo $A {1..3}", "set 1 2 3"},
 		{"echo $(whoami) $(id -gn) ~sandbox $HOME", "sandbox sandbox /home/sandbox /home/sandbox"},
 		{`node -p 'const u = os.userInfo(); u.username + u.homedir'`, "sandbox/home/sandbox"},
@@ -132,6 +133,8 @@ func (c coder) worksAsRoot() {
 	assert.False(c.t, agent.call("edit_file", map[string]any{"path": "file", "old_text": "original", "new_text": "edited"}).IsError)
 	assert.Equal(c.t, "?? file\nedited", agent.prints("git status --short; cat file"))
 	assert.Equal(c.t, "root", agent.prints("tar -cf /tmp/a.tar --owner=1000 file && tar -xf /tmp/a.tar -C /work && stat -c %U /work/file"))
+	c.does(`echo copied >mine; chown 1000 mine; kubectl sandbox cp -n $NS mine $(kubectl sandbox ls -n $NS -o jsonpath={..metadata.name}):mine`)
+	assert.Equal(c.t, "copied", agent.prints("cat mine"))
 }
 
 func (c coder) isRefusedRoot() {

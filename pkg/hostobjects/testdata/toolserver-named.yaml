@@ -85,6 +85,10 @@ spec:
       name: sandbox-tools
       readOnly: true
       subPath: group
+    - mountPath: /etc/gitconfig
+      name: sandbox-tools
+      readOnly: true
+      subPath: gitconfig
     workingDir: /testbed
   enableServiceLinks: false
   initContainers:
@@ -133,10 +137,10 @@ spec:
         - ALL
       readOnlyRootFilesystem: false
     volumeMounts:
-    - mountPath: /.omnia
-      name: sandbox-tools
     - mountPath: /tmp
       name: sandbox-tmp
+    - mountPath: /.omnia
+      name: sandbox-tools
     workingDir: /
   restartPolicy: Always
   securityContext:

@@ -88,6 +88,10 @@ spec:
       name: sandbox-tools
       readOnly: true
       subPath: group
+    - mountPath: /etc/gitconfig
+      name: sandbox-tools
+      readOnly: true
+      subPath: gitconfig
     - mountPath: /workspace
       name: sandbox-workspace
       subPath: team/my-agents/sandboxes/my-agent-4k2qz7c3mvx5a
@@ -141,10 +145,10 @@ spec:
         - ALL
       readOnlyRootFilesystem: false
     volumeMounts:
-    - mountPath: /.omnia
-      name: sandbox-tools
     - mountPath: /tmp
       name: sandbox-tmp
+    - mountPath: /.omnia
+      name: sandbox-tools
     workingDir: /
   restartPolicy: Always
   securityContext:
