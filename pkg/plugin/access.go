@@ -98,6 +98,9 @@ func (a *access) hostsSpec() (v1alpha1.ConnectionSpec, error) {
 		if err != nil {
 			return spec, fmt.Errorf("reading --ca-file: %w", err)
 		}
+		if len(bundle) == 0 {
+			return spec, fmt.Errorf("--ca-file %s is empty: give a file with PEM certificates", a.caFile)
+		}
 		spec.CABundle = string(bundle)
 	}
 	if a.secret == "" {

@@ -94,6 +94,7 @@ func TestAllow_Refused_ChangesNothing(t *testing.T) {
 		"--internet --secret s":              "apply to named hosts",
 		"a.example.com --username u":         "name its Secret by --secret",
 		"a.example.com --ca-file none":       "reading --ca-file",
+		"a.example.com --ca-file /dev/null":  "--ca-file /dev/null is empty",
 		"a.example.com --sandbox none":       `has the sandboxes ["shell"]: choose one by --sandbox`,
 		"a.example.com --name index":         "a different Connection index exists",
 		"index.example.com --secret s":       "both name index.example.com",
