@@ -33,6 +33,8 @@ const (
 	onReal    = "real"
 	onNoNode  = "nowhere"
 	withTools = "tools" // on the real node
+	// withPrepare has toolServer and runs as root, so that prepare is its only init container.
+	withPrepare = "prepare"
 
 	// These have a workspace, and the last one begins as a copy of the project.
 	workspaceOnFake, workspaceOnReal, withProject = "fake-workspace", "real-workspace", "project"
@@ -103,6 +105,7 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 	for name, class := range map[string]*framework.ClassWrapper{
 		onFake: framework.MakeClass(onFake).OnFakeNodes(), onReal: framework.MakeClass(onReal).OnRealNodes(), onNoNode: nowhere,
 		withTools:       framework.MakeClass(withTools).OnRealNodes().With(servesTools),
+		withPrepare:     framework.MakeClass(withPrepare).OnRealNodes().With(servesTools).With(runsAsRoot),
 		workspaceOnFake: framework.MakeClass(workspaceOnFake).OnFakeNodes().Workspace(),
 		workspaceOnReal: framework.MakeClass(workspaceOnReal).OnRealNodes().Workspace(),
 		sleepsOnReal:    framework.MakeClass(sleepsOnReal).OnRealNodes().SuspendIdle(),

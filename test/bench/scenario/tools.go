@@ -14,7 +14,7 @@ import (
 
 const toolsTurns = 6
 
-// playTools measures what the init container adds to a cold start.
+// playTools measures what the init containers add to a cold start.
 func playTools(ctx context.Context, b *Bench) (out []report.Section, err error) {
 	section := report.Section{ID: "tools", Title: "A new claim whose class has toolServer, on the real node", About: "The floor is a claim of the same class without it."}
 	if err := b.LoadToolImages(ctx); err != nil {
@@ -39,3 +39,5 @@ func playTools(ctx context.Context, b *Bench) (out []report.Section, err error) 
 func servesTools(s *v1alpha1.SandboxClassSpec) {
 	s.ToolServer, s.Resources.Requests[corev1.ResourceCPU] = &v1alpha1.ToolServer{}, resource.MustParse("2m")
 }
+
+func runsAsRoot(s *v1alpha1.SandboxClassSpec) { s.User = &v1alpha1.ClassUser{Name: v1alpha1.RootUser} }

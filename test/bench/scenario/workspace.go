@@ -56,9 +56,9 @@ func (v onVolume) warmAcquires(ctx context.Context) (report.Section, error) {
 // coldAcquires measures what a workspace adds to a cold start, and how much of that is the init container's.
 func (v onVolume) coldAcquires(ctx context.Context) (report.Section, error) {
 	section := report.Section{ID: "workspace-cold", Title: "A new claim with a workspace, on the real node",
-		About: "The floors are the same class with toolServer, which has the init container prepare and no workspace, and with neither."}
+		About: "The floors are the same class with toolServer as root, which has only the init container prepare and no workspace, and with neither."}
 	var paths []measure.Path
-	for _, sandbox := range []string{workspaceOnReal, withTools, onReal} {
+	for _, sandbox := range []string{workspaceOnReal, withPrepare, onReal} {
 		ours, _ := v.makers(sandbox)
 		// The sandboxes stay, because the pod that removes their directories would start during a later turn.
 		paths = append(paths, measure.Path{Name: sandbox, Take: func(ctx context.Context, turn int) (time.Duration, error) {
