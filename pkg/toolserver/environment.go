@@ -49,13 +49,11 @@ func (e *environment) set(name, value string) {
 	*e = append(*e, name+"="+value)
 }
 
-// setDefault leaves a variable of the image or the class as it is, and reports whether there was none.
-func (e *environment) setDefault(name, value string) bool {
-	_, isSet := e.lookup(name)
-	if !isSet {
+// setDefault leaves a variable of the image or the class as it is.
+func (e *environment) setDefault(name, value string) {
+	if _, isSet := e.lookup(name); !isSet {
 		e.set(name, value)
 	}
-	return !isSet
 }
 
 // account is who runs the commands.
