@@ -113,8 +113,8 @@ func (p program) prepares(t *testing.T) {
 	}
 	files, err := os.ReadDir(folder)
 	require.NoError(t, err)
-	require.Len(t, files, 3, "the program, and the settings of git and apt")
-	info, err := files[2].Info()
+	require.Len(t, files, 2, "the settings of apt, and the program")
+	info, err := files[1].Info()
 	require.NoError(t, err)
 	assert.EqualValues(t, 0o755, info.Mode())
 }
