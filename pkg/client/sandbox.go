@@ -35,14 +35,14 @@ func (s *Sandbox) Touch(ctx context.Context) error {
 
 // Renew is Touch for work that began earlier: it never withdraws a release, whoever asked for that. It returns when to call it again.
 func (s *Sandbox) Renew(ctx context.Context) (time.Duration, error) {
-	answer, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true})
+	answer, err := s.Status(ctx, false)
 	return time.Duration(answer.RenewAfterSeconds) * time.Second, err
 }
 
 // PodAddresses is Renew, and returns where the sandbox's pod listens at this moment. It is for a program that may reach the sandboxes of several
 // tenants, who could point a Service at each other's pods. Ask again for each connection.
 func (s *Sandbox) PodAddresses(ctx context.Context) (map[string]string, error) {
-	answer, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true, FindPod: true})
+	answer, err := s.Status(ctx, true)
 	return answer.PodAddresses, err
 }
 

@@ -24,9 +24,10 @@ func Rules(egress *v1alpha1.SandboxEgress, find Finder) []rules.Connection {
 		}
 	}
 	slices.Sort(named)
+	named = slices.Compact(named)
 	for i := range out {
 		if out[i].AllPublicHosts {
-			out[i].Except = slices.Compact(named)
+			out[i].Except = named
 		}
 	}
 	return out

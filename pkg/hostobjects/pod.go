@@ -217,15 +217,13 @@ func volumes(class *v1alpha1.SandboxClassSpec) ([]corev1.Volume, []corev1.Volume
 		mounts = append(mounts, corev1.VolumeMount{Name: name, MountPath: at})
 	}
 	hasTmp := false
-	if class.Filesystem != nil {
-		for _, v := range class.Filesystem.Scratch {
-			medium := corev1.StorageMediumDefault
-			if v.Medium == v1alpha1.ScratchMediumMemory {
-				medium = corev1.StorageMediumMemory
-			}
-			add(v.Name, v.MountPath, v.SizeLimit, medium)
-			hasTmp = hasTmp || path.Clean(v.MountPath) == tmpPath
+	for _, v := range scratchOf(class) {
+		medium := corev1.StorageMediumDefault
+		if v.Medium == v1alpha1.ScratchMediumMemory {
+			medium = corev1.StorageMediumMemory
 		}
+		add(v.Name, v.MountPath, v.SizeLimit, medium)
+		hasTmp = hasTmp || path.Clean(v.MountPath) == tmpPath
 	}
 	if !hasTmp {
 		add(v1alpha1.ReservedScratchName, tmpPath, tmpLimit, corev1.StorageMediumDefault)
@@ -235,6 +233,13 @@ func volumes(class *v1alpha1.SandboxClassSpec) ([]corev1.Volume, []corev1.Volume
 		mounts[len(mounts)-1].ReadOnly = true
 	}
 	return volumes, mounts
+}
+
+func scratchOf(class *v1alpha1.SandboxClassSpec) []v1alpha1.ScratchVolume {
+	if class.Filesystem == nil {
+		return nil
+	}
+	return class.Filesystem.Scratch
 }
 
 func emptyDir(name string, limit resource.Quantity, medium corev1.StorageMedium) corev1.Volume {

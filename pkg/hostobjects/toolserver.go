@@ -88,13 +88,6 @@ func savedOutputLimit(class *v1alpha1.SandboxClassSpec) int64 {
 	return limit
 }
 
-func scratchOf(class *v1alpha1.SandboxClassSpec) []v1alpha1.ScratchVolume {
-	if class.Filesystem == nil {
-		return nil
-	}
-	return class.Filesystem.Scratch
-}
-
 // toolPort is the port of a class's tool server.
 func toolPort(class *v1alpha1.SandboxClassSpec) v1alpha1.ClassPort {
 	named := slices.IndexFunc(class.Ports, func(p v1alpha1.ClassPort) bool { return p.Name == class.ToolServer.Port })

@@ -141,8 +141,9 @@ func (r *commandResult) setOutput(stdout, stderr *output, limit int) {
 		r.Truncated = len(r.Stdout)+len(r.Stderr) < stdout.written+stderr.written
 		return
 	}
-	forStderr := min(stderr.size(), max(limit/2, limit-stdout.size()))
+	ofStdout, ofStderr := stdout.size(), stderr.size()
+	forStderr := min(ofStderr, max(limit/2, limit-ofStdout))
 	r.Stdout, r.StdoutFile = stdout.excerpt(limit - forStderr)
 	r.Stderr, r.StderrFile = stderr.excerpt(forStderr)
-	r.Truncated = stdout.size()+stderr.size() > limit
+	r.Truncated = ofStdout+ofStderr > limit
 }

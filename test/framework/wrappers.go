@@ -231,3 +231,8 @@ func MakePool(namespace, runtime, sandbox string, replicas int32) *v1alpha1.Sand
 		Spec:       v1alpha1.SandboxPoolSpec{AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: runtime}, Sandbox: sandbox, Replicas: &replicas},
 	}
 }
+
+// AsRoot has a class run as root.
+func AsRoot(spec *v1alpha1.SandboxClassSpec) {
+	spec.User = &v1alpha1.ClassUser{Name: v1alpha1.RootUser}
+}

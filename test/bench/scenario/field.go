@@ -105,7 +105,7 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 	for name, class := range map[string]*framework.ClassWrapper{
 		onFake: framework.MakeClass(onFake).OnFakeNodes(), onReal: framework.MakeClass(onReal).OnRealNodes(), onNoNode: nowhere,
 		withTools:       framework.MakeClass(withTools).OnRealNodes().With(servesTools),
-		withPrepare:     framework.MakeClass(withPrepare).OnRealNodes().With(servesTools).With(runsAsRoot),
+		withPrepare:     framework.MakeClass(withPrepare).OnRealNodes().With(servesTools).With(framework.AsRoot),
 		workspaceOnFake: framework.MakeClass(workspaceOnFake).OnFakeNodes().Workspace(),
 		workspaceOnReal: framework.MakeClass(workspaceOnReal).OnRealNodes().Workspace(),
 		sleepsOnReal:    framework.MakeClass(sleepsOnReal).OnRealNodes().SuspendIdle(),

@@ -39,5 +39,3 @@ func playTools(ctx context.Context, b *Bench) (out []report.Section, err error) 
 func servesTools(s *v1alpha1.SandboxClassSpec) {
 	s.ToolServer, s.Resources.Requests[corev1.ResourceCPU] = &v1alpha1.ToolServer{}, resource.MustParse("2m")
 }
-
-func runsAsRoot(s *v1alpha1.SandboxClassSpec) { s.User = &v1alpha1.ClassUser{Name: v1alpha1.RootUser} }

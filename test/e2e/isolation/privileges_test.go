@@ -47,7 +47,7 @@ func (w *world) privileged() string {
 
 func TestPrivileges_NoneIsHadOrGained(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, map[string]change{"root": asRoot})
+	w := newWorld(t, map[string]change{"root": framework.AsRoot})
 	namespace := w.privileged()
 	s, root := w.bound(plain, "privileges"), w.bound("root", "privileges")
 	free := w.StartPod(t, freePod(namespace, "free"))

@@ -9,11 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
-
-func asRoot(s *v1alpha1.SandboxClassSpec) { s.User = &v1alpha1.ClassUser{Name: v1alpha1.RootUser} }
 
 // rootOf returns the ID on the node of the user 0 in a pod.
 func rootOf(t *testing.T, pod *corev1.Pod) string {
@@ -28,7 +25,7 @@ func rootOf(t *testing.T, pod *corev1.Pod) string {
 // TestPrivileges_NoneIsHadOrGained tries the rest as root too.
 func TestRoot_IsNobodyOnTheNode_AndReachesNothing(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, map[string]change{"root": asRoot})
+	w := newWorld(t, map[string]change{"root": framework.AsRoot})
 	s, other := w.bound("root", "attacker"), w.bound("root", "victim")
 	own, others, free := rootOf(t, s.pod), rootOf(t, other.pod), rootOf(t, w.StartPod(t, freePod(w.privileged(), "free")))
 	p := prove(t, "root: it is neither the node's root nor that of another sandbox")
