@@ -140,7 +140,8 @@ func (t *tools) handler() http.Handler {
 			return t.read(in.Offset)
 		})
 	toolschema.Add(server, &mcp.Tool{Name: "screenshot", Description: "Take a picture of what the window shows.", Annotations: readOnly}, t.screenshot)
-	serveMCP := mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server.Server }, &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true})
+	serveMCP := mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server.Server },
+		&mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true})
 	mux := healthy()
 	mux.HandleFunc("/mcp", func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))

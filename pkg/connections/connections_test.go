@@ -58,21 +58,22 @@ func TestBind(t *testing.T) {
 		change func(*world)
 		want   string
 	}{
-		"an optional role is not bound":      {func(w *world) { w.bindings = w.bindings[:1] }, "<nil>"},
-		"one Connection has both roles":      {func(w *world) { w.bindings[1].Connection = "a" }, "<nil>"},
-		"a required role is not bound":       {func(w *world) { w.bindings = w.bindings[1:] }, `ConnectionRequired .*"one": bind one in the AgentRuntime's spec.sandbox.connections`},
-		"a Connection is missing":            {func(w *world) { w.b = nil }, `ConnectionNotFound .*"b".*"two".* create it`},
-		"a Connection is being deleted":      {func(w *world) { w.b.DeletionTimestamp = &metav1.Time{} }, "ConnectionNotFound"},
-		"a wildcard covers the other":        {func(w *world) { w.b.Spec.Hosts = []string{"*.example.com"} }, "ConnectionsConflict .*a and b both name a.example.com"},
-		"all hosts beside a named one":       {func(w *world) { allHosts(w.a) }, "<nil>"},
-		"all hosts twice":                    {func(w *world) { allHosts(w.a); allHosts(w.b) }, "ConnectionsConflict .*both allow all public hosts"},
-		"all hosts beside a browser session": {func(w *world) { allHosts(w.b); w.a.Spec.BrowserSession = &v1alpha1.BrowserSession{} }, "ConnectionsConflict .*browser session of Connection a"},
-		"two values of a variable":           {func(w *world) { w.a.Spec.Env, w.b.Spec.Env = env("T", "1"), env("T", "2") }, "ConnectionsConflict .* give T different values"},
-		"the same value twice":               {func(w *world) { w.a.Spec.Env, w.b.Spec.Env = env("T", "1"), env("T", "1") }, "<nil>"},
-		"a variable of the class":            {func(w *world) { w.a.Spec.Env = env("CACHE", "") }, "ConnectionVariableReserved .*CACHE"},
-		"a directory of the class":           {func(w *world) { w.a.Spec.Env = env("T", "/home/me/x/../.cache/gh") }, "ConnectionVariableReserved .*directory .cache of HOME"},
-		"that directory by a tilde":          {func(w *world) { w.a.Spec.Env = env("T", "~/.cache") }, "ConnectionVariableReserved"},
-		"another directory of that HOME":     {func(w *world) { w.a.Spec.Env = env("T", "/home/me/.config") }, "<nil>"},
+		"an optional role is not bound": {func(w *world) { w.bindings = w.bindings[:1] }, "<nil>"},
+		"one Connection has both roles": {func(w *world) { w.bindings[1].Connection = "a" }, "<nil>"},
+		"a required role is not bound":  {func(w *world) { w.bindings = w.bindings[1:] }, `ConnectionRequired .*"one": bind one in the AgentRuntime's spec.sandbox.connections`},
+		"a Connection is missing":       {func(w *world) { w.b = nil }, `ConnectionNotFound .*"b".*"two".* create it`},
+		"a Connection is being deleted": {func(w *world) { w.b.DeletionTimestamp = &metav1.Time{} }, "ConnectionNotFound"},
+		"a wildcard covers the other":   {func(w *world) { w.b.Spec.Hosts = []string{"*.example.com"} }, "ConnectionsConflict .*a and b both name a.example.com"},
+		"all hosts beside a named one":  {func(w *world) { allHosts(w.a) }, "<nil>"},
+		"all hosts twice":               {func(w *world) { allHosts(w.a); allHosts(w.b) }, "ConnectionsConflict .*both allow all public hosts"},
+		"all hosts beside a browser session": {func(w *world) { allHosts(w.b); w.a.Spec.BrowserSession = &v1alpha1.BrowserSession{} },
+			"ConnectionsConflict .*browser session of Connection a"},
+		"two values of a variable":       {func(w *world) { w.a.Spec.Env, w.b.Spec.Env = env("T", "1"), env("T", "2") }, "ConnectionsConflict .* give T different values"},
+		"the same value twice":           {func(w *world) { w.a.Spec.Env, w.b.Spec.Env = env("T", "1"), env("T", "1") }, "<nil>"},
+		"a variable of the class":        {func(w *world) { w.a.Spec.Env = env("CACHE", "") }, "ConnectionVariableReserved .*CACHE"},
+		"a directory of the class":       {func(w *world) { w.a.Spec.Env = env("T", "/home/me/x/../.cache/gh") }, "ConnectionVariableReserved .*directory .cache of HOME"},
+		"that directory by a tilde":      {func(w *world) { w.a.Spec.Env = env("T", "~/.cache") }, "ConnectionVariableReserved"},
+		"another directory of that HOME": {func(w *world) { w.a.Spec.Env = env("T", "/home/me/.config") }, "<nil>"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld()

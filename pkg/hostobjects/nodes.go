@@ -20,9 +20,9 @@ var mappedKernel = version.MustParseGeneric("6.3")
 // Node is what is known of a node to decide about user namespaces.
 type Node struct {
 	Labels map[string]string
-	// UserNamespaces says whether the node can run a pod of its default handler in a user namespace of its own.
+	// UserNamespaces is true if the node's default runtime handler supports user namespaces.
 	UserNamespaces bool
-	// Handlers are the names of the other handlers with which it can.
+	// Handlers are the names of the other handlers that support them.
 	Handlers []string
 }
 

@@ -95,7 +95,9 @@ func TestRunCommand_Silent_ReportsProgress(t *testing.T) {
 			opened.Do(func() { assert.NoError(t, os.WriteFile(filepath.Join(s.workdir, "gate"), nil, 0o600)) })
 		}
 	}})
-	result, err := session.CallTool(t.Context(), &mcp.CallToolParams{Name: "run_command", Meta: mcp.Meta{"progressToken": "p"}, Arguments: commandInput{Command: "cat gate"}})
+	result, err := session.CallTool(t.Context(), &mcp.CallToolParams{
+		Name: "run_command", Meta: mcp.Meta{"progressToken": "p"}, Arguments: commandInput{Command: "cat gate"},
+	})
 	require.NoError(t, err)
 	assert.Contains(t, textOf(result), `"exit_code":0`)
 }

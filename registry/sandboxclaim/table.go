@@ -26,8 +26,8 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Handle", Type: "string", Description: "The sandbox and its instance within the session."},
 	{Name: "Phase", Type: "string", Description: "Queued, Pending, Bound, Completed or Failed."},
 	{Name: "Reason", Type: "string", Description: "The Ready condition's reason: what it waits for, or why it failed."},
-	{Name: "Warnings", Type: "string", Description: "EgressUnresolved if the sandbox reaches less than its class allows, IsolationWeakened if it is allowed more, " +
-		"ConnectionsIgnored if its class lacks the role of a binding."},
+	{Name: "Warnings", Type: "string", Description: "EgressUnresolved if the sandbox reaches less than its class allows, " +
+		"IsolationWeakened if it is allowed more, ConnectionsIgnored if its class lacks the role of a binding."},
 	printing.AgeColumn,
 	{Name: "Class", Type: "string", Priority: 1, Description: "The class of its sandbox."},
 	{Name: "Addresses", Type: "string", Priority: 1, Description: "Where the sandbox can be reached, as port=host:port."},

@@ -47,7 +47,7 @@ func playCodingAgent(ctx context.Context, s *story, c *framework.Cluster) error 
 }
 
 func prepareCoding(ctx context.Context, s *story, c *framework.Cluster, hosts *framework.CodingHosts) error {
-	if _, err := c.Kubectl(ctx, "delete", "namespace", codingNamespace, "--ignore-not-found"); err != nil { // of an earlier run
+	if _, err := c.Kubectl(ctx, "delete", "namespace", codingNamespace, "--ignore-not-found"); err != nil { // the demo leaves it running
 		return err
 	}
 	in, trusting := " -n "+codingNamespace, " --ca-file "+hosts.CAFile

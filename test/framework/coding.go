@@ -70,7 +70,8 @@ func runStep(command, want string) CodingStep {
 // CodingTask is how an agent fixes the failing test of the Forge's repository.
 var CodingTask = []CodingStep{
 	runStep("git clone https://"+doubles.ForgeHost+"/shop.git . && git status", "working tree clean"),
-	runStep("python3 -m venv .venv && source .venv/bin/activate && pip install -i https://"+doubles.PackagesHost+"/simple coins", "Successfully installed coins-1.0"),
+	runStep("python3 -m venv .venv && source .venv/bin/activate && pip install -i https://"+doubles.PackagesHost+"/simple coins",
+		"Successfully installed coins-1.0"),
 	runStep(".venv/bin/python -B -m unittest", "200 != 350"),
 	{"edit_file", map[string]any{"path": "price.py", "old_text": "max(", "new_text": "sum("}, `"line":5`},
 	runStep(".venv/bin/python -B -m unittest", `OK\n`),

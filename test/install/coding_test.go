@@ -78,7 +78,8 @@ func (c coder) fixesATest() {
 	assert.Regexp(c.t, `(?s)^Add the prices up\n.*\+    return sum\(`, commit)
 	assert.NotContains(c.t, agent.prints("env; cat .git/config; GIT_TRACE_CURL=1 GIT_TRACE_REDACT=0 git fetch 2>&1"), doubles.ForgeKey)
 
-	assert.Equal(c.t, "350", agent.prints("pip install -q --user -i https://"+doubles.PackagesHost+"/simple coins && python3 -c 'import coins; print(coins.cents(3.5))'"))
+	assert.Equal(c.t, "350", agent.prints("pip install -q --user -i https://"+doubles.PackagesHost+"/simple coins && "+
+		"python3 -c 'import coins; print(coins.cents(3.5))'"))
 	assert.Equal(c.t, "200 200 200", agent.prints(`python3 -m http.server 9000 &>/dev/null &
 		curl -so /dev/null --retry 20 --retry-connrefused --retry-delay 1 localhost:9000
 		echo $(for own in 0.0.0.0 $(hostname) $(hostname -i); do curl -so /dev/null -w '%{http_code} ' $own:9000; done)`))
@@ -186,12 +187,14 @@ func (c coder) losesItsSandbox() {
 	c.does("kubectl delete pods -n $NS --all")
 	one.isTold("its pod was deleted. All processes and files from before are gone.", other)
 	assert.Contains(c.t, c.does("kubectl sandbox ls -n $NS"), "PodLost (")
-	assert.Regexp(c.t, `Disrupted: .* ago \(PodLost\): .*its pod was deleted`, c.does("kubectl sandbox why -n $NS $(kubectl sandbox ls -n $NS -o jsonpath={..metadata.name})"))
+	assert.Regexp(c.t, `Disrupted: .* ago \(PodLost\): .*its pod was deleted`,
+		c.does("kubectl sandbox why -n $NS $(kubectl sandbox ls -n $NS -o jsonpath={..metadata.name})"))
 	assert.Equal(c.t, "PodLost\nPodLost", c.does(one.exports()+`PYTHONPATH="$ROOT/clients/python" python3 -Bc "$1"; cd npm; node --input-type=module -e "$2"`,
 		"from omnia_sandboxes import *; print(Sandbox.connect('my-agent', 's').last_disruption().reason)",
 		"import { Sandbox } from 'omnia-sandboxes'; console.log((await (await Sandbox.connect('my-agent', 's')).lastDisruption()).reason)"))
 
-	c.does("kubectl delete sbx -n $NS $(kubectl get sbx -n $NS -o jsonpath={..metadata.name}) --wait=false; kubectl wait -n $NS --for=delete pods --all --timeout=2m")
+	c.does("kubectl delete sbx -n $NS $(kubectl get sbx -n $NS -o jsonpath={..metadata.name}) --wait=false; " +
+		"kubectl wait -n $NS --for=delete pods --all --timeout=2m")
 	other.isTold("deleted, and replaced by a new one", one)
 
 	c.does(deleteClaims + " --cascade=foreground")

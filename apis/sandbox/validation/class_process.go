@@ -39,8 +39,8 @@ func validateUser(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLis
 	case name != "" && (name == v1alpha1.RootUser) != (uid == 0):
 		err = field.Invalid(at.Child("uid"), uid, "must be 0 for the name root, and for no other name: drop the name or the uid")
 	case uid != v1alpha1.DefaultUID && hasWorkspace(spec):
-		err = field.Invalid(at.Child("uid"), uid,
-			"must be 65532 with filesystem.workspace, because that user promotes and removes its files: set only a name other than root, or use a class without a workspace")
+		err = field.Invalid(at.Child("uid"), uid, "must be 65532 with filesystem.workspace, because that user promotes and removes its files: "+
+			"set only a name other than root, or use a class without a workspace")
 	case name != "" && uid != 0 && spec.ToolServer == nil:
 		err = field.Forbidden(at.Child("name"), "only a class with toolServer can add a user to its image: set only the uid")
 	default:

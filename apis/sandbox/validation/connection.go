@@ -88,10 +88,12 @@ func validateAllPublicHosts(spec *sandbox.ConnectionSpec, at *field.Path) field.
 		errs = append(errs, field.Forbidden(at.Child("hosts"), "cannot be set with allPublicHosts: drop one of the two"))
 	}
 	if len(spec.Credentials) > 0 {
-		errs = append(errs, field.Forbidden(at.Child("credentials"), "cannot be set with allPublicHosts, because any host would get them: put them into a Connection that names its hosts"))
+		errs = append(errs, field.Forbidden(at.Child("credentials"),
+			"cannot be set with allPublicHosts, because any host would get them: put them into a Connection that names its hosts"))
 	}
 	if spec.BrowserSession != nil {
-		errs = append(errs, field.Forbidden(at.Child("browserSession"), "cannot be set with allPublicHosts, because the session could be sent to any host: name the site's hosts"))
+		errs = append(errs, field.Forbidden(at.Child("browserSession"),
+			"cannot be set with allPublicHosts, because the session could be sent to any host: name the site's hosts"))
 	} else if spec.TLS == sandbox.TLSPassthrough { // the default with a browser session
 		errs = append(errs, field.Forbidden(at.Child("tls"),
 			"cannot be Passthrough with allPublicHosts, because any name could then lead to a host that another Connection limits: name the hosts that need it"))

@@ -53,7 +53,9 @@ func TestDisruption_SaysWhatIsGoneAndWhy(t *testing.T) {
 		},
 		"Evicted: The sandbox was replaced because its pod was evicted (drained)." + all: func(w *world) {
 			last := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.sandbox().Namespace, Name: w.name + "-0"}}
-			last.Status.Conditions = []corev1.PodCondition{{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: "EvictionByEvictionAPI", Message: "drained"}}
+			last.Status.Conditions = []corev1.PodCondition{
+				{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: "EvictionByEvictionAPI", Message: "drained"},
+			}
 			w.r.rememberLastState().Delete(event.TypedDeleteEvent[*corev1.Pod]{Object: last})
 			w.EndPod(last.Name)
 			w.Delete(last.Name, &corev1.Pod{})
