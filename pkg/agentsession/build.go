@@ -20,8 +20,8 @@ type Setting struct {
 	Namespace, ToolsImage string
 	// AttestURL is where pods reach the attestation service; empty if there is none.
 	AttestURL string
-	// Storage gives the namespace's workspace volume. It is called only for a run that needs it.
-	Storage func() lifecycle.Storage
+	// Storage is the namespace's workspace volume. It matters only for a run that has a workspace.
+	Storage lifecycle.Storage
 	// Limits bound what a fork copies.
 	Limits task.Limits
 }
@@ -51,14 +51,13 @@ func (in Setting) specFor(agent string, run *v1alpha1.SessionRun) (*v1alpha1.San
 	if !HasWorkspace(run) {
 		return spec, nil
 	}
-	storage := in.Storage()
-	switch why := storage.Verdict; {
+	switch why := in.Storage.Verdict; {
 	case why.Phase == v1alpha1.PhaseFailed:
 		return nil, refuses(why.Reason, "%s", why.Message)
-	case storage.Volume == nil:
+	case in.Storage.Volume == nil:
 		return nil, Awaits(why.Reason, "%s", why.Message)
 	}
-	spec.Workspace = &v1alpha1.SandboxWorkspace{WorkspaceVolume: *storage.Volume, Role: v1alpha1.MountRoleScratch}
+	spec.Workspace = &v1alpha1.SandboxWorkspace{WorkspaceVolume: *in.Storage.Volume, Role: v1alpha1.MountRoleScratch}
 	return spec, nil
 }
 
@@ -96,6 +95,11 @@ func (in Setting) SandboxSpec(s *v1alpha1.AgentSession, forked *v1alpha1.Sandbox
 		spec.Workspace.CopyFrom, spec.Workspace.MaxFiles, spec.Workspace.MaxBytes = lifecycle.DirectoryOf(forked), in.Limits.Files, in.Limits.Bytes
 	}
 	return spec, nil
+}
+
+// NeedsVolume reports whether the Agent exists and has a workspace.
+func (g Governance) NeedsVolume() bool {
+	return g.Agent != nil && g.Agent.Spec.Filesystem != nil && g.Agent.Spec.Filesystem.Workspace != nil
 }
 
 // PoolOf finds out which Sandboxes a pool of an Agent has. Their pods run the Agent's image, so the policy and revocations hold for them too.

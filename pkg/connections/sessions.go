@@ -27,6 +27,21 @@ func nameDigits(hash []byte) string {
 	return strings.ToLower(base32.StdEncoding.EncodeToString(hash))[:13]
 }
 
+// SessionNames returns the names of the ConnectionSessions that Sessions.Add looks for, given these bindings.
+func SessionNames(bindings []v1alpha1.ConnectionBinding, find Finder) []string {
+	var names []string
+	for _, binding := range bindings {
+		switch c := find.live(binding.Connection); {
+		case c == nil, c.Spec.BrowserSession == nil:
+		case c.Spec.PerUser:
+			names = append(names, SessionName(c.Name, c.UID, binding.Subject))
+		default:
+			names = append(names, SessionName(c.Name, c.UID, ""))
+		}
+	}
+	return names
+}
+
 // Sessions are the stored browser sessions of a namespace.
 type Sessions struct {
 	// Find gives a ConnectionSession by its name; nil if there is none.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -17,10 +18,10 @@ import (
 // Places decides which claims of an AgentRuntime get a sandbox, and which Sandboxes stand free. Each Sandbox takes one of the runtime's
 // maxConcurrent places, free or bound, from its creation until its pod is gone, and none while it is at rest. Places does not change the objects.
 type Places struct {
-	Runtime   *omniav1alpha1.AgentRuntime                             // nil if there is none
-	Claims    []*v1alpha1.SandboxClaim                                // all claims of the runtime
-	Sandboxes []*v1alpha1.Sandbox                                     // all Sandboxes of the runtime, also those that are being deleted
-	ClassOf   func(*v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec // the class that a claim names; nil if there is none
+	Runtime   *omniav1alpha1.AgentRuntime // nil if there is none
+	Claims    []*v1alpha1.SandboxClaim    // all claims of the runtime
+	Sandboxes []*v1alpha1.Sandbox         // all Sandboxes of the runtime, also those that are being deleted
+	Classes   Classes                     // at least those of the Unbound claims
 	Pools     []Pool
 	Now       time.Time
 	// StoreSince is when the store was accepted in place of another, such as a later state of itself. A Sandbox that is older and free may have been
@@ -30,13 +31,45 @@ type Places struct {
 	ToolsImage string
 	// Limits bound the project that a new Sandbox begins as a copy of.
 	Limits task.Limits
-	// Connections finds those of the namespace, and Sessions their browser sessions. Seal is the server's newest.
+	// Connections has the Connections that the pools and the Unbound claims name, and Sessions has their browser sessions.
 	Connections connections.Finder
 	Sessions    connections.Sessions
-	Seal        keys.Seal
-	// Storage gives the namespace's workspace volume, and OfNamespace the claims of all its runtimes. They are called only if a decision needs them.
-	Storage     func() Storage
-	OfNamespace func() []v1alpha1.SandboxClaim
+	// Seal is the server's newest.
+	Seal keys.Seal
+	// Storage is the namespace's workspace volume. It matters only if a pool or an Unbound claim has a class with a workspace.
+	Storage Storage
+	// OfNamespace are the claims of all runtimes in the namespace. They matter only if an Unbound claim mounts a path.
+	OfNamespace []v1alpha1.SandboxClaim
+}
+
+// Classes are classes by reference. A class that does not exist is nil.
+type Classes map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec
+
+// AnyHasWorkspace reports whether one of the classes needs the workspace volume.
+func (c Classes) AnyHasWorkspace() bool {
+	for _, class := range c {
+		if class != nil && hasWorkspace(class) {
+			return true
+		}
+	}
+	return false
+}
+
+// Unbound returns the live claims that no Sandbox is bound to. Decide looks up classes, Connections and storage only for these.
+func (p Places) Unbound() []*v1alpha1.SandboxClaim {
+	bound := sets.New[types.UID]()
+	for _, s := range p.Sandboxes {
+		if s.Spec.ClaimRef != nil && !OnlyFilesLeft(s) {
+			bound.Insert(s.Spec.ClaimRef.UID)
+		}
+	}
+	var out []*v1alpha1.SandboxClaim
+	for _, claim := range p.Claims {
+		if Live(claim.Status.Phase, claim.DeletionTimestamp != nil) && !bound.Has(claim.UID) {
+			out = append(out, claim)
+		}
+	}
+	return out
 }
 
 // maxUnremoved is how many ended Sandboxes of a runtime may wait for the removal of their directories without taking a place. Where nothing can
@@ -52,6 +85,18 @@ type Decision struct {
 	Pools      []PoolPlan
 	// Delete are Sandboxes that no claim uses: those that give way to claims, whose pool no longer exists, or that no claim may get.
 	Delete []*v1alpha1.Sandbox
+	// CreateVolume is the Workspace whose volume must be created, because a claim or a pool waits for it; nil if there is none.
+	CreateVolume *omniav1alpha1.Workspace
+}
+
+// missingVolume returns the Workspace whose volume the decision waits for, if the server may create that volume.
+func (p Places) missingVolume(decided Decision) *omniav1alpha1.Workspace {
+	claimWaits := func(d Placement) bool { return d.Verdict.Reason == v1alpha1.ReasonWaitingForStorage }
+	poolWaits := func(d PoolPlan) bool { return d.Reason == v1alpha1.ReasonWaitingForStorage }
+	if slices.ContainsFunc(decided.Placements, claimWaits) || slices.ContainsFunc(decided.Pools, poolWaits) {
+		return p.Storage.CreateFor
+	}
+	return nil
 }
 
 // Placement is the decision about one claim that has no sandbox yet, or one at rest.
@@ -119,6 +164,7 @@ func (p Places) Decide() Decision {
 	}
 	out.Pools = p.planPools(free, room)
 	out.Delete = append(out.Delete, free.free...)
+	out.CreateVolume = p.missingVolume(out)
 	return out
 }
 
@@ -154,7 +200,7 @@ func (p Places) Surplus() []*v1alpha1.SandboxClaim {
 
 // decide decides about a claim that no Sandbox is bound to.
 func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *stock, room int) Placement {
-	class := p.ClassOf(claim)
+	class := p.Classes[claim.Spec.ClassRef]
 	if verdict, refused := Refuse(Admission{Claim: claim, Runtime: p.Runtime, Class: class}); refused {
 		return Placement{Claim: claim, Verdict: verdict}
 	}
@@ -197,12 +243,11 @@ func (p Places) complete(spec *v1alpha1.SandboxSpec, bindings []v1alpha1.Connect
 	if spec.Workspace == nil {
 		return &out, Verdict{}
 	}
-	storage := p.Storage()
-	if storage.Volume == nil {
-		return nil, storage.Verdict
+	if p.Storage.Volume == nil {
+		return nil, p.Storage.Verdict
 	}
 	out.Workspace = spec.Workspace.DeepCopy()
-	out.Workspace.WorkspaceVolume = *storage.Volume
+	out.Workspace.WorkspaceVolume = *p.Storage.Volume
 	if out.Workspace.CopyFrom != "" {
 		out.Workspace.MaxFiles, out.Workspace.MaxBytes = p.Limits.Files, p.Limits.Bytes
 	}

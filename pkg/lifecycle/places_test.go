@@ -82,11 +82,15 @@ func beingDeleted(s *v1alpha1.Sandbox) *v1alpha1.Sandbox {
 	return s
 }
 
-func anyClass(*v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec { return &v1alpha1.SandboxClassSpec{} }
+var (
+	plainClass = &v1alpha1.SandboxClassSpec{}
+	// anyClass has the class of the claims that name none.
+	anyClass = Classes{{}: plainClass}
+)
 
 // placesOf is a runtime with these claims. Each admitted claim has its Sandbox.
 func placesOf(runtime *omniav1alpha1.AgentRuntime, claims ...*v1alpha1.SandboxClaim) Places {
-	p := Places{Runtime: runtime, Claims: claims, ClassOf: anyClass}
+	p := Places{Runtime: runtime, Claims: claims, Classes: anyClass}
 	for _, claim := range claims {
 		if Admitted(claim) {
 			p.Sandboxes = append(p.Sandboxes, sandboxFor(claim.UID))
@@ -207,7 +211,7 @@ func TestPlaces_Sandboxes(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			p := Places{Runtime: ceilings(1, 1), Claims: append(tt.claims, waiter("a", 0)), Sandboxes: tt.sandboxes, ClassOf: anyClass}
+			p := Places{Runtime: ceilings(1, 1), Claims: append(tt.claims, waiter("a", 0)), Sandboxes: tt.sandboxes, Classes: anyClass}
 			assert.Equal(t, tt.want, outcome(p.Decide().Placements))
 		})
 	}
@@ -290,12 +294,8 @@ func TestPlaces_SeveralLimits(t *testing.T) {
 func TestPlaces_RefusedClaim_FailsAtOnceAndTakesNoPlace(t *testing.T) {
 	p := placesOf(ceilings(1, 3), waiter("a", 0), waiter("b", 1), waiter("c", 2))
 	class := &v1alpha1.SandboxClassSpec{Image: "shell:1"}
-	p.ClassOf = func(claim *v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec {
-		if claim.UID == "b" {
-			return class
-		}
-		return nil
-	}
+	p.Claims[1].Spec.ClassRef.Name = "exists"
+	p.Classes = Classes{{Name: "exists"}: class}
 	decided := p.Decide().Placements
 	require.Equal(t, "a: ClassNotFound, b: created, c: ClassNotFound", outcome(decided), "a cause for ever is told before a limit, which passes")
 	assert.Equal(t, v1alpha1.PhaseFailed, decided[0].Verdict.Phase)

@@ -58,9 +58,17 @@ type PoolPlan struct {
 	pauses bool // it waits before it creates Sandboxes for those that claims have taken
 }
 
+// PoolClass returns the class of a pool's sandbox; false if the registry is nil or does not declare that sandbox.
+func PoolClass(pool *v1alpha1.SandboxPool, registry *omniav1alpha1.ToolRegistry) (v1alpha1.ClassReference, bool) {
+	if registry == nil {
+		return v1alpha1.ClassReference{}, false
+	}
+	declared, found := registry.Sandbox(pool.Spec.Sandbox)
+	return ClassOf(declared), found
+}
+
 // PoolOf finds out which Sandboxes a pool has. registry is the ToolRegistry of the runtime; it and the runtime are nil if there is none.
-func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, registry *omniav1alpha1.ToolRegistry,
-	classOf func(v1alpha1.ClassReference) *v1alpha1.SandboxClassSpec) Pool {
+func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, registry *omniav1alpha1.ToolRegistry, classes Classes) Pool {
 	cannot := func(reason, format string, args ...any) Pool {
 		return Pool{Object: pool, Reason: reason, Message: fmt.Sprintf(format, args...)}
 	}
@@ -79,7 +87,7 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 			registry.Namespace, registry.Name, pool.Spec.Sandbox)
 	}
 	ref := ClassOf(declared)
-	class := classOf(ref)
+	class := classes[ref]
 	switch {
 	case class == nil:
 		return cannot(v1alpha1.ReasonClassNotFound, "%s", classMissing(ref, pool.Namespace))
@@ -100,7 +108,9 @@ func (p Places) DecidePools() Decision {
 	free := newStock(p.Sandboxes, p.Now)
 	maybeUsed := free.remove(p.maybeUsed)
 	pools := p.planPools(free, math.MaxInt32)
-	return Decision{Pools: pools, Delete: append(maybeUsed, free.free...)}
+	out := Decision{Pools: pools, Delete: append(maybeUsed, free.free...)}
+	out.CreateVolume = p.missingVolume(out)
+	return out
 }
 
 // Fitting gives the best free Sandbox that a session may get in place of a new one with this spec; nil if there is none.

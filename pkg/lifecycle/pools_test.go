@@ -18,7 +18,7 @@ import (
 )
 
 // shellSpec is what claims for the sandbox shell get.
-func shellSpec() *v1alpha1.SandboxSpec { return SpecFor(waiter("a", 0), anyClass(nil)) }
+func shellSpec() *v1alpha1.SandboxSpec { return SpecFor(waiter("a", 0), plainClass) }
 
 // poolOf is a pool for the sandbox shell.
 func poolOf(replicas int32) Pool {
@@ -111,7 +111,7 @@ func TestPools(t *testing.T) {
 			if tt.change != nil {
 				tt.change(&pool)
 			}
-			p := Places{Runtime: ceilings(tt.maxConcurrent, 3), Sandboxes: tt.sandboxes, ClassOf: anyClass, Pools: []Pool{pool}, Now: now}
+			p := Places{Runtime: ceilings(tt.maxConcurrent, 3), Sandboxes: tt.sandboxes, Classes: anyClass, Pools: []Pool{pool}, Now: now}
 			decided := p.Decide()
 			require.Len(t, decided.Pools, 1)
 			assert.Equal(t, tt.want, planned(decided.Pools[0]))
@@ -124,7 +124,7 @@ func TestPools_FailedSandbox_IsReplacedAfterAGrowingPause(t *testing.T) {
 	for failures, pause := range []time.Duration{10 * time.Second, 20 * time.Second, 40 * time.Second, 80 * time.Second, 160 * time.Second, 5 * time.Minute, 5 * time.Minute} {
 		pool := poolOf(1)
 		pool.Object.Status.Failures = int32(failures)
-		p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{free("a", failing)}, ClassOf: anyClass, Pools: []Pool{pool}, Now: now}
+		p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{free("a", failing)}, Classes: anyClass, Pools: []Pool{pool}, Now: now}
 		early := p.Decide().Pools[0]
 		assert.Equal(t, "+0 -[] BackOff", planned(early))
 		assert.Equal(t, pause, early.Recheck)
@@ -138,7 +138,7 @@ func TestPools_FailedSandbox_IsReplacedAfterAGrowingPause(t *testing.T) {
 
 func TestPools_WasFull_RefillsAfterAMoment(t *testing.T) {
 	pool := poolOf(2)
-	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{free("a")}, ClassOf: anyClass, Pools: []Pool{pool}, Now: now}
+	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{free("a")}, Classes: anyClass, Pools: []Pool{pool}, Now: now}
 	is := func(reason string, since time.Time) {
 		pool.Object.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: reason, LastTransitionTime: metav1.Time{Time: since}}}
 	}
@@ -167,7 +167,7 @@ func TestPools_WasFull_RefillsAfterAMoment(t *testing.T) {
 func TestPools_OneIsReady_FailuresAreForgotten(t *testing.T) {
 	pool := poolOf(2)
 	pool.Object.Status.Failures = 3
-	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{free("a")}, ClassOf: anyClass, Pools: []Pool{pool}, Now: now}
+	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{free("a")}, Classes: anyClass, Pools: []Pool{pool}, Now: now}
 	assert.Zero(t, p.Decide().Pools[0].Status.Failures)
 }
 
@@ -175,7 +175,7 @@ func TestPools_MaxReplicas_FollowsArrivals(t *testing.T) {
 	for arrivals, target := range map[int]int{0: 2, 2: 2, 3: 3, 5: 5, 9: 5} {
 		pool := poolOf(2)
 		pool.Object.Spec.MaxReplicas, pool.Arrivals = ptr.To[int32](5), arrivals
-		p := Places{Runtime: ceilings(99, 3), Sandboxes: []*v1alpha1.Sandbox{free("a")}, ClassOf: anyClass, Pools: []Pool{pool}, Now: now}
+		p := Places{Runtime: ceilings(99, 3), Sandboxes: []*v1alpha1.Sandbox{free("a")}, Classes: anyClass, Pools: []Pool{pool}, Now: now}
 		plan := p.Decide().Pools[0]
 		assert.Equal(t, target, plan.Target)
 		assert.Equal(t, target-1, plan.Create)
@@ -186,7 +186,7 @@ func TestPools_TwoForOneSandbox_TheOlderHasIt(t *testing.T) {
 	older, newer := poolOf(1), poolOf(1)
 	older.Object.Name, older.Object.CreationTimestamp = "z", metav1.Time{Time: now.Add(-time.Hour)}
 	newer.Object.CreationTimestamp = metav1.Time{Time: now}
-	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{free("a")}, ClassOf: anyClass, Pools: []Pool{newer, older}, Now: now}
+	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{free("a")}, Classes: anyClass, Pools: []Pool{newer, older}, Now: now}
 	decided := p.Decide()
 	require.Len(t, decided.Pools, 2)
 	assert.Equal(t, "+1 -[] Filling", planned(decided.Pools[0]))
@@ -196,13 +196,13 @@ func TestPools_TwoForOneSandbox_TheOlderHasIt(t *testing.T) {
 
 func TestPools_PoolIsGone_SoAreItsFreeSandboxes(t *testing.T) {
 	a := free("a")
-	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{a, sandboxFor("x")}, ClassOf: anyClass, Now: now}
+	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{a, sandboxFor("x")}, Classes: anyClass, Now: now}
 	assert.Equal(t, []*v1alpha1.Sandbox{a}, p.Decide().Delete)
 }
 
 func TestPools_TheStoreWasSetBack_OlderFreeSandboxesAreDeleted(t *testing.T) {
 	old, fresh := free("old", age(time.Hour)), free("new", age(time.Minute))
-	p := Places{Runtime: ceilings(9, 3), Claims: claimList{waiter("a", 0)}, Sandboxes: []*v1alpha1.Sandbox{old, fresh}, ClassOf: anyClass, Pools: []Pool{poolOf(1)},
+	p := Places{Runtime: ceilings(9, 3), Claims: claimList{waiter("a", 0)}, Sandboxes: []*v1alpha1.Sandbox{old, fresh}, Classes: anyClass, Pools: []Pool{poolOf(1)},
 		Now: now, StoreSince: now.Add(-2 * time.Minute)}
 	decided := p.Decide()
 	assert.Equal(t, []*v1alpha1.Sandbox{old}, decided.Delete)
@@ -210,12 +210,12 @@ func TestPools_TheStoreWasSetBack_OlderFreeSandboxesAreDeleted(t *testing.T) {
 }
 
 func TestPools_AnotherToolsImage_FreeSandboxesAreStillBound_AndReplaced(t *testing.T) {
-	class, pool := anyClass(nil).DeepCopy(), poolOf(1)
+	class, pool := plainClass.DeepCopy(), poolOf(1)
 	class.ToolServer = &v1alpha1.ToolServer{}
 	pool.Wanted.Class = *class
 	old := free("old", func(s *v1alpha1.Sandbox) { s.Spec.Class, s.Spec.ToolsImage = *class, "tools:1" })
 	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{old}, Pools: []Pool{pool}, Now: now, ToolsImage: "tools:2",
-		ClassOf: func(*v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec { return class }}
+		Classes: Classes{{}: class}}
 	plan := p.Decide().Pools[0]
 	assert.Equal(t, "+1 -[] Filling", planned(plan))
 	assert.Equal(t, "tools:2", plan.Wanted.ToolsImage)
@@ -229,7 +229,7 @@ func TestPlaces_ABindThatCameLate_TheClaimKeepsTheSandboxThatItNames(t *testing.
 	claim, own, late := holder("x"), sandboxFor("x"), sandboxFor("x")
 	own.Name, late.Name = claim.Status.SandboxName, "late"
 	for _, sandboxes := range [][]*v1alpha1.Sandbox{{own, late}, {late, own}} {
-		decided := Places{Runtime: ceilings(9, 3), Claims: claimList{claim}, Sandboxes: sandboxes, ClassOf: anyClass, Now: now}.Decide()
+		decided := Places{Runtime: ceilings(9, 3), Claims: claimList{claim}, Sandboxes: sandboxes, Classes: anyClass, Now: now}.Decide()
 		assert.Equal(t, []*v1alpha1.Sandbox{late}, decided.Delete)
 		assert.Empty(t, decided.Placements)
 	}
@@ -273,7 +273,7 @@ func TestPlaces_FreeSandboxes(t *testing.T) {
 		"a claim that lost its own gets it too": {claimList{holder("x")}, []*v1alpha1.Sandbox{free("f")}, "x: bound", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := Places{Runtime: ceilings(2, 2), Claims: tt.claims, Sandboxes: tt.sandboxes, ClassOf: anyClass, Pools: []Pool{poolOf(2)}, Now: now}
+			p := Places{Runtime: ceilings(2, 2), Claims: tt.claims, Sandboxes: tt.sandboxes, Classes: anyClass, Pools: []Pool{poolOf(2)}, Now: now}
 			decided := p.Decide()
 			assert.Equal(t, tt.want, outcome(decided.Placements))
 			var deleted []string
@@ -308,7 +308,7 @@ func TestPools_AnyWorld(t *testing.T) {
 				}
 				if d.Sandbox != nil && IsFree(d.Sandbox) {
 					take(d.Sandbox)
-					assert.True(t, Fits(d.Sandbox, SpecFor(d.Claim, anyClass(nil))))
+					assert.True(t, Fits(d.Sandbox, SpecFor(d.Claim, plainClass)))
 				}
 			}
 			for _, s := range append(slices.Clone(decided.Delete), decided.Pools[0].Delete...) {
@@ -379,6 +379,7 @@ func carryOut(p Places, decided Decision) (Places, bool) {
 }
 
 func TestPoolOf(t *testing.T) {
+	small := v1alpha1.ClassReference{Name: "small", Kind: v1alpha1.ClusterSandboxClassKind}
 	runtime := unlimited()
 	runtime.Name = "my-agent"
 	runtime.Spec.ToolRegistryRef = &omniav1alpha1.ToolRegistryReference{Name: "tools"}
@@ -409,14 +410,14 @@ func TestPoolOf(t *testing.T) {
 		"a session directory": {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Workspace = "session" }), class, v1alpha1.ReasonNotPoolable, "created for its claim"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			pool := PoolOf(poolOf(1).Object, tt.runtime, tt.registry, func(v1alpha1.ClassReference) *v1alpha1.SandboxClassSpec { return tt.class })
+			pool := PoolOf(poolOf(1).Object, tt.runtime, tt.registry, Classes{small: tt.class})
 			assert.Equal(t, tt.reason, pool.Reason)
 			assert.Contains(t, pool.Message, tt.message)
 			assert.Equal(t, tt.reason == "", pool.Wanted != nil)
 		})
 	}
 	claim := waiter("a", 0)
-	claim.Spec.ClassRef = v1alpha1.ClassReference{Name: "small", Kind: v1alpha1.ClusterSandboxClassKind}
-	pool := PoolOf(poolOf(1).Object, runtime, registry(asIs), func(v1alpha1.ClassReference) *v1alpha1.SandboxClassSpec { return class })
+	claim.Spec.ClassRef = small
+	pool := PoolOf(poolOf(1).Object, runtime, registry(asIs), Classes{small: class})
 	assert.Equal(t, SpecFor(claim, class), pool.Wanted, "what a claim gets is what the pool keeps")
 }

@@ -101,12 +101,11 @@ func OnlyFilesLeft(object metav1.Object) bool {
 
 // nested gives the verdict on a new claim whose directory lies inside or around that of another live claim; false if there is none. Of two such claims
 // that come at once, both are refused.
-func nested(claim *v1alpha1.SandboxClaim, ofNamespace func() []v1alpha1.SandboxClaim) (Verdict, bool) {
+func nested(claim *v1alpha1.SandboxClaim, others []v1alpha1.SandboxClaim) (Verdict, bool) {
 	own := claim.Spec.Mounted().Path
 	if own == "" || claim.Status.Phase != "" {
 		return Verdict{}, false
 	}
-	others := ofNamespace()
 	for i := range others {
 		other := &others[i]
 		if Live(other.Status.Phase, other.DeletionTimestamp != nil) && mounts.Nested(own, other.Spec.Mounted().Path) {

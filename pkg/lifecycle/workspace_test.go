@@ -94,14 +94,31 @@ func TestPlaces_TheDirectoryOfANewSandbox(t *testing.T) {
 			tt.want.ClaimName = "volume"
 			created := Places{
 				Runtime: unlimited(), Claims: claimList{tt.claim}, ToolsImage: "tools", Limits: task.Limits{Files: 1, Bytes: 2},
-				ClassOf:     func(*v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec { return tt.class },
-				Storage:     func() Storage { return Storage{Volume: &tt.want.WorkspaceVolume} },
-				OfNamespace: func() []v1alpha1.SandboxClaim { return nil },
+				Classes: Classes{tt.claim.Spec.ClassRef: tt.class}, Storage: Storage{Volume: &tt.want.WorkspaceVolume},
 			}.Decide().Placements[0].Create
 			require.NotNil(t, created)
 			assert.Equal(t, &tt.want, created.Workspace)
 			assert.Equal(t, "tools", created.ToolsImage)
 		})
+	}
+}
+
+func TestPlaces_NamesTheVolumeToCreate_OnlyIfAClaimOrPoolWaitsForIt(t *testing.T) {
+	missing := AwaitedStorage("it is being created")
+	missing.CreateFor = &omniav1alpha1.Workspace{}
+	pool := poolOf(1)
+	pool.Wanted = SpecFor(acquired(), offering())
+	for name, tt := range map[string]struct {
+		places Places
+		want   *omniav1alpha1.Workspace
+	}{
+		"a claim needs it":         {Places{Claims: claimList{waiter("a", 0)}, Classes: Classes{{}: offering()}}, missing.CreateFor},
+		"a pool needs it":          {Places{Pools: []Pool{pool}}, missing.CreateFor},
+		"a claim has no workspace": {Places{Claims: claimList{waiter("a", 0)}, Classes: anyClass}, nil},
+		"a claim is refused":       {Places{Claims: claimList{waiter("a", 0, editing("p"))}, Classes: Classes{{}: offering()}}, nil},
+	} {
+		tt.places.Runtime, tt.places.Storage = unlimited(), missing
+		assert.Equal(t, tt.want, tt.places.Decide().CreateVolume, name)
 	}
 }
 
@@ -138,7 +155,7 @@ func TestNested(t *testing.T) {
 		"the other has failed: admitted": {acquired(editing("p/a")), holder("x", editing("p"), in(v1alpha1.PhaseFailed)), false},
 		"it was there first: admitted":   {acquired(editing("p/a"), in(v1alpha1.PhaseQueued)), waiter("x", 1, editing("p")), false},
 	} {
-		verdict, refused := nested(tt.claim, func() []v1alpha1.SandboxClaim { return []v1alpha1.SandboxClaim{*tt.claim, *tt.other} })
+		verdict, refused := nested(tt.claim, []v1alpha1.SandboxClaim{*tt.claim, *tt.other})
 		if assert.Equal(t, tt.refused, refused, name); refused {
 			assert.Contains(t, verdict.Message, "claim x mounts: declare it again when that claim has ended")
 		}

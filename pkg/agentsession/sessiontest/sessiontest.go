@@ -83,9 +83,8 @@ func Started(name string, changes ...Change) (*v1alpha1.AgentSession, *v1alpha1.
 
 // Setting has a volume and an attestation service.
 func Setting() agentsession.Setting {
-	return agentsession.Setting{Namespace: Namespace, ToolsImage: "tools:1", AttestURL: "http://attest.trust.svc", Storage: func() lifecycle.Storage {
-		return lifecycle.Storage{Volume: &v1alpha1.WorkspaceVolume{ClaimName: lifecycle.VolumeName(Namespace)}}
-	}}
+	storage := lifecycle.Storage{Volume: &v1alpha1.WorkspaceVolume{ClaimName: lifecycle.VolumeName(Namespace)}}
+	return agentsession.Setting{Namespace: Namespace, ToolsImage: "tools:1", AttestURL: "http://attest.trust.svc", Storage: storage}
 }
 
 // Revocation matches all sessions of coder.

@@ -57,12 +57,14 @@ func (p *pass) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	var storageErr error
-	spec, err := p.Setting(s.Namespace, func() (storage lifecycle.Storage) {
-		storage, storageErr = volumes.Ensure(ctx, p.Clusters, s.Namespace)
-		return storage
-	}).SandboxSpec(s, fork.Sandbox)
-	if err := cmp.Or(storageErr, err); err != nil {
+	var storage lifecycle.Storage
+	if agentsession.HasWorkspace(s.Status.Run) {
+		if storage, err = volumes.Ensure(ctx, p.Clusters, s.Namespace); err != nil {
+			return err
+		}
+	}
+	spec, err := p.Setting(s.Namespace, storage).SandboxSpec(s, fork.Sandbox)
+	if err != nil {
 		return err
 	}
 	if err := p.giveCredentials(ctx); err != nil {

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 )
 
@@ -58,10 +59,15 @@ func addIndex(ctx context.Context, to setup.Clusters) error {
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (result reconcile.Result, err error) {
 	var stored v1alpha1.ConnectionSessionList
 	err = r.Own.List(ctx, &stored, client.InNamespace(request.Namespace), client.MatchingFields{byConnection: request.Name})
-	c, sessions := r.Connections(ctx, request.Namespace, &err)(request.Name), r.BrowserSessions(ctx, request.Namespace, &err)
 	if err != nil {
-		return result, fmt.Errorf("reading Connection %s and its sessions: %w", request.NamespacedName, err)
+		return result, fmt.Errorf("listing the sessions of Connection %s: %w", request.NamespacedName, err)
 	}
+	find, err := r.Connections(ctx, request.Namespace, request.Name)
+	if err != nil {
+		return result, err
+	}
+	c := find(request.Name)
+	sessions := connections.Sessions{Keys: r.Keys(), Now: r.Clock.Now()}
 	for i := range stored.Items {
 		s := &stored.Items[i]
 		if expiry := s.Spec.ExpiresAt; c == nil || expiry != nil && !sessions.Now.Before(expiry.Time) {

@@ -2,7 +2,6 @@ package claim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -76,11 +75,14 @@ func (r *Reconciler) enrolmentFacts(ctx context.Context, claim *v1alpha1.Sandbox
 // createBrowser creates the Sandbox of an enrolment. If that is refused, it gives nil, and the step says why.
 func (r *Reconciler) createBrowser(ctx context.Context, claim *v1alpha1.SandboxClaim, step *lifecycle.EnrolmentStep) (*v1alpha1.Sandbox, error) {
 	class, err := classes.Read(ctx, r.Clusters, claim.Namespace, claim.Spec.ClassRef)
-	var unread error
-	spec, refusal := connections.Enrol(&claim.Spec, class, r.Connections(ctx, claim.Namespace, &unread), r.Keys().Newest())
-	if err = errors.Join(err, unread); err != nil {
+	if err != nil {
 		return nil, err
 	}
+	find, err := r.Connections(ctx, claim.Namespace, claim.Spec.Enrolment.Connection)
+	if err != nil {
+		return nil, err
+	}
+	spec, refusal := connections.Enrol(&claim.Spec, class, find, r.Keys().Newest())
 	if refusal != nil {
 		step.Refuse(refusal.Reason, refusal.Message)
 		return nil, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -14,7 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/volumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -56,41 +59,79 @@ func (r *Reconciler) reconcileAgent(ctx context.Context, request reconcile.Reque
 	return r.carryOut(ctx, p)
 }
 
+// agentFacts is what decides about the pools of an Agent.
+type agentFacts struct {
+	pools       []*v1alpha1.SandboxPool
+	sandboxes   []*v1alpha1.Sandbox
+	governance  agentsession.Governance
+	revocations []v1alpha1.AgentRevocation
+	storage     lifecycle.Storage
+	// arrivals is how many sessions arrived within lifecycle.PoolWindow, and firstLeaves after how long the first of them no longer counts.
+	arrivals    int
+	firstLeaves time.Duration
+}
+
 func (r *Reconciler) decideForAgent(ctx context.Context, agent types.NamespacedName) (*pass, error) {
-	pools, sandboxes, ofAgent := &v1alpha1.SandboxPoolList{}, &v1alpha1.SandboxList{}, setup.OfAgent(agent)
-	if err := errors.Join(r.cacheSync.Wait(ctx, r.Own, &v1alpha1.Sandbox{}), r.Own.List(ctx, pools, ofAgent...), r.Own.List(ctx, sandboxes, ofAgent...)); err != nil {
-		return nil, fmt.Errorf("listing the pools and the Sandboxes of Agent %s: %w", agent, err)
+	facts, err := r.gatherForAgent(ctx, agent)
+	if err != nil {
+		return nil, err
 	}
-	by, err := r.Governance(ctx, r.Own, agent)
-	revocations, listErr := r.Revocations(ctx)
-	needed, p := &onDemand{Clusters: r.Clusters, ctx: ctx, namespace: agent.Namespace, err: errors.Join(err, listErr)}, &pass{}
-	places := lifecycle.Places{Sandboxes: setup.Pointers(sandboxes.Items), Now: r.Clock.Now(), StoreSince: r.StoreSince}
-	for _, object := range setup.Pointers(pools.Items) {
-		if object.DeletionTimestamp != nil {
-			continue
-		}
-		pool := r.Setting(agent.Namespace, needed.storage).PoolOf(object, by, revocations)
-		if object.Spec.MaxReplicas != nil {
-			pool.Arrivals, p.requeueAfter = r.sessionsArrived(needed, agent)
-		}
-		if pool.Reason == v1alpha1.ReasonNoWorkspaceStorage {
-			p.requeueAfter = setup.Recheck
-		}
+	p := &pass{Decision: r.agentPlaces(agent.Namespace, facts).DecidePools(), requeueAfter: facts.firstLeaves}
+	if p.CreateVolume != nil {
+		facts.storage = volumes.Create(ctx, r.Clusters, p.CreateVolume)
+		p.Decision = r.agentPlaces(agent.Namespace, facts).DecidePools()
+	}
+	if facts.storage.Verdict.Reason == v1alpha1.ReasonNoWorkspaceStorage {
+		p.requeueAfter = setup.Recheck
+	}
+	return p, nil
+}
+
+func (r *Reconciler) agentPlaces(namespace string, facts *agentFacts) lifecycle.Places {
+	places := lifecycle.Places{Sandboxes: facts.sandboxes, Storage: facts.storage, Now: r.Clock.Now(), StoreSince: r.StoreSince}
+	for _, object := range facts.pools {
+		pool := r.Setting(namespace, facts.storage).PoolOf(object, facts.governance, facts.revocations)
+		pool.Arrivals = facts.arrivals
 		places.Pools = append(places.Pools, pool)
 	}
-	p.Decision = places.DecidePools()
-	return p, needed.err
+	return places
+}
+
+func (r *Reconciler) gatherForAgent(ctx context.Context, agent types.NamespacedName) (_ *agentFacts, err error) {
+	pools, sandboxes, ofAgent := &v1alpha1.SandboxPoolList{}, &v1alpha1.SandboxList{}, setup.OfAgent(agent)
+	err = errors.Join(r.cacheSync.Wait(ctx, r.Own, &v1alpha1.Sandbox{}), r.Own.List(ctx, pools, ofAgent...), r.Own.List(ctx, sandboxes, ofAgent...))
+	if err != nil {
+		return nil, fmt.Errorf("listing the pools and the Sandboxes of Agent %s: %w", agent, err)
+	}
+	facts := &agentFacts{pools: livePools(pools), sandboxes: setup.Pointers(sandboxes.Items)}
+	if facts.governance, err = r.Governance(ctx, r.Own, agent); err != nil {
+		return nil, err
+	}
+	if facts.revocations, err = r.Revocations(ctx); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(facts.pools, followsDemand) {
+		if facts.arrivals, facts.firstLeaves, err = r.sessionsArrived(ctx, agent); err != nil {
+			return nil, err
+		}
+	}
+	if len(facts.pools) > 0 && facts.governance.NeedsVolume() {
+		facts.storage, err = volumes.Find(ctx, r.Clusters, agent.Namespace)
+	}
+	return facts, err
 }
 
 // sessionsArrived counts an Agent's sessions of the last lifecycle.PoolWindow, and returns after how long the first no longer counts. Nothing need be
 // remembered, because sessions that have ended are kept.
-func (r *Reconciler) sessionsArrived(needed *onDemand, agent types.NamespacedName) (count int, next time.Duration) {
+func (r *Reconciler) sessionsArrived(ctx context.Context, agent types.NamespacedName) (count int, next time.Duration, err error) {
 	var sessions v1alpha1.AgentSessionList
-	needed.err = errors.Join(needed.err, r.Own.List(needed.ctx, &sessions, client.InNamespace(agent.Namespace), client.UnsafeDisableDeepCopy))
+	if err := r.Own.List(ctx, &sessions, client.InNamespace(agent.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return 0, 0, fmt.Errorf("listing the sessions of Agent %s: %w", agent, err)
+	}
 	for _, s := range setup.Pointers(sessions.Items) {
 		if left := lifecycle.PoolWindow - r.Clock.Since(s.Status.QueuedAt.Time); left > 0 && s.AgentName() == agent.Name {
 			count, next = count+1, setup.Soonest(next, left)
 		}
 	}
-	return count, next
+	return count, next, nil
 }

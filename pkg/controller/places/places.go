@@ -27,6 +27,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claimstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/volumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
@@ -118,80 +119,25 @@ func recheckIfWaiting(decisions []lifecycle.Placement) time.Duration {
 	return 0
 }
 
-// decide reads the runtime's claims, Sandboxes and pools, and lets pkg/lifecycle decide which claims get a Sandbox, and which stand free.
+// decide lets pkg/lifecycle decide which claims of the runtime get a Sandbox, and which Sandboxes stand free.
 func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pass, error) {
-	runtime, err := r.runtime(ctx, key)
+	places, requeueAfter, err := r.gather(ctx, key)
 	if err != nil {
 		return nil, err
 	}
-	ofRuntime := []client.ListOption{client.InNamespace(key.Namespace), client.MatchingFields{setup.ByRuntime: key.Name}, client.UnsafeDisableDeepCopy}
-	// The Sandboxes are listed first. A claim is removed before its Sandbox, so no claim in the later list has lost its Sandbox that way.
-	var sandboxes v1alpha1.SandboxList
-	if err := r.Own.List(ctx, &sandboxes, ofRuntime...); err != nil {
-		return nil, fmt.Errorf("listing the Sandboxes of AgentRuntime %s: %w", key, err)
+	p := &pass{
+		Decision:     places.Decide(),
+		runtime:      places.Runtime,
+		surplus:      append(places.Surplus(), places.SurplusAsleep()...),
+		waited:       slices.ContainsFunc(places.Claims, lifecycle.WaitsForPlace),
+		requeueAfter: requeueAfter,
 	}
-	var claims v1alpha1.SandboxClaimList
-	if err := r.Own.List(ctx, &claims, ofRuntime...); err != nil {
-		return nil, fmt.Errorf("listing the claims of AgentRuntime %s: %w", key, err)
+	if p.CreateVolume != nil {
+		// Deciding again spares the claims a status that says that they wait for a volume which exists by now.
+		places.Storage = volumes.Create(ctx, r.Clusters, p.CreateVolume)
+		p.Decision = places.Decide()
 	}
-	needed := &onDemand{Clusters: r.Clusters, ctx: ctx, namespace: key.Namespace, classes: map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec{}}
-	places := lifecycle.Places{
-		Runtime: runtime, Claims: setup.Pointers(claims.Items), Now: r.Clock.Now(), StoreSince: r.StoreSince, ToolsImage: r.ToolsImage,
-		Limits: r.Workspaces.Limits, Storage: sync.OnceValue(needed.storage), OfNamespace: sync.OnceValue(needed.claims),
-		Connections: r.Connections(ctx, key.Namespace, &needed.err), Sessions: r.BrowserSessions(ctx, key.Namespace, &needed.err), Seal: r.Keys().Newest(),
-		ClassOf: func(claim *v1alpha1.SandboxClaim) *v1alpha1.SandboxClassSpec {
-			return needed.class(claim.Spec.ClassRef)
-		},
-	}
-	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, setup.Pointers(sandboxes.Items)); err != nil {
-		return nil, err
-	}
-	p := &pass{runtime: runtime, surplus: append(places.Surplus(), places.SurplusAsleep()...), waited: slices.ContainsFunc(places.Claims, lifecycle.WaitsForPlace)}
-	if places.Pools, p.requeueAfter, err = r.pools(ctx, key, runtime, places.Claims, needed.class); err != nil {
-		return nil, err
-	}
-	p.Decision = places.Decide()
-	return p, needed.err
-}
-
-// withJustBound returns the Sandboxes, of which those that an acquire has just bound are read live: the cache may have the claim already, but not yet
-// the Sandbox as it is now. Otherwise the claim would be taken for one that has lost its Sandbox, and get another.
-func (r *Reconciler) withJustBound(ctx context.Context, claims []*v1alpha1.SandboxClaim, cached []*v1alpha1.Sandbox) ([]*v1alpha1.Sandbox, error) {
-	byName := make(map[string]int, len(cached))
-	for i, s := range cached {
-		byName[s.Name] = i
-	}
-	for _, claim := range claims {
-		if !lifecycle.Admitted(claim) || !lifecycle.Live(claim.Status.Phase, claim.DeletionTimestamp != nil) {
-			continue
-		}
-		i, known := byName[claim.Status.SandboxName]
-		if known && cached[i].IsFor(claim) {
-			continue
-		}
-		s := &v1alpha1.Sandbox{}
-		err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: claim.Namespace, Name: claim.Status.SandboxName}, s)
-		switch {
-		case apierrors.IsNotFound(err), err == nil && !s.IsFor(claim):
-		case err != nil:
-			return nil, fmt.Errorf("reading the Sandbox of claim %s/%s: %w", claim.Namespace, claim.Name, err)
-		case known:
-			cached[i] = s
-		default:
-			cached = append(cached, s)
-		}
-	}
-	return cached, nil
-}
-
-// runtime reads an AgentRuntime. If it is not in the cache or does not allow sandboxes, it is read live: the cache may lag behind, and a claim
-// that is refused for such a reason fails for good.
-func (r *Reconciler) runtime(ctx context.Context, key types.NamespacedName) (*omniav1alpha1.AgentRuntime, error) {
-	runtime, err := setup.AgentRuntime(ctx, r.Host, key)
-	if err == nil && (runtime == nil || !runtime.SandboxesEnabled()) {
-		runtime, err = setup.AgentRuntime(ctx, r.Host.Live, key)
-	}
-	return runtime, err
+	return p, nil
 }
 
 // deleteSurplus deletes a Failed or sleeping claim, unless it has changed since it was read.

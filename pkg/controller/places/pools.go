@@ -17,7 +17,6 @@ import (
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
@@ -25,35 +24,45 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// pools reads the runtime's pools, and what their sandboxes are. It also returns after how long an arrival no longer counts; zero if that changes no
-// pool.
-func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, runtime *omniav1alpha1.AgentRuntime, claims []*v1alpha1.SandboxClaim,
-	classOf func(v1alpha1.ClassReference) *v1alpha1.SandboxClassSpec) ([]lifecycle.Pool, time.Duration, error) {
+// pools reads the runtime's pools, and what their sandboxes are. It adds their classes to places. It also returns after how long an arrival no longer
+// counts; zero if that changes no pool.
+func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, places *lifecycle.Places) ([]lifecycle.Pool, time.Duration, error) {
 	var pools v1alpha1.SandboxPoolList
 	if err := r.Own.List(ctx, &pools, client.InNamespace(key.Namespace), client.MatchingFields{setup.ByRuntime: key.Name}, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, 0, fmt.Errorf("listing the pools of AgentRuntime %s: %w", key, err)
 	}
-	items := slices.DeleteFunc(setup.Pointers(pools.Items), func(pool *v1alpha1.SandboxPool) bool { return pool.DeletionTimestamp != nil })
+	items := livePools(&pools)
 	if len(items) == 0 {
 		r.arrivals.forget(key)
 		return nil, 0, nil
 	}
-	registry, err := setup.ToolRegistry(ctx, r.Host, runtime)
+	registry, err := setup.ToolRegistry(ctx, r.Host, places.Runtime)
 	if err != nil {
 		return nil, 0, err
 	}
 	var counts map[string]int
 	var next time.Duration
-	if slices.ContainsFunc(items, func(pool *v1alpha1.SandboxPool) bool { return pool.Spec.MaxReplicas != nil }) {
-		counts, next = r.arrivals.count(key, claims, r.Clock.Now())
+	if slices.ContainsFunc(items, followsDemand) {
+		counts, next = r.arrivals.count(key, places.Claims, r.Clock.Now())
 	}
 	out := make([]lifecycle.Pool, len(items))
 	for i, pool := range items {
-		out[i] = lifecycle.PoolOf(pool, runtime, registry, classOf)
+		if ref, declared := lifecycle.PoolClass(pool, registry); declared {
+			if err := r.readClass(ctx, key.Namespace, ref, places.Classes); err != nil {
+				return nil, 0, err
+			}
+		}
+		out[i] = lifecycle.PoolOf(pool, places.Runtime, registry, places.Classes)
 		out[i].Arrivals = counts[pool.Spec.Sandbox]
 	}
 	return out, next, nil
 }
+
+func livePools(list *v1alpha1.SandboxPoolList) []*v1alpha1.SandboxPool {
+	return slices.DeleteFunc(setup.Pointers(list.Items), func(pool *v1alpha1.SandboxPool) bool { return pool.DeletionTimestamp != nil })
+}
+
+func followsDemand(pool *v1alpha1.SandboxPool) bool { return pool.Spec.MaxReplicas != nil }
 
 // createBatch is how many Sandboxes one reconcile creates for a pool. Claims that arrive meanwhile wait for the next one.
 const createBatch = 20

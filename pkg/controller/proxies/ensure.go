@@ -37,10 +37,18 @@ func (r *Reconciler) ensure(ctx context.Context, users []*v1alpha1.Sandbox) (err
 	if p.Namespace, err = r.ReadNamespace(ctx, s.Namespace); err != nil || p.Namespace.GetDeletionTimestamp() != nil {
 		return err
 	}
-	p.Server, err = r.PodEndpoint(ctx)
-	if p.Secrets = rules.Secrets(connections.Rules(p.Egress, r.Connections(ctx, s.Namespace, &err))); err != nil {
+	if p.Server, err = r.PodEndpoint(ctx); err != nil {
 		return err
 	}
+	var names []string
+	for _, bound := range p.Egress.Connections {
+		names = append(names, bound.Name)
+	}
+	find, err := r.Connections(ctx, s.Namespace, names...)
+	if err != nil {
+		return err
+	}
+	p.Secrets = rules.Secrets(connections.Rules(p.Egress, find))
 	if err := apply(ctx, r.Host, p.NetworkPolicy(), func(built, live *networkingv1.NetworkPolicy) { live.Spec = built.Spec }); err != nil {
 		return err
 	}

@@ -10,12 +10,10 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -59,41 +57,6 @@ func (c Clusters) PodEndpoint(ctx context.Context) (hostobjects.PodEndpoint, err
 		out.CA += string(keys.PEM(seal.PodEndpointAuthority().Certificate))
 	}
 	return out, err
-}
-
-// Connections finds the Connections of a namespace, which must not be changed. It reads one live that the cache lacks, and joins its errors to failure.
-func (c Clusters) Connections(ctx context.Context, namespace string, failure *error) connections.Finder {
-	return finder[v1alpha1.Connection](ctx, c, namespace, failure)
-}
-
-// BrowserSessions finds the ConnectionSessions of a namespace in the same way.
-func (c Clusters) BrowserSessions(ctx context.Context, namespace string, failure *error) connections.Sessions {
-	return connections.Sessions{Find: finder[v1alpha1.ConnectionSession](ctx, c, namespace, failure), Keys: c.Keys(), Now: c.Clock.Now()}
-}
-
-func finder[T any, P interface {
-	*T
-	client.Object
-}](ctx context.Context, c Clusters, namespace string, failure *error) func(string) P {
-	known := map[string]P{}
-	return func(name string) P {
-		if found, ok := known[name]; ok {
-			return found
-		}
-		key, found := client.ObjectKey{Namespace: namespace, Name: name}, P(new(T))
-		err := c.Own.Get(ctx, key, found, client.UnsafeDisableDeepCopy)
-		if apierrors.IsNotFound(err) {
-			err = c.Own.Live.Get(ctx, key, found)
-		}
-		if client.IgnoreNotFound(err) != nil {
-			*failure = errors.Join(*failure, fmt.Errorf("reading %T %s: %w", found, key, err))
-		}
-		if err != nil {
-			found = nil
-		}
-		known[name] = found
-		return found
-	}
 }
 
 // ByProxy indexes Sandboxes by their egress proxy.

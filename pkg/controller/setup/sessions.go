@@ -96,7 +96,7 @@ func (c Clusters) Revocations(ctx context.Context) ([]v1alpha1.AgentRevocation, 
 }
 
 // Setting is what this server adds to the Sandboxes of agents in a namespace.
-func (c Clusters) Setting(namespace string, storage func() lifecycle.Storage) agentsession.Setting {
+func (c Clusters) Setting(namespace string, storage lifecycle.Storage) agentsession.Setting {
 	return agentsession.Setting{Namespace: namespace, ToolsImage: c.ToolsImage, AttestURL: c.Sessions.AttestPodURL, Limits: c.Workspaces.Limits, Storage: storage}
 }
 

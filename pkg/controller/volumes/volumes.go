@@ -11,6 +11,7 @@ import (
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -29,8 +30,8 @@ func Read(ctx context.Context, from client.Reader, options setup.Workspaces, nam
 	return facts, nil
 }
 
-// Ensure gives a namespace's volume, or why it has none. If the cache has none, it reads live, because a claim that finds none fails for good.
-func Ensure(ctx context.Context, in setup.Clusters, namespace string) (lifecycle.Storage, error) {
+// Find returns a namespace's volume, or why it has none. If the cache has none, it reads live, because a claim that finds none fails for good.
+func Find(ctx context.Context, in setup.Clusters, namespace string) (lifecycle.Storage, error) {
 	facts, err := Read(ctx, in.Host, in.Workspaces, namespace)
 	if err == nil && facts.Claim == nil {
 		facts, err = Read(ctx, in.Host.Live, in.Workspaces, namespace)
@@ -38,19 +39,36 @@ func Ensure(ctx context.Context, in setup.Clusters, namespace string) (lifecycle
 	if err != nil {
 		return lifecycle.Storage{}, err
 	}
-	storage := lifecycle.StorageOf(facts)
-	if storage.CreateFor == nil {
-		return storage, nil
+	return lifecycle.StorageOf(facts), nil
+}
+
+// Create creates the volume of a Workspace, and returns the storage that its namespace has afterwards. A failure is part of that result and
+// not an error, so that it does not hold up the claims that need no volume.
+func Create(ctx context.Context, in setup.Clusters, workspace *omniav1alpha1.Workspace) lifecycle.Storage {
+	facts := lifecycle.StorageFacts{
+		Namespace: workspace.Spec.Namespace.Name, Provision: true, Scoped: in.Workspaces.ContentScoped,
+		Workspaces: omniav1alpha1.WorkspaceList{Items: []omniav1alpha1.Workspace{*workspace}},
 	}
-	if facts.Claim, err = hostobjects.WorkspaceVolume(storage.CreateFor, in.Workspaces.StorageClass); err == nil {
-		err = in.Host.Create(ctx, facts.Claim)
+	volume, err := hostobjects.WorkspaceVolume(workspace, in.Workspaces.StorageClass)
+	if err == nil {
+		err = in.Host.Create(ctx, volume)
 	}
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return storage, nil
-	case err != nil: // whatever it is, it must not hold up the runtime's claims that need no volume
-		return lifecycle.AwaitedStorage("PersistentVolumeClaim %s cannot be created: %v", lifecycle.VolumeName(namespace), err), nil
+		return lifecycle.StorageOf(facts)
+	case err != nil:
+		return lifecycle.AwaitedStorage("PersistentVolumeClaim %s cannot be created: %v", lifecycle.VolumeName(facts.Namespace), err)
 	}
-	klog.FromContext(ctx).Info("Created a workspace volume", "persistentVolumeClaim", klog.KObj(facts.Claim))
-	return lifecycle.StorageOf(facts), nil
+	klog.FromContext(ctx).Info("Created a workspace volume", "persistentVolumeClaim", klog.KObj(volume))
+	facts.Claim = volume
+	return lifecycle.StorageOf(facts)
+}
+
+// Ensure finds a namespace's volume, and creates it if it is missing and the server may.
+func Ensure(ctx context.Context, in setup.Clusters, namespace string) (lifecycle.Storage, error) {
+	storage, err := Find(ctx, in, namespace)
+	if storage.CreateFor != nil {
+		return Create(ctx, in, storage.CreateFor), nil
+	}
+	return storage, err
 }

@@ -1,0 +1,145 @@
+package places
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/classes"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/volumes"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+// gather reads all that the decision about a runtime needs, and writes nothing. It also returns the delay of the requeue that its pools need.
+func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (places *lifecycle.Places, requeueAfter time.Duration, err error) {
+	places = &lifecycle.Places{
+		Classes: lifecycle.Classes{}, Now: r.Clock.Now(), StoreSince: r.StoreSince,
+		ToolsImage: r.ToolsImage, Limits: r.Workspaces.Limits, Seal: r.Keys().Newest(),
+	}
+	if places.Runtime, err = r.runtime(ctx, key); err != nil {
+		return nil, 0, err
+	}
+	if places.Claims, places.Sandboxes, err = r.claimsAndSandboxes(ctx, key); err != nil {
+		return nil, 0, err
+	}
+	if places.Pools, requeueAfter, err = r.pools(ctx, key, places); err != nil {
+		return nil, 0, err
+	}
+	return places, requeueAfter, r.gatherForNewSandboxes(ctx, key.Namespace, places)
+}
+
+func (r *Reconciler) claimsAndSandboxes(ctx context.Context, key types.NamespacedName) ([]*v1alpha1.SandboxClaim, []*v1alpha1.Sandbox, error) {
+	ofRuntime := []client.ListOption{client.InNamespace(key.Namespace), client.MatchingFields{setup.ByRuntime: key.Name}, client.UnsafeDisableDeepCopy}
+	// The Sandboxes are listed first. A claim is removed before its Sandbox, so no claim in the later list has lost its Sandbox that way.
+	var sandboxList v1alpha1.SandboxList
+	if err := r.Own.List(ctx, &sandboxList, ofRuntime...); err != nil {
+		return nil, nil, fmt.Errorf("listing the Sandboxes of AgentRuntime %s: %w", key, err)
+	}
+	var claimList v1alpha1.SandboxClaimList
+	if err := r.Own.List(ctx, &claimList, ofRuntime...); err != nil {
+		return nil, nil, fmt.Errorf("listing the claims of AgentRuntime %s: %w", key, err)
+	}
+	claims := setup.Pointers(claimList.Items)
+	sandboxes, err := r.withJustBound(ctx, claims, setup.Pointers(sandboxList.Items))
+	return claims, sandboxes, err
+}
+
+// gatherForNewSandboxes adds the facts that only pools and unbound claims need. A runtime without either costs no further read.
+func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string, places *lifecycle.Places) (err error) {
+	var bindings []v1alpha1.ConnectionBinding
+	for _, pool := range places.Pools {
+		bindings = append(bindings, pool.Bindings...)
+	}
+	unbound := places.Unbound()
+	for _, claim := range unbound {
+		bindings = append(bindings, claim.Spec.Connections...)
+		if err := r.readClass(ctx, namespace, claim.Spec.ClassRef, places.Classes); err != nil {
+			return err
+		}
+	}
+	if places.Connections, places.Sessions, err = r.readBound(ctx, namespace, bindings); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(unbound, func(claim *v1alpha1.SandboxClaim) bool { return claim.Spec.Mounted().Path != "" }) {
+		var all v1alpha1.SandboxClaimList
+		if err := r.Own.List(ctx, &all, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
+			return fmt.Errorf("listing the claims of namespace %s: %w", namespace, err)
+		}
+		places.OfNamespace = all.Items
+	}
+	if places.Classes.AnyHasWorkspace() {
+		places.Storage, err = volumes.Find(ctx, r.Clusters, namespace)
+	}
+	return err
+}
+
+// readClass adds a class to those that were read, unless it is among them.
+func (r *Reconciler) readClass(ctx context.Context, namespace string, ref v1alpha1.ClassReference, into lifecycle.Classes) (err error) {
+	if _, known := into[ref]; !known {
+		into[ref], err = classes.Read(ctx, r.Clusters, namespace, ref)
+	}
+	return err
+}
+
+// readBound reads the Connections that the bindings name, and their browser sessions.
+func (r *Reconciler) readBound(ctx context.Context, namespace string, bindings []v1alpha1.ConnectionBinding) (connections.Finder, connections.Sessions, error) {
+	names := make([]string, len(bindings))
+	for i, binding := range bindings {
+		names[i] = binding.Connection
+	}
+	find, err := r.Connections(ctx, namespace, names...)
+	if err != nil {
+		return nil, connections.Sessions{}, err
+	}
+	sessions, err := r.BrowserSessions(ctx, namespace, connections.SessionNames(bindings, find)...)
+	return find, sessions, err
+}
+
+// withJustBound returns the Sandboxes, of which those that an acquire has just bound are read live: the cache may have the claim already, but not yet
+// the Sandbox as it is now. Otherwise the claim would be taken for one that has lost its Sandbox, and get another.
+func (r *Reconciler) withJustBound(ctx context.Context, claims []*v1alpha1.SandboxClaim, cached []*v1alpha1.Sandbox) ([]*v1alpha1.Sandbox, error) {
+	byName := make(map[string]int, len(cached))
+	for i, s := range cached {
+		byName[s.Name] = i
+	}
+	for _, claim := range claims {
+		if !lifecycle.Admitted(claim) || !lifecycle.Live(claim.Status.Phase, claim.DeletionTimestamp != nil) {
+			continue
+		}
+		i, known := byName[claim.Status.SandboxName]
+		if known && cached[i].IsFor(claim) {
+			continue
+		}
+		s := &v1alpha1.Sandbox{}
+		err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: claim.Namespace, Name: claim.Status.SandboxName}, s)
+		switch {
+		case apierrors.IsNotFound(err), err == nil && !s.IsFor(claim):
+		case err != nil:
+			return nil, fmt.Errorf("reading the Sandbox of claim %s/%s: %w", claim.Namespace, claim.Name, err)
+		case known:
+			cached[i] = s
+		default:
+			cached = append(cached, s)
+		}
+	}
+	return cached, nil
+}
+
+// runtime reads an AgentRuntime. If it is not in the cache or does not allow sandboxes, it is read live: the cache may lag behind, and a claim
+// that is refused for such a reason fails for good.
+func (r *Reconciler) runtime(ctx context.Context, key types.NamespacedName) (*omniav1alpha1.AgentRuntime, error) {
+	runtime, err := setup.AgentRuntime(ctx, r.Host, key)
+	if err == nil && (runtime == nil || !runtime.SandboxesEnabled()) {
+		runtime, err = setup.AgentRuntime(ctx, r.Host.Live, key)
+	}
+	return runtime, err
+}
