@@ -86,23 +86,17 @@ func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string,
 	if err != nil {
 		return nil, err
 	}
-	plan, err := r.plan(ctx, owner, body)
+	a, err := r.begin(ctx, owner, name, &body.Spec, options)
 	if err != nil {
 		return nil, err
 	}
-	a := &acquisition{AcquireREST: r, plan: *plan, options: options, dryRun: dryrun.IsDryRun(options.DryRun)}
-	if name == v1alpha1.AnyClaim {
-		a.name = ClaimName(plan.key.runtime, plan.key.session, plan.key.handle)
-	} else {
-		a.name, a.mustExist, a.named = name, true, true
-	}
-	audit.AddAuditAnnotation(ctx, auditClaim, a.name)
-	span.Claim(namespace, a.name)
+	audit.AddAuditAnnotation(ctx, auditClaim, a.req.name)
+	span.Claim(namespace, a.req.name)
 	claim, err := a.run(ctx)
 	if err != nil {
 		return nil, err
 	}
-	body.Status = answer(claim, a.created == claim.UID)
+	body.Status = answer(claim, a.history.created == claim.UID)
 	span.Stands(string(claim.UID), string(claim.Status.Phase), body.Status.Reason)
 	body.ManagedFields = nil // nobody owns fields of an object that is not stored
 	return body, nil
@@ -122,45 +116,42 @@ func checkBody(ctx context.Context, kind, name string, body runtime.Object, errs
 	return nil
 }
 
-// plan is what an acquire that is allowed asks for.
-type plan struct {
-	key             key
-	owner           *omniav1alpha1.AgentRuntime
-	sandbox         omniav1alpha1.RegistrySandbox
-	requestedBy     *sandbox.RequestedBy
-	wanted          mounts.Wanted
-	replacesSession string // empty if it names none, or once that session's claim was dealt with
-	mustExist       bool
-	resumeSession   bool
-
-	waitSeconds int32
-}
-
-// plan looks up what the handle names. It refuses all that can be refused without reading claims.
-func (r *AcquireREST) plan(ctx context.Context, owner *omniav1alpha1.AgentRuntime, body *sandbox.SandboxAcquire) (*plan, error) {
+// begin looks up what the handle names. It refuses all that can be refused without reading claims.
+func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRuntime, name string, spec *sandbox.SandboxAcquireSpec,
+	options *metav1.CreateOptions) (*acquisition, error) {
 	if !owner.SandboxesEnabled() {
 		return nil, refusal.New(v1alpha1.StatusReasonSandboxesDisabled, "",
 			"AgentRuntime %s/%s may not have sandboxes: set its spec.sandbox.enabled to true", owner.Namespace, owner.Name)
 	}
-	declared, err := r.declaredSandbox(ctx, owner, body.Spec.Handle)
+	declared, err := r.declaredSandbox(ctx, owner, spec.Handle)
 	if err != nil {
 		return nil, err
 	}
-	wanted, err := r.wantedMount(ctx, owner, *declared, &body.Spec)
+	mount, err := r.wantedMount(ctx, owner, *declared, spec)
 	if err != nil {
 		return nil, err
 	}
-	return &plan{
-		wanted:          wanted,
-		replacesSession: ptr.Deref(body.Spec.Declaration, sandbox.Declaration{}).ReplacesSession,
-		key:             key{runtime: owner.Name, session: body.Spec.SessionID, handle: declared.Name + "/" + path.Base(body.Spec.Handle)},
-		owner:           owner,
-		sandbox:         *declared,
-		requestedBy:     body.Spec.RequestedBy,
-		mustExist:       body.Spec.MustExist,
-		resumeSession:   body.Spec.ResumeSession,
-
-		waitSeconds: min(ptr.Deref(body.Spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
+	key := key{runtime: owner.Name, session: spec.SessionID, handle: declared.Name + "/" + path.Base(spec.Handle)}
+	named := name != v1alpha1.AnyClaim
+	if !named {
+		name = ClaimName(key.runtime, key.session, key.handle)
+	}
+	return &acquisition{
+		AcquireREST: r,
+		terms:       terms{owner: owner, mount: mount, requestedBy: spec.RequestedBy},
+		req: acquireRequest{
+			namespace:       request.NamespaceValue(ctx),
+			name:            name,
+			named:           named,
+			key:             key,
+			sandbox:         *declared,
+			mustExist:       spec.MustExist || named,
+			resumeSession:   spec.ResumeSession,
+			replacesSession: ptr.Deref(spec.Declaration, sandbox.Declaration{}).ReplacesSession,
+			waitSeconds:     min(ptr.Deref(spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
+			options:         options,
+			dryRun:          dryrun.IsDryRun(options.DryRun),
+		},
 	}, nil
 }
 

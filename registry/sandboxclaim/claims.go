@@ -57,8 +57,18 @@ func asClaims(ctx context.Context) context.Context {
 	return request.WithRequestInfo(ctx, &own)
 }
 
+// get reads a claim from etcd.
 func (c *claims) get(ctx context.Context, name string) (*sandbox.SandboxClaim, error) {
-	obj, err := c.store.Get(asClaims(ctx), name, &metav1.GetOptions{})
+	return c.getFrom(ctx, name, txn.FromStore)
+}
+
+// cached reads a claim from this replica's cache.
+func (c *claims) cached(ctx context.Context, name string) (*sandbox.SandboxClaim, error) {
+	return c.getFrom(ctx, name, txn.FromCache)
+}
+
+func (c *claims) getFrom(ctx context.Context, name, version string) (*sandbox.SandboxClaim, error) {
+	obj, err := c.store.Get(asClaims(ctx), name, &metav1.GetOptions{ResourceVersion: version})
 	if err != nil {
 		return nil, err
 	}

@@ -25,11 +25,11 @@ type SessionFinder func(ctx context.Context, name, version string) (*v1alpha1.Co
 // will do, and yet no change that was made before the call is missed.
 func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, version string) (*v1alpha1.SandboxSpec, []txn.Condition, error) {
 	fresh.Spec.Connections = nil
-	class, unchanged, err := a.classes(ctx, fresh.Namespace, lifecycle.ClassOf(a.sandbox), version)
+	class, unchanged, err := a.classes(ctx, fresh.Namespace, lifecycle.ClassOf(a.req.sandbox), version)
 	if class == nil {
 		return nil, unchanged, err
 	}
-	bindings := connections.Resolve(class, a.owner, a.sandbox)
+	bindings := connections.Resolve(class, a.terms.owner, a.req.sandbox)
 	read := &txn.Evidence{Unchanged: unchanged}
 	find := remembering(ctx, read, a.connections, version)
 	egress, refused := connections.Bind(class, bindings, find, a.keys().Newest())
@@ -43,7 +43,7 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 	case read.Err != nil:
 		return nil, nil, read.Err
 	case refused != nil:
-		return nil, nil, refusal.New(refused.Reason, a.name, "%s", refused.Message)
+		return nil, nil, refusal.New(refused.Reason, a.req.name, "%s", refused.Message)
 	}
 	for _, binding := range bindings {
 		fresh.Spec.Connections = append(fresh.Spec.Connections, sandbox.ConnectionBinding(binding))
@@ -72,7 +72,7 @@ func (a *acquisition) addSubjects(ctx context.Context, bindings []v1alpha1.Conne
 		if !find(bindings[i].Connection).Spec.PerUser {
 			continue
 		}
-		user, err := a.callers.signedIn(ctx, a.key.runtime, a.key.session)
+		user, err := a.callers.signedIn(ctx, a.req.key.runtime, a.req.key.session)
 		if err != nil {
 			return err
 		}

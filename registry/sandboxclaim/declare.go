@@ -90,42 +90,45 @@ func (a *acquisition) checkRecord(record *sandbox.WorkspaceDirectory) error {
 	switch {
 	case record == nil:
 		return nil
-	case record.DeletionTimestamp != nil, ofEarlier(record, a.owner):
+	case record.DeletionTimestamp != nil, ofEarlier(record, a.terms.owner):
 		return errRecordEnding
 	}
-	if refused := a.wanted.MayFollow(a.name, v1alpha1.SandboxMount(record.Spec.Mount)); refused != nil {
-		return refuseMount(a.name, refused)
+	if refused := a.terms.mount.MayFollow(a.req.name, v1alpha1.SandboxMount(record.Spec.Mount)); refused != nil {
+		return refuseMount(a.req.name, refused)
 	}
 	return nil
 }
 
 // withdrawMount deletes a claim whose declared mount was refused, so that the handle is as it was before. It refuses the call too, unless that
 // declares something else.
-func (a *acquisition) withdrawMount(ctx context.Context, claim *sandbox.SandboxClaim) error {
+func (a *acquisition) withdrawMount(ctx context.Context, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) error {
 	if err := a.workspaces.Directories.Revert(ctx, claim); err != nil {
 		return err
 	}
 	if err := a.claims.delete(ctx, claim); err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	if a.otherMount == nil {
-		return refuseMount(a.name, mounts.Refused(versionedClaim(claim)))
+	if !facts.OtherMount {
+		return refuseMount(a.req.name, mounts.Refused(facts.Claim))
 	}
-	a.seen = ""
+	a.history.seen = ""
 	return nil
 }
 
 // endReplaced deletes the claim of the session that a declaration replaces, once the new claim is Bound. It also does so if that waits for a place, which
 // may be the earlier claim's. If it fails, that claim is left to expire.
 func (a *acquisition) endReplaced(ctx context.Context, claim *sandbox.SandboxClaim) {
-	if a.replacesSession == "" || a.dryRun || claim == nil || claim.Status.Phase != sandbox.PhaseBound && !lifecycle.WaitsForPlace(versionedClaim(claim)) {
+	if a.req.replacesSession == "" || a.req.dryRun || a.history.endedReplaced || claim == nil {
 		return
 	}
-	name := ClaimName(a.key.runtime, a.replacesSession, a.key.handle)
-	a.replacesSession = ""
+	if claim.Status.Phase != sandbox.PhaseBound && !lifecycle.WaitsForPlace(versionedClaim(claim)) {
+		return
+	}
+	a.history.endedReplaced = true
+	name := ClaimName(a.req.key.runtime, a.req.replacesSession, a.req.key.handle)
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		earlier, err := a.claims.get(ctx, name)
-		if err != nil || !a.wanted.Replaces(versionedClaim(earlier)) {
+		if err != nil || !a.terms.mount.Replaces(versionedClaim(earlier)) {
 			return err
 		}
 		return a.claims.delete(ctx, earlier)

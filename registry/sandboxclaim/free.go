@@ -48,12 +48,12 @@ func (a *acquisition) searchFree(fresh *sandbox.SandboxClaim) *search {
 func (s *search) next(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 	name := lifecycle.SandboxOf(s.claim.Spec.Handle)
 	switch {
-	case s.dryRun, s.claim.Spec.TargetPath != "":
+	case s.req.dryRun, s.claim.Spec.TargetPath != "":
 		return nil
 	case s.tried == maxTaken:
 		s.result = resultTaken
 		return nil
-	case !s.free.Any(s.claim.Namespace, s.key.runtime, name):
+	case !s.free.Any(s.claim.Namespace, s.req.key.runtime, name):
 		s.result = resultEmpty
 		return nil
 	}
@@ -67,12 +67,12 @@ func (s *search) next(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 // count counts the result, once the claim is created.
 func (s *search) count(ctx context.Context, created *sandbox.SandboxClaim, found bool) {
 	switch {
-	case s.dryRun:
+	case s.req.dryRun:
 		return
 	case found:
 		s.result = resultHit
 		metrics.ObserveBound(&v1alpha1.SandboxClaimStatus{}, &versionedClaim(created).Status)
-	case !s.pools(ctx, s.key.runtime, lifecycle.SandboxOf(s.claim.Spec.Handle)):
+	case !s.pools(ctx, s.req.key.runtime, lifecycle.SandboxOf(s.claim.Spec.Handle)):
 		s.result = resultNoPool
 	}
 	freeSearches.WithLabelValues(s.result).Inc()

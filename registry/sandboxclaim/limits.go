@@ -65,7 +65,7 @@ type transaction struct {
 // prepare reads what a new claim depends on, and refuses it or gives its transaction. A claim with a mount is written with its WorkspaceDirectory, so the
 // record exists however the claim is deleted. A scratch claim demands that the record is still as it was read, which mostly means absent.
 func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbox.SandboxClaim, version string) (transaction, error) {
-	record, sameRecord, err := a.workspaces.Directories.Read(ctx, a.name, version)
+	record, sameRecord, err := a.workspaces.Directories.Read(ctx, a.req.name, version)
 	if err = cmp.Or(err, a.checkRecord(record)); err != nil {
 		return transaction{}, err
 	}
@@ -73,7 +73,7 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 	if err != nil {
 		return transaction{}, err
 	}
-	limits := lifecycle.SessionLimits{PerSession: a.owner.MaxPerSession(), Instances: *fresh.Spec.MaxInstances}
+	limits := lifecycle.SessionLimits{PerSession: a.terms.owner.MaxPerSession(), Instances: *fresh.Spec.MaxInstances}
 	if limit := lifecycle.FullLimit(use, limits); limit != "" {
 		return transaction{}, sessionFull(limit, fresh, limits)
 	}
@@ -85,7 +85,7 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 	if want != nil {
 		class = &want.Class
 	}
-	if !a.wanted.Scratch() || record != nil && notScratch(record.Spec.Mount) {
+	if !a.terms.mount.Scratch() || record != nil && notScratch(record.Spec.Mount) {
 		return transaction{class: class, conditions: unlessJoined(revision, sameSpec...), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 			return a.workspaces.Directories.Write(ctx, record, claim)
 		}}, nil
@@ -102,17 +102,17 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 
 // createOnce creates the claim in its transaction.
 func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, with transaction) (_ *sandbox.SandboxClaim, err error) {
-	from := origin{replaces: a.replaces, sandbox: with.free, warning: connections.Ignored(with.class, a.owner, a.sandbox)}
+	from := origin{replaces: a.history.replaces, sandbox: with.free, warning: connections.Ignored(with.class, a.terms.owner, a.req.sandbox)}
 	if ending, known := a.waiters.endings.before(fresh); known {
-		from.disruption = ending.Disruption(versionedClaim(fresh), with.class, a.owner.IdleTimeout())
+		from.disruption = ending.Disruption(versionedClaim(fresh), with.class, a.terms.owner.IdleTimeout())
 	}
 	if with.free == nil {
-		if err := a.waiters.backlog.admit(fresh.Namespace, a.key.runtime, a.owner); err != nil {
+		if err := a.waiters.backlog.admit(fresh.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 			return nil, err
 		}
-		lease, _ := lifecycle.ExtendWait(nil, a.waitSeconds, a.clock.Now())
-		a.lease = (*sandbox.WaitLease)(&lease)
-		from.wait = a.lease
+		lease, _ := lifecycle.ExtendWait(nil, a.req.waitSeconds, a.clock.Now())
+		a.history.lease = (*sandbox.WaitLease)(&lease)
+		from.wait = a.history.lease
 	}
 	join := func(claim *sandbox.SandboxClaim) txn.Join {
 		join := with.conditions
@@ -123,13 +123,13 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 	}
 	ctx, span := spans.Start(ctx, spans.CreateClaim)
 	defer func() { span.End(err) }()
-	return a.claims.create(ctx, fresh, from, join, a.options)
+	return a.claims.create(ctx, fresh, from, join, a.req.options)
 }
 
 // countSession counts the other claims of the session, and gives the revision of etcd in which it counted them.
 func (a *acquisition) countSession(ctx context.Context, version string) (lifecycle.SessionUse, int64, error) {
 	ctx, span := spans.Start(ctx, spans.CheckLimits)
-	session, err := a.claims.bySession(ctx, a.key.runtime, a.key.session, version)
+	session, err := a.claims.bySession(ctx, a.req.key.runtime, a.req.key.session, version)
 	span.End(err)
 	if err != nil {
 		return lifecycle.SessionUse{}, 0, err
@@ -141,11 +141,11 @@ func (a *acquisition) countSession(ctx context.Context, version string) (lifecyc
 	var use lifecycle.SessionUse
 	for i := range session.Items {
 		other := &session.Items[i]
-		if other.Name == a.name || !lifecycle.Live(v1alpha1.Phase(other.Status.Phase), other.DeletionTimestamp != nil) {
+		if other.Name == a.req.name || !lifecycle.Live(v1alpha1.Phase(other.Status.Phase), other.DeletionTimestamp != nil) {
 			continue
 		}
 		use.Claims++
-		if lifecycle.SandboxOf(other.Spec.Handle) == a.sandbox.Name {
+		if lifecycle.SandboxOf(other.Spec.Handle) == a.req.sandbox.Name {
 			use.Instances++
 		}
 	}
@@ -168,9 +168,9 @@ func heldBySession(claim *sandbox.SandboxClaim) bool {
 
 // limitsNow gives the current limits of a claim's session, which may have changed since this call began.
 func (a *acquisition) limitsNow(ctx context.Context, claim *sandbox.SandboxClaim) lifecycle.SessionLimits {
-	owner, err := a.neighbours.AgentRuntime(ctx, claim.Namespace, a.owner.Name)
+	owner, err := a.neighbours.AgentRuntime(ctx, claim.Namespace, a.terms.owner.Name)
 	if err != nil {
-		owner = a.owner
+		owner = a.terms.owner
 	}
 	return lifecycle.SessionLimits{PerSession: owner.MaxPerSession(), Instances: ptr.Deref(claim.Spec.MaxInstances, math.MaxInt32)}
 }
@@ -182,10 +182,18 @@ func (a *acquisition) stillFull(ctx context.Context, claim *sandbox.SandboxClaim
 	return lifecycle.FullLimit(use, a.limitsNow(ctx, claim)), err
 }
 
+// refuseFull returns the error for a claim whose session has no room for it, after it has withdrawn the claim.
+func (a *acquisition) refuseFull(ctx context.Context, claim *sandbox.SandboxClaim, limit lifecycle.Limit) error {
+	if err := a.withdrawUnplaced(ctx, claim, limit); err != nil {
+		return err
+	}
+	return sessionFull(limit, claim, a.limitsNow(ctx, claim))
+}
+
 // withdrawUnplaced deletes a claim for which its session has no room, if this call created it. It gives a conflict if the claim has changed, because
 // the controller may have admitted it.
 func (a *acquisition) withdrawUnplaced(ctx context.Context, claim *sandbox.SandboxClaim, limit lifecycle.Limit) error {
-	if a.created != claim.UID {
+	if a.history.created != claim.UID {
 		return nil
 	}
 	err := a.claims.delete(ctx, claim)

@@ -3,6 +3,7 @@ package sandboxclaim
 import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -16,6 +17,10 @@ const (
 
 // key identifies a claim: there is one for each handle of a session.
 type key struct{ runtime, session, handle string }
+
+func keyOf(claim *sandbox.SandboxClaim) key {
+	return key{runtime: runtimeOf(claim), session: claim.Spec.SessionID, handle: claim.Spec.Handle}
+}
 
 // ClaimName is the name of the claim of this runtime, session and handle. It is a hash of them, so that of several replicas only one can create the
 // claim. The names of a session's claims differ only in their last digits, so that the claims are a range of keys in etcd.

@@ -162,7 +162,7 @@ func TestRecord_BeingDeleted_TheAcquireWaitsUntilItsFilesAreGone(t *testing.T) {
 	old := w.record(shellClaim)
 	old.Finalizers = nil
 	w.updates(old)
-	w.clock.Step(sessionRecheck)
+	w.clock.Step(pollInterval)
 	require.Eventually(t, func() bool { return !w.isGone(shellClaim) }, patience, time.Millisecond)
 	w.becomes(shellClaim, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	_, err = w.result(out)

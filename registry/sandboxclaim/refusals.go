@@ -15,33 +15,36 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
-// refuse gives the error for a step that refuses.
-func (a *acquisition) refuse(ctx context.Context, why lifecycle.AcquireStep, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) error {
+// refusal returns the error for a step that only refuses, and nil for any other step.
+func (a *acquisition) refusal(ctx context.Context, why lifecycle.AcquireStep, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) error {
 	switch why {
 	case lifecycle.RefuseUnknown:
-		return apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), a.name)
+		return apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), a.req.name)
 	case lifecycle.RefuseOtherKey:
 		return a.otherKey(ctx, claim)
 	case lifecycle.RefuseOtherClass:
 		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, fmt.Errorf(
 			"the claim was created by hand with %s %s, but the ToolRegistry names %s %s: delete the claim", claim.Spec.ClassRef.Kind, claim.Spec.ClassRef.Name, facts.Class.Kind, facts.Class.Name))
 	case lifecycle.RefuseOtherMount:
-		return refuseMount(a.name, a.otherMount)
+		_, why := a.terms.mount.Accept(facts.Claim)
+		return refuseMount(a.req.name, why)
 	case lifecycle.RefuseDeleted:
-		return ended(a.name, "it is being deleted")
+		return ended(a.req.name, "it is being deleted")
 	case lifecycle.RefuseVanished:
-		return ended(a.name, "it was deleted twice while this call waited for it")
+		return ended(a.req.name, "it was deleted twice while this call waited for it")
 	case lifecycle.RefuseFailed:
 		return sandboxFailed(claim)
+	case lifecycle.RefuseNoClaim:
+		return ended(a.req.name, "there is no claim of this handle")
 	default:
-		return ended(a.name, "there is no claim of this handle")
+		return nil
 	}
 }
 
 // otherKey refuses a claim that belongs to another runtime, session or handle. Only a caller who may get claims, or who acts for its runtime, learns
 // that it exists.
 func (a *acquisition) otherKey(ctx context.Context, claim *sandbox.SandboxClaim) error {
-	if a.named && runtimeOf(claim) != a.key.runtime {
+	if a.req.named && runtimeOf(claim) != a.req.key.runtime {
 		if may, err := a.callers.mayGetClaims(ctx, claim.Namespace, claim.Name); err != nil || !may {
 			return apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), claim.Name)
 		}

@@ -13,7 +13,7 @@ import (
 // resume cancels the release of the session's other claims, if the call asks for that and the conversation's end was reported. own is released, or
 // new: a call that is refused a new claim must not keep those whose places it needs.
 func (a *acquisition) resume(ctx context.Context, own *sandbox.SandboxClaim) error {
-	if !a.resumeSession || a.dryRun || a.recreated { // a call that creates its claim again began before the release
+	if !a.req.resumeSession || a.req.dryRun || a.history.recreated { // a call that creates its claim again began before the release
 		return nil
 	}
 	others, err := a.otherClaims(ctx)
@@ -37,13 +37,13 @@ func inUse(claim *sandbox.SandboxClaim) bool {
 
 // otherClaims reads the session's other claims. The cache says which there are, so that a new session costs no read of etcd.
 func (a *acquisition) otherClaims(ctx context.Context) ([]*sandbox.SandboxClaim, error) {
-	cached, err := a.claims.bySession(ctx, a.key.runtime, a.key.session, txn.FromCache)
+	cached, err := a.claims.bySession(ctx, a.req.key.runtime, a.req.key.session, txn.FromCache)
 	if err != nil {
 		return nil, err
 	}
 	var others []*sandbox.SandboxClaim
 	for i := range cached.Items {
-		if cached.Items[i].Name == a.name {
+		if cached.Items[i].Name == a.req.name {
 			continue
 		}
 		switch other, err := a.claims.get(ctx, cached.Items[i].Name); {

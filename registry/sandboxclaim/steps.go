@@ -4,187 +4,117 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/resourceversion"
-	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/utils/ptr"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
-// acquisition is one call of acquire. It reads the handle's claim, does what lifecycle.NextStep says, and repeats that until there is an answer.
-type acquisition struct {
-	*AcquireREST
-	plan
-	name    string
-	named   bool // the URL names the claim
-	options *metav1.CreateOptions
-	dryRun  bool
-	waits   bool // the call waits while the claim is not Bound
+// then is what a call does after a step.
+type then int
 
-	looked     bool                  // it has looked for the claim before
-	watched    *sandbox.SandboxClaim // the claim as the watch has just shown it, so that it need not be read; nil if it must be
-	created    types.UID             // the claim that this call created last
-	seen       types.UID             // the claim that it found last
-	replaces   types.UID             // the failed claim that it deleted, to create a new one in its place
-	recreated  bool                  // it created a claim again that somebody else had deleted
-	recorded   types.UID             // the claim on which it has recorded that the sandbox is in use
-	lease      *sandbox.WaitLease    // the claim's wait lease, if this call wrote it
-	otherMount *mounts.Refusal       // why it may not have the claim that it found last; nil if it may
-	deleted    *sandbox.SandboxClaim // the earlier claim that is being deleted, and for whose end it waits; nil if there is none
+const (
+	thenStep   then = iota // take another step at once
+	thenAnswer             // answer with the claim
+	thenWait               // wait until the claim changes
+	thenPoll               // wait until the claim changes, but no longer than pollInterval
+)
+
+// progress is where a step has left a call.
+type progress struct {
+	next  then
+	claim *sandbox.SandboxClaim // nil while something keeps the call from having one
+	// blocked says what that is. It is the answer if the call can wait no longer.
+	blocked error
 }
 
-// run acquires, and cleans up if the caller hangs up meanwhile.
-func (a *acquisition) run(ctx context.Context) (*sandbox.SandboxClaim, error) {
-	claim, err := a.stepUntilAnswered(ctx)
-	if ctx.Err() != nil {
-		a.withdraw(ctx)
-		return nil, apierrors.NewTimeoutError("the caller stopped waiting", retryAfterSeconds)
-	}
-	return claim, err
-}
+func (p progress) answer() (*sandbox.SandboxClaim, error) { return p.claim, p.blocked }
 
-// stepUntilAnswered takes steps until there is an answer, and waits for a change whenever there is nothing else to do.
-func (a *acquisition) stepUntilAnswered(ctx context.Context) (*sandbox.SandboxClaim, error) {
-	// The call joins the waiters before the first read, so that it misses no change between the read and the wait.
-	var waiter *waiter
-	if a.waitSeconds > 0 && !a.dryRun {
-		if waiter = a.waiters.join(types.NamespacedName{Namespace: request.NamespaceValue(ctx), Name: a.name}); waiter != nil {
-			defer a.waiters.leave(waiter)
-		}
+// waitFor returns the progress of a call that waits for this claim. A session's room changes without an event of the claim, so that is polled.
+func waitFor(claim *sandbox.SandboxClaim) progress {
+	if heldBySession(claim) {
+		return progress{next: thenPoll, claim: claim}
 	}
-	a.waits = waiter != nil
-	timer := a.clock.NewTimer(time.Duration(a.waitSeconds) * time.Second)
-	defer timer.Stop()
-	waiting, wait := false, spans.Span{}
-	defer func() { wait.End(ctx.Err()) }()
-	for {
-		claim, answered, err := a.step(ctx)
-		a.endReplaced(ctx, claim)
-		switch {
-		case err != nil || answered:
-			return claim, err
-		case waiter == nil:
-			return a.answerUnbound(claim)
-		case !waiting:
-			waiting = true
-			ctx, wait = spans.Start(ctx, spans.WaitUntilBound)
-		}
-		var again <-chan time.Time
-		if claim == nil && a.deleted == nil || claim != nil && heldBySession(claim) {
-			again = a.clock.After(sessionRecheck)
-		}
-		select {
-		case changed := <-waiter.wake:
-			a.watched = later(claim, changed)
-		case <-again:
-		case <-timer.C():
-			return a.answerUnbound(claim)
-		case <-a.waiters.closing:
-			return a.answerUnbound(claim)
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-}
-
-// later gives the later of two states of a claim; nil if they are not of the same claim.
-func later(read, watched *sandbox.SandboxClaim) *sandbox.SandboxClaim {
-	if read == nil || watched == nil || read.UID != watched.UID {
-		return nil
-	}
-	if order, err := resourceversion.CompareResourceVersion(watched.ResourceVersion, read.ResourceVersion); err == nil && order <= 0 {
-		return read
-	}
-	return watched
-}
-
-// sessionRecheck is after how long to check again whether the session of a Queued claim is full, or whether the handle's record is still being
-// deleted. Both change without an event of the claim.
-const sessionRecheck = time.Second
-
-// answerUnbound answers with a claim that is not Bound, because the call may not wait, or has waited long enough.
-func (a *acquisition) answerUnbound(claim *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
-	if claim == nil {
-		return nil, stillBeingDeleted(a.name, a.deleted)
-	}
-	return claim, nil
+	return progress{next: thenWait, claim: claim}
 }
 
 // maxSteps limits how often a step is tried again because the claim has changed. An admission webhook may refuse with the same error, and would
 // otherwise be called for ever.
 const maxSteps = 20
 
-// step takes steps until there is an answer, and gives true, or until there is nothing to do but wait, and gives false. The claim is nil while an
-// earlier one, or its record, is being deleted.
-func (a *acquisition) step(ctx context.Context) (*sandbox.SandboxClaim, bool, error) {
+// advance takes steps until there is an answer, or nothing to do but wait. watched is the claim as the watch has just shown it, or nil.
+func (a *acquisition) advance(ctx context.Context, watched *sandbox.SandboxClaim) (progress, error) {
 	for steps := 1; ctx.Err() == nil; steps++ {
-		claim, err := a.find(ctx)
-		if claim != nil && claim.Status.ReleaseAt != nil && a.seen == "" {
-			err = a.resume(ctx, claim)
-		}
+		claim, facts, err := a.observe(ctx, watched)
 		if err != nil {
-			return nil, false, err
+			return progress{}, err
 		}
-		facts, err := a.facts(ctx, claim)
-		if err != nil {
-			return nil, false, err
+		watched = nil
+		step := lifecycle.NextStep(facts)
+		if refused := a.refusal(ctx, step, claim, facts); refused != nil {
+			return progress{}, refused
 		}
-		next := lifecycle.NextStep(facts)
-		switch next {
-		case lifecycle.StepAnswer:
-			return claim, true, nil
-		case lifecycle.StepWaitUntilGone:
-			a.deleted = claim
-			return nil, false, nil
-		case lifecycle.StepCreate:
-			claim, err = a.create(ctx, facts)
-			if errors.Is(err, errRecordEnding) {
-				a.deleted = nil
-				return nil, false, nil
-			}
-			if err == nil {
-				return claim, a.dryRun || claim.Status.Phase == sandbox.PhaseBound, nil
-			}
-		case lifecycle.StepUse:
-			claim, err = a.claims.use(ctx, claim, a.owner.IdleTimeout())
-			if err == nil && !lifecycle.WantsNoPod(versionedClaim(claim)) { // or its suspension was written first
-				return claim, true, nil
-			}
-		case lifecycle.StepWait:
-			claim, err = a.record(ctx, claim)
-			if err == nil {
-				return claim, false, nil
-			}
-		case lifecycle.StepReplace:
-			err = a.replace(ctx, claim)
-		case lifecycle.StepWithdrawMount:
-			err = a.withdrawMount(ctx, claim)
-		case lifecycle.RefuseFull:
-			err = a.withdrawUnplaced(ctx, claim, facts.Full)
-			if err == nil {
-				return nil, false, sessionFull(facts.Full, claim, a.limitsNow(ctx, claim))
-			}
-		default:
-			return nil, false, a.refuse(ctx, next, claim, facts)
+		at, err := a.take(ctx, step, claim, facts)
+		if err != nil && changedSince(err) && steps < maxSteps {
+			continue
 		}
-		if err != nil && (!changedSince(err) || steps == maxSteps) {
-			return nil, false, err
+		if err != nil || at.next != thenStep {
+			return at, err
 		}
 	}
-	return nil, false, ctx.Err()
+	return progress{}, ctx.Err()
+}
+
+// observe finds the handle's claim, which may be nil, and the facts about it.
+func (a *acquisition) observe(ctx context.Context, watched *sandbox.SandboxClaim) (claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts, err error) {
+	if claim, err = a.find(ctx, watched); err != nil {
+		return nil, facts, err
+	}
+	if claim != nil && claim.Status.ReleaseAt != nil && a.history.seen == "" {
+		if err := a.resume(ctx, claim); err != nil {
+			return nil, facts, err
+		}
+	}
+	if err := a.reauthorize(ctx, claim); err != nil {
+		return nil, facts, err
+	}
+	facts, err = a.facts(ctx, claim)
+	if a.isOwn(claim) {
+		a.adopt(facts.Claim)
+	}
+	return claim, facts, err
+}
+
+// take carries out a step that is not a plain refusal.
+func (a *acquisition) take(ctx context.Context, step lifecycle.AcquireStep, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) (progress, error) {
+	switch step {
+	case lifecycle.StepAnswer:
+		return progress{next: thenAnswer, claim: claim}, nil
+	case lifecycle.StepCreate:
+		return a.create(ctx, facts)
+	case lifecycle.StepUse:
+		return a.use(ctx, claim)
+	case lifecycle.StepWait:
+		return a.await(ctx, claim)
+	case lifecycle.StepWaitUntilGone:
+		return progress{next: thenWait, blocked: stillBeingDeleted(a.req.name, claim)}, nil
+	case lifecycle.StepReplace:
+		return progress{next: thenStep}, a.replace(ctx, claim)
+	case lifecycle.StepWithdrawMount:
+		return progress{next: thenStep}, a.withdrawMount(ctx, claim, facts)
+	case lifecycle.RefuseFull:
+		return progress{}, a.refuseFull(ctx, claim, facts.Full)
+	default:
+		return progress{}, fmt.Errorf("acquire has no step %d", step)
+	}
 }
 
 // changedSince says whether a write failed because the claim has changed since it was read. That may also be so if etcd did not answer.
@@ -195,105 +125,30 @@ func changedSince(err error) bool {
 	return apierrors.IsNotFound(err) || apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || errors.Is(err, txn.ErrUnknown)
 }
 
-// find reads the handle's claim; nil if there is none.
-func (a *acquisition) find(ctx context.Context) (*sandbox.SandboxClaim, error) {
-	ctx, span := spans.Start(ctx, spans.FindClaim)
-	claim, err := a.read(ctx)
-	if apierrors.IsNotFound(err) {
-		span.End(nil)
-		return nil, nil
+// use records that a claim is in use.
+func (a *acquisition) use(ctx context.Context, claim *sandbox.SandboxClaim) (progress, error) {
+	claim, err := a.claims.use(ctx, claim, a.terms.owner.IdleTimeout())
+	if err != nil {
+		return progress{}, err
 	}
-	if err == nil {
-		span.Stands(string(claim.UID), string(claim.Status.Phase), v1alpha1.ReadyCondition(claim.Status.Conditions).Reason)
+	if lifecycle.WantsNoPod(versionedClaim(claim)) { // its suspension was written first
+		return progress{next: thenStep}, nil
 	}
-	span.End(err)
-	return claim, err
+	return progress{next: thenAnswer, claim: claim}, nil
 }
 
-// read asks etcd only where that is needed. At first it believes a cache that has no such claim, because the create finds out anyway.
-func (a *acquisition) read(ctx context.Context) (*sandbox.SandboxClaim, error) {
-	watched, first := a.watched, !a.looked
-	a.watched, a.looked = nil, true
-	if watched != nil {
-		return watched, nil
+// await records that the call waits for a claim.
+func (a *acquisition) await(ctx context.Context, claim *sandbox.SandboxClaim) (progress, error) {
+	claim, err := a.record(ctx, claim)
+	if err != nil {
+		return progress{}, err
 	}
-	if !first || a.mustExist || a.dryRun {
-		return a.claims.get(ctx, a.name)
-	}
-	cached, ofCache := a.claims.store.Get(asClaims(ctx), a.name, &metav1.GetOptions{ResourceVersion: txn.FromCache})
-	if apierrors.IsNotFound(ofCache) {
-		return nil, ofCache
-	}
-	claim, err := a.claims.get(ctx, a.name)
-	if ofCache == nil && apierrors.IsNotFound(err) { // the watch has not shown its end yet
-		a.waiters.endings.add(cached.(*sandbox.SandboxClaim))
-	}
-	return claim, err
-}
-
-// facts gathers what lifecycle.NextStep needs.
-func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (lifecycle.AcquireFacts, error) {
-	facts := lifecycle.AcquireFacts{
-		Class: lifecycle.ClassOf(a.sandbox), Named: a.named, MustExist: a.mustExist, DryRun: a.dryRun,
-		Vanished: a.seen != "" && a.seen != a.replaces, Recreated: a.recreated, Replaced: a.replaces != "",
-	}
-	if claim == nil && a.seen != "" { // the claims of an AgentRuntime are deleted with it: if it is gone, the error says so
-		namespace := request.NamespaceValue(ctx)
-		if _, err := a.neighbours.AgentRuntime(ctx, namespace, a.key.runtime); apierrors.IsNotFound(err) {
-			return facts, noSuchRuntime(a.key.runtime)
-		}
-		owner, err := a.callers.authorize(ctx, namespace, a.key.runtime)
-		if err == nil {
-			a.owner = owner
-		}
-		return facts, err
-	}
-	if claim == nil {
-		return facts, nil
-	}
-	facts.Claim, facts.Recorded = versionedClaim(claim), a.recorded == claim.UID
-	facts.OtherKey = a.key != key{runtime: runtimeOf(claim), session: claim.Spec.SessionID, handle: claim.Spec.Handle}
-	if ofEarlier(claim, a.owner) { // the claim may also belong to a newer one than this call began with
-		owner, err := a.neighbours.AgentRuntime(ctx, claim.Namespace, a.key.runtime)
-		if err != nil {
-			return facts, err
-		}
-		a.owner, facts.OfEarlier = owner, ofEarlier(claim, owner)
-	}
-	if facts.OtherKey || facts.OfEarlier || claim.DeletionTimestamp != nil {
-		return facts, nil
-	}
-	if a.seen != claim.UID {
-		if err := a.callers.checkSubject(ctx, claim); err != nil {
-			return facts, err
-		}
-	}
-	a.seen = claim.UID
-	a.wanted, a.otherMount = a.wanted.Accept(facts.Claim)
-	facts.OtherMount = a.otherMount != nil
-	var err error
-	switch reason := v1alpha1.ReadyCondition(claim.Status.Conditions).Reason; {
-	case reason == v1alpha1.ReasonClassNotFound:
-		var class *v1alpha1.SandboxClassSpec
-		class, _, err = a.classes(ctx, claim.Namespace, lifecycle.ClassOf(a.sandbox), txn.FromStore)
-		facts.ClassExists = class != nil
-	case heldBySession(claim):
-		facts.Full, err = a.stillFull(ctx, claim)
-	}
-	return facts, err
-}
-
-// ofEarlier says whether a claim or a record was created for an earlier AgentRuntime of the same name. Its files may not be meant for the agents of
-// this one.
-func ofEarlier(object metav1.Object, owner *omniav1alpha1.AgentRuntime) bool {
-	return slices.ContainsFunc(object.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
-		return ref.Kind == "AgentRuntime" && ref.Name == owner.Name && ref.UID != owner.UID
-	})
+	return waitFor(claim), nil
 }
 
 // replace deletes a failed claim. The new claim gets its requestedBy.
 func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) error {
-	if err := a.waiters.backlog.admit(claim.Namespace, a.key.runtime, a.owner); err != nil {
+	if err := a.waiters.backlog.admit(claim.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 		return err
 	}
 	err := a.claims.delete(ctx, claim)
@@ -301,53 +156,73 @@ func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) 
 		return err
 	}
 	a.waiters.endings.add(claim)
-	a.replaces, a.requestedBy = claim.UID, claim.Spec.RequestedBy
+	a.history.replaces = claim.UID
+	a.terms.requestedBy = claim.Spec.RequestedBy
 	return nil
 }
 
-func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) (*sandbox.SandboxClaim, error) {
-	fresh := a.newClaim(request.NamespaceValue(ctx))
+// create creates the handle's claim.
+func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) (progress, error) {
+	fresh := a.newClaim()
 	if traceparent := spans.Traceparent(ctx); traceparent != "" {
 		fresh.Annotations = map[string]string{v1alpha1.AnnotationTraceparent: traceparent}
 	}
 	claim, err := a.createWithinLimits(ctx, fresh)
-	if err != nil && !changedSince(err) {
-		if _, missing := a.claims.get(ctx, a.name); missing == nil { // what refuses a new claim does not hold for one that exists
-			return nil, changedMeanwhile(a.name)
-		}
-	}
 	if err != nil {
-		return nil, err
+		return a.notCreated(ctx, err)
 	}
-	a.created, a.seen, a.recorded, a.recreated = claim.UID, claim.UID, claim.UID, a.recreated || facts.Vanished
-	return claim, a.resume(ctx, claim)
+	a.history.created = claim.UID
+	a.history.seen = claim.UID
+	a.history.recorded = claim.UID
+	a.history.recreated = a.history.recreated || facts.Vanished
+	if err := a.resume(ctx, claim); err != nil {
+		return progress{}, err
+	}
+	if a.req.dryRun || claim.Status.Phase == sandbox.PhaseBound {
+		return progress{next: thenAnswer, claim: claim}, nil
+	}
+	return waitFor(claim), nil
 }
 
-func (a *acquisition) newClaim(namespace string) *sandbox.SandboxClaim {
+// notCreated decides what the failure of a create means for the call.
+func (a *acquisition) notCreated(ctx context.Context, err error) (progress, error) {
+	if changedSince(err) {
+		return progress{}, err
+	}
+	if _, missing := a.claims.get(ctx, a.req.name); missing == nil { // what refuses a new claim does not hold for one that exists
+		return progress{}, changedMeanwhile(a.req.name)
+	}
+	if errors.Is(err, errRecordEnding) {
+		return progress{next: thenPoll, blocked: stillBeingDeleted(a.req.name, nil)}, nil
+	}
+	return progress{}, err
+}
+
+func (a *acquisition) newClaim() *sandbox.SandboxClaim {
 	var mounted []sandbox.SandboxMount
-	if !a.wanted.Scratch() {
-		mounted = []sandbox.SandboxMount{sandbox.SandboxMount(a.wanted.Mount)}
+	if !a.terms.mount.Scratch() {
+		mounted = []sandbox.SandboxMount{sandbox.SandboxMount(a.terms.mount.Mount)}
 	}
 	return &sandbox.SandboxClaim{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: namespace,
-			Name:      a.name,
-			Labels:    map[string]string{v1alpha1.LabelAgentRuntime: a.key.runtime, v1alpha1.LabelSession: a.key.session},
+			Namespace: a.req.namespace,
+			Name:      a.req.name,
+			Labels:    map[string]string{v1alpha1.LabelAgentRuntime: a.req.key.runtime, v1alpha1.LabelSession: a.req.key.session},
 			OwnerReferences: []metav1.OwnerReference{{
-				APIVersion: omniav1alpha1.SchemeGroupVersion.String(), Kind: "AgentRuntime", Name: a.owner.Name, UID: a.owner.UID,
+				APIVersion: omniav1alpha1.SchemeGroupVersion.String(), Kind: "AgentRuntime", Name: a.terms.owner.Name, UID: a.terms.owner.UID,
 				BlockOwnerDeletion: ptr.To(true),
 			}},
 		},
 		Spec: sandbox.SandboxClaimSpec{
-			AgentRuntimeRef: &sandbox.AgentRuntimeReference{Name: a.key.runtime},
-			ClassRef:        classOf(a.sandbox),
-			SessionID:       a.key.session,
-			Handle:          a.key.handle,
-			TargetPath:      a.sandbox.TargetPath,
+			AgentRuntimeRef: &sandbox.AgentRuntimeReference{Name: a.req.key.runtime},
+			ClassRef:        classOf(a.req.sandbox),
+			SessionID:       a.req.key.session,
+			Handle:          a.req.key.handle,
+			TargetPath:      a.req.sandbox.TargetPath,
 			Mounts:          mounted,
-			DeclaredBy:      a.wanted.DeclaredBy,
-			RequestedBy:     a.requestedBy,
-			MaxInstances:    ptr.To(a.sandbox.Instances()),
+			DeclaredBy:      a.terms.mount.DeclaredBy,
+			RequestedBy:     a.terms.requestedBy,
+			MaxInstances:    ptr.To(a.req.sandbox.Instances()),
 		},
 	}
 }

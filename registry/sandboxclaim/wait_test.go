@@ -121,7 +121,7 @@ func TestAcquireWithdrawsNothingThatWasAdmittedMeanwhile(t *testing.T) {
 	queued := w.set(name, func(s *sandbox.SandboxClaimStatus) {
 		s.Wait = &sandbox.WaitLease{RenewTime: *at(w.clock.Now()), DurationSeconds: 35}
 	})
-	a := &acquisition{AcquireREST: w.Acquire, name: name, lease: queued.Status.Wait}
+	a := &acquisition{AcquireREST: w.Acquire, req: acquireRequest{name: name}, history: history{lease: queued.Status.Wait}}
 	meanwhile := func() { controller.becomes(name, sandbox.PhasePending, v1alpha1.ReasonCreating, "") }
 	w.reads.afterGet.Store(&meanwhile)
 	a.withdraw(w.agent())
@@ -214,7 +214,7 @@ func TestAcquireRecordsNothingOnAClaimThatEndedMeanwhile(t *testing.T) {
 	read := w.get(name)
 	failed := w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "")
 	w.clock.Step(2 * time.Minute) // its lease has run out
-	a := &acquisition{AcquireREST: w.Acquire, plan: plan{waitSeconds: 25}, name: name, waits: true}
+	a := &acquisition{AcquireREST: w.Acquire, req: acquireRequest{name: name, waitSeconds: 25}, history: history{waiting: true}}
 	_, err := a.record(w.agent(), read)
 	assert.True(t, changedSince(err), "it is looked at again: %v", err)
 	assert.Equal(t, failed.ResourceVersion, w.get(name).ResourceVersion)

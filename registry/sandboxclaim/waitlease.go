@@ -5,7 +5,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
@@ -20,34 +19,34 @@ const withdrawalTimeout = 5 * time.Second
 // record writes once to a claim that is not Bound that this call waits for it, and that it is in use, which cancels a scheduled release. A release
 // that is scheduled later is not cancelled, because the conversation ended after this call began. It wakes a claim that sleeps.
 func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
-	if a.dryRun || a.recorded == claim.UID {
+	if a.req.dryRun || a.history.recorded == claim.UID {
 		return claim, nil
 	}
 	asleep := lifecycle.Asleep(versionedClaim(claim))
 	if asleep {
-		if err := a.waiters.backlog.admit(claim.Namespace, a.key.runtime, a.owner); err != nil {
+		if err := a.waiters.backlog.admit(claim.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 			return nil, err
 		}
 	}
 	now := a.clock.Now()
 	current := (*v1alpha1.WaitLease)(claim.Status.Wait)
-	asksAgain := a.waitSeconds > 0 || current != nil // a claim that was created by hand gets no lease from a caller who does not wait
-	waits := a.waits || asksAgain && lifecycle.WaitEndsSoon(current, a.waitSeconds, now)
-	_, longer := lifecycle.ExtendWait(current, a.waitSeconds, now)
+	asksAgain := a.req.waitSeconds > 0 || current != nil // a claim that was created by hand gets no lease from a caller who does not wait
+	waits := a.history.waiting || asksAgain && lifecycle.WaitEndsSoon(current, a.req.waitSeconds, now)
+	_, longer := lifecycle.ExtendWait(current, a.req.waitSeconds, now)
 	if asleep || waits && longer || claim.Status.ReleaseAt != nil {
 		cancelled := false
 		updated, err := a.claims.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
 			if err := usable(fresh); err != nil {
 				return false, err
 			}
-			lease, longer := lifecycle.ExtendWait((*v1alpha1.WaitLease)(fresh.Status.Wait), a.waitSeconds, now)
+			lease, longer := lifecycle.ExtendWait((*v1alpha1.WaitLease)(fresh.Status.Wait), a.req.waitSeconds, now)
 			versioned := versionedClaim(fresh)
 			woken := lifecycle.Wake(versioned, a.clock.Now())
 			copyStatus(versioned, fresh)
 			longer = longer && (waits || woken)
 			if longer {
-				a.lease = (*sandbox.WaitLease)(&lease)
-				fresh.Status.Wait = a.lease
+				a.history.lease = (*sandbox.WaitLease)(&lease)
+				fresh.Status.Wait = a.history.lease
 			}
 			if cancelled = fresh.Status.ReleaseAt != nil; cancelled {
 				a.claims.markUsed(fresh)
@@ -62,20 +61,20 @@ func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (
 		}
 		claim = updated
 	}
-	a.recorded = claim.UID
+	a.history.recorded = claim.UID
 	return claim, nil
 }
 
 // withdraw deletes the claim of a caller who has hung up, if the claim never got a sandbox and nobody else waits for it: then its lease is still the
 // one that this call wrote.
 func (a *acquisition) withdraw(ctx context.Context) {
-	if a.lease == nil {
+	if a.history.lease == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawalTimeout)
 	defer cancel()
-	log := klog.FromContext(ctx).WithValues("claim", klog.KRef(request.NamespaceValue(ctx), a.name))
-	claim, err := a.claims.get(ctx, a.name)
+	log := klog.FromContext(ctx).WithValues("claim", klog.KRef(a.req.namespace, a.req.name))
+	claim, err := a.claims.get(ctx, a.req.name)
 	if err != nil {
 		if !apierrors.IsNotFound(err) {
 			log.Error(err, "Reading a claim whose caller hung up")
@@ -83,7 +82,7 @@ func (a *acquisition) withdraw(ctx context.Context) {
 		return
 	}
 	lease := claim.Status.Wait
-	if lease == nil || !lease.RenewTime.Equal(&a.lease.RenewTime) || !lifecycle.Withdrawable(versionedClaim(claim)) {
+	if lease == nil || !lease.RenewTime.Equal(&a.history.lease.RenewTime) || !lifecycle.Withdrawable(versionedClaim(claim)) {
 		return
 	}
 	switch err := a.claims.delete(ctx, claim); {

@@ -1,0 +1,61 @@
+package sandboxclaim
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
+)
+
+// acquisition is one call of acquire. It reads the handle's claim, does what lifecycle.NextStep says, and repeats that until there is an answer.
+type acquisition struct {
+	*AcquireREST
+	req     acquireRequest
+	terms   terms
+	history history
+}
+
+// acquireRequest is what an authorized call asks for. It never changes.
+type acquireRequest struct {
+	namespace string
+	name      string // of the claim
+	named     bool   // the URL names the claim
+	key       key
+	sandbox   omniav1alpha1.RegistrySandbox
+
+	mustExist       bool
+	resumeSession   bool
+	replacesSession string // empty if the declaration names none
+	waitSeconds     int32
+
+	options *metav1.CreateOptions
+	dryRun  bool
+}
+
+// terms are what the call creates a claim with. They begin as the caller states them, and then follow the claim that the call finds, so that a
+// replacement is like its predecessor.
+type terms struct {
+	owner       *omniav1alpha1.AgentRuntime
+	mount       mounts.Wanted
+	requestedBy *sandbox.RequestedBy
+}
+
+// history is what the call has done so far.
+type history struct {
+	seen     types.UID // the claim that it found last
+	created  types.UID // the claim that it created last
+	recorded types.UID // the claim on which it has recorded that the sandbox is in use
+	replaces types.UID // the failed claim that it deleted, to create a new one in its place
+
+	looked        bool // it has looked for the claim before
+	waiting       bool // it is among the waiters, and so waits while the claim is not Bound
+	recreated     bool // it created a claim again that somebody else had deleted
+	endedReplaced bool // it has dealt with the claim of replacesSession
+
+	lease *sandbox.WaitLease // the claim's wait lease, if this call wrote it
+}
+
+// vanished reports whether somebody else deleted the claim that the call found last, given that there is none now.
+func (h history) vanished() bool { return h.seen != "" && h.seen != h.replaces }
