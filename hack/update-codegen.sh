@@ -42,3 +42,5 @@ kube::codegen::gen_client \
 
 # The neighbours' CRDs, for a cluster without Omnia. --modfile keeps the generator out of the product's go.mod.
 go tool -modfile=hack/tools/dev/go.mod controller-gen crd paths=./apis/omnia/... output:crd:dir=manifests/omnia-crds
+# controller-gen takes the deprecated Go type Connection for a kind.
+rm manifests/omnia-crds/omnia.altairalabs.ai_connections.yaml

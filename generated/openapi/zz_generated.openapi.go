@@ -66,6 +66,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Credential{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref),
 		v1alpha1.Declaration{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_Declaration(ref),
 		v1alpha1.DeclaredMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref),
+		v1alpha1.DeploymentRecord{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeploymentRecord(ref),
 		v1alpha1.Disruption{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref),
 		v1alpha1.Egress{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_Egress(ref),
 		v1alpha1.Enrolment{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Enrolment(ref),
@@ -2963,6 +2964,34 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref common.Refer
 					},
 				},
 				Required: []string{"role"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeploymentRecord(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "DeploymentRecord named one state of a sandbox's Deployment.\n\nDeprecated: sandboxes no longer run in Deployments, and no object has a field of this type.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Default: "",
+							Type:    []string{"string"},
+							Format:  "",
+						},
+					},
+					"generation": {
+						SchemaProps: spec.SchemaProps{
+							Default: 0,
+							Type:    []string{"integer"},
+							Format:  "int64",
+						},
+					},
+				},
+				Required: []string{"uid", "generation"},
 			},
 		},
 	}

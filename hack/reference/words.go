@@ -34,7 +34,7 @@ func readWords(dir string) ([]group, error) {
 	}
 	var files []*ast.File
 	for _, path := range paths {
-		if strings.HasSuffix(path, "_test.go") || strings.HasPrefix(filepath.Base(path), "zz_generated") {
+		if name := filepath.Base(path); name == "deprecated.go" || strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, "zz_generated") {
 			continue
 		}
 		file, err := parser.ParseFile(set, path, nil, parser.ParseComments)

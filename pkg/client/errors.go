@@ -48,6 +48,10 @@ type UnreachableError struct {
 	Sandbox *Sandbox
 	// Err names the ports and wraps the last dial's error.
 	Err error
+	// Address is the address of the first port that was dialled; empty if none was.
+	//
+	// Deprecated: several ports may have been dialled. Use Sandbox.Addresses.
+	Address string
 }
 
 func (e *UnreachableError) Error() string {

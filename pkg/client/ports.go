@@ -50,8 +50,9 @@ func (c *Client) waitAccepting(ctx context.Context, s *Sandbox, ports []string, 
 			return ctx.Err()
 		}
 		if ctx.Err() != nil || !c.Clock.Now().Before(deadline) {
-			return &UnreachableError{Sandbox: s, Err: fmt.Errorf("it accepts no connection to %s: %w; only pods of namespace %s with the labels %s may connect",
-				strings.Join(ports, ", "), err, s.Namespace, v1alpha1.AgentLabels(s.runtime))}
+			err = fmt.Errorf("it accepts no connection to %s: %w; only pods of namespace %s with the labels %s may connect",
+				strings.Join(ports, ", "), err, s.Namespace, v1alpha1.AgentLabels(s.runtime))
+			return &UnreachableError{Sandbox: s, Err: err, Address: s.Addresses[ports[0]]}
 		}
 		pause := delay.Step()
 		klog.FromContext(ctx).V(2).Info("Sandbox accepts no connection yet; dialling again", "ports", ports, "after", pause, "err", err)
