@@ -117,6 +117,7 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 		Host: host, Loopback: config.Generic.LoopbackClientConfig, Namespace: o.Namespace, Election: o.Election,
 		Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
 		Workspaces: o.Workspaces.forControllers(), Network: o.Egress.forControllers(o.ServiceName, resolver), Keys: config.Keys.Ring, Sessions: config.Sessions,
+		MigrateClaim: server.claims.Migrate,
 	}
 	traces.applyToControllers(&controllers)
 	ports, err := o.Egress.listen(o.Generic.SecureServing.BindAddress)
@@ -143,7 +144,7 @@ func (s *Server) run(ctx context.Context, group *errgroup.Group, controllers con
 		time.Sleep(s.Generic.ShutdownDelayDuration)
 		endPods()
 		s.versions.Close()
-		s.waiters.Close()
+		s.claims.Waiters.Close()
 		return nil
 	}); err != nil {
 		endPods()
@@ -161,7 +162,7 @@ func (s *Server) run(ctx context.Context, group *errgroup.Group, controllers con
 		return s.etcd.Close()
 	})
 	group.Go(func() error { return s.neighbours.Start(serving) })
-	group.Go(func() error { s.waiters.Run(serving); return nil })
+	group.Go(func() error { s.claims.Waiters.Run(serving); return nil })
 	group.Go(func() error { s.free.Run(serving); return nil })
 	group.Go(func() error { s.keys.Run(serving); return nil })
 	group.Go(func() error { return ports.serve(servingPods, s.pods) })

@@ -36,7 +36,7 @@ type Server struct {
 	Generic *genericapiserver.GenericAPIServer
 
 	neighbours *neighbours.Reader
-	waiters    *sandboxclaim.Waiters
+	claims     *sandboxclaim.Storage
 	free       *sandboxes.Free
 	versions   *records.Versions
 	governance *governance.Storage
@@ -122,7 +122,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		return nil, err
 	}
 	boxes.Status.BindClaim = claims.BindClaim
-	s.waiters, s.free, s.versions = claims.Waiters, boxes.Free, workspaces.Versions
+	s.claims, s.free, s.versions = claims, boxes.Free, workspaces.Versions
 	maps.Copy(resources, map[string]rest.Storage{
 		"sandboxclaims":         claims.Claims,
 		"sandboxclaims/status":  claims.Status,
@@ -166,7 +166,7 @@ func (s *Server) install(claims *sandboxclaim.Storage, resources map[string]rest
 		return err
 	}
 	waiting := healthz.NamedCheck("sandboxclaim-waiters", func(*http.Request) error {
-		if !s.waiters.Synced() {
+		if !s.claims.Waiters.Synced() {
 			return fmt.Errorf("claims have not been listed yet")
 		}
 		return nil

@@ -79,6 +79,8 @@ type Config struct {
 	Keys func() keys.Ring
 	// Confirm returns an error if the store of claims and Sandboxes may have been lost or replaced.
 	Confirm func(context.Context) error
+	// MigrateClaim converts a claim of format 1.
+	MigrateClaim setup.ClaimMigrator
 	// StoreSince is when that store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
 	// ToolsImage is the image of the init container of new sandboxes.
@@ -148,6 +150,7 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 		Events:  setup.Events{Recorder: manager.GetEventRecorder("sandbox-apiserver")},
 		Clock:   cfg.Clock, NewQueue: queueOn(cfg.Clock), Confirm: cfg.Confirm, StoreSince: cfg.StoreSince, Spans: spans.By(cfg.Traces),
 		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage, Workspaces: cfg.Workspaces, Network: cfg.Network, Keys: cfg.Keys, Sessions: cfg.Sessions,
+		MigrateClaim: cfg.MigrateClaim,
 	}
 	if to.Uncached, err = kubernetes.NewForConfigAndClient(manager.GetConfig(), manager.GetHTTPClient()); err != nil {
 		return fmt.Errorf("making a client of the host cluster: %w", err)

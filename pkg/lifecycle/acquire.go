@@ -15,6 +15,7 @@ type AcquireFacts struct {
 	ClassExists bool                    // whether that class exists, if the claim failed because its class did not
 	Full        Limit                   // the limit of its session for which the claim is Queued, if a new count confirms that it is full
 	OtherMount  bool                    // the acquire may not have the claim because of what it mounts (mounts.Wanted.Accept)
+	Unmigrated  bool                    // there is no claim of this name, but the handle has one of format 1, which is about to get it
 
 	Named     bool // the URL names the claim, so it is never created or replaced
 	MustExist bool // the claim may not be created, except in place of a failed one
@@ -30,13 +31,14 @@ type AcquireFacts struct {
 type AcquireStep int
 
 const (
-	StepCreate        AcquireStep = iota // create the claim, if its session has room for it
-	StepUse                              // record that the claim is in use, and answer with it
-	StepAnswer                           // answer with the claim
-	StepWait                             // record that somebody waits for the claim, which wakes it, and wait until it changes
-	StepWaitUntilGone                    // wait until the claim, which is being deleted, is gone
-	StepReplace                          // delete the claim, which failed, and look again
-	StepWithdrawMount                    // delete the claim, whose declared mount was refused, and refuse whoever wants that mount
+	StepCreate         AcquireStep = iota // create the claim, if its session has room for it
+	StepUse                               // record that the claim is in use, and answer with it
+	StepAnswer                            // answer with the claim
+	StepWait                              // record that somebody waits for the claim, which wakes it, and wait until it changes
+	StepWaitUntilGone                     // wait until the claim, which is being deleted, is gone
+	StepAwaitMigration                    // wait until the handle's claim of format 1 has today's name
+	StepReplace                           // delete the claim, which failed, and look again
+	StepWithdrawMount                     // delete the claim, whose declared mount was refused, and refuse whoever wants that mount
 
 	RefuseUnknown    // the URL names a claim that does not exist
 	RefuseOtherKey   // the claim of this name belongs to another runtime, session or handle
@@ -97,6 +99,8 @@ func NeedsFixing(reason string) bool {
 
 func stepWithoutClaim(in AcquireFacts) AcquireStep {
 	switch {
+	case in.Unmigrated:
+		return StepAwaitMigration
 	case in.Named && !in.Vanished:
 		return RefuseUnknown
 	case in.MustExist && (!in.Replaced || in.Vanished):

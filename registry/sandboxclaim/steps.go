@@ -106,6 +106,8 @@ func (a *acquisition) take(ctx context.Context, step lifecycle.AcquireStep, clai
 		return a.await(ctx, claim)
 	case lifecycle.StepWaitUntilGone:
 		return progress{next: thenWait, blocked: stillBeingDeleted(a.req.name, claim)}, nil
+	case lifecycle.StepAwaitMigration:
+		return progress{next: thenPoll, blocked: stillBeingMigrated()}, nil
 	case lifecycle.StepReplace:
 		return progress{next: thenStep}, a.replace(ctx, claim)
 	case lifecycle.StepWithdrawMount:

@@ -40,6 +40,8 @@ type Join struct {
 	Also func(context.Context) error
 	// Only gives further conditions. It gets the etcd key of the first write, and may be nil.
 	Only func(key string) []Condition
+	// Deletes returns a key that the transaction deletes. It gets the etcd key of the first write, and may be nil.
+	Deletes func(key string) string
 	// OrAlone has an update made alone if Also fails.
 	OrAlone bool
 
@@ -64,6 +66,7 @@ type put struct {
 type firstPut struct {
 	put
 	only   []Condition
+	also   []clientv3.Op
 	answer *kubernetes.PutResponse // nil until etcd has answered
 }
 
@@ -91,6 +94,9 @@ func (c joining) first(ctx context.Context, join *Join, p put) (kubernetes.PutRe
 	if join.Only != nil {
 		first.only = join.Only(p.key)
 	}
+	if join.Deletes != nil {
+		first.also = []clientv3.Op{clientv3.OpDelete(join.Deletes(p.key))}
+	}
 	var err error
 	if join.Also == nil {
 		_, err = c.commit(ctx, first)
@@ -116,7 +122,7 @@ func (c joining) commit(ctx context.Context, first *firstPut, second ...put) (ku
 		conditions = append(conditions, clientv3.Compare(clientv3.ModRevision(p.key), "=", p.revision))
 		writes, reads = append(writes, clientv3.OpPut(p.key, string(p.value))), append(reads, clientv3.OpGet(p.key))
 	}
-	done, err := c.kv.Txn(ctx).If(conditions...).Then(writes...).Else(reads...).Commit()
+	done, err := c.kv.Txn(ctx).If(conditions...).Then(append(writes, first.also...)...).Else(reads...).Commit()
 	if refused(err) {
 		return kubernetes.PutResponse{}, err
 	}

@@ -57,6 +57,8 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	case claim.DeletionTimestamp != nil:
 		r.leases.forget(request.NamespacedName)
 		return reconcile.Result{}, r.finalize(ctx, claim)
+	case lifecycle.NeedsMigration(claim):
+		return reconcile.Result{}, r.migrate(ctx, claim)
 	case claim.Spec.Enrolment != nil:
 		return r.reconcileEnrolment(ctx, claim)
 	}

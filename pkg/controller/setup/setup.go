@@ -58,6 +58,8 @@ type Clusters struct {
 	// Confirm returns an error if the store of our own group may have been lost or replaced. Nothing may be deleted because an object of the group
 	// is missing unless Confirm returns nil.
 	Confirm func(context.Context) error
+	// MigrateClaim converts a claim of format 1.
+	MigrateClaim ClaimMigrator
 	// StoreSince is when that store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
 	// ServerNamespace is where this server runs, and ToolsImage is its --tools-image.
@@ -97,3 +99,7 @@ func Soonest(delays ...time.Duration) time.Duration {
 	}
 	return out
 }
+
+// ClaimMigrator converts a claim of format 1 unless it has another resourceVersion by now, and returns its new name. It writes to the store
+// directly, because no request of the API can rename an object.
+type ClaimMigrator func(ctx context.Context, namespace, name, resourceVersion string) (string, error)
