@@ -5,15 +5,7 @@ set -o errexit -o nounset -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export PYTHONDONTWRITEBYTECODE=1
 
-missing=()
-python3 -c 'import http.server' 2>/dev/null || missing+=(python3)
-command -v node >/dev/null || missing+=(nodejs)
-command -v npm >/dev/null || missing+=(npm)
-if ((${#missing[@]})); then
-	export DEBIAN_FRONTEND=noninteractive
-	{ apt-get update && apt-get install -y --no-install-recommends "${missing[@]}"; } || { echo "install ${missing[*]} by hand"; exit 1; }
-fi
-
+hack/install-interpreters.sh
 go build -o bin/sandbox-tools ./cmd/sandbox-tools
 with_gateway=(python3 "$PWD/clients/test/fake_gateway.py" "$PWD/bin/sandbox-tools")
 

@@ -66,7 +66,11 @@ func WriteBrowser(ctx context.Context, root, file, reference string) (size int64
 	if err != nil {
 		return 0, err
 	}
-	if _, err := WritePackage(ctx, root, "./cmd/sandbox-browser", file, Spec{Reference: reference, Files: files}); err != nil {
+	program, err := Built(ctx, root, "./cmd/sandbox-browser")
+	if err != nil {
+		return 0, err
+	}
+	if _, err := Write(file, Spec{Reference: reference, Binary: program, Files: files}); err != nil {
 		return 0, err
 	}
 	return unpackedSize(file)

@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -147,6 +148,24 @@ type Target struct {
 // Compile is CompileFor with the default Target.
 func Compile(ctx context.Context, dir, pkg, out string) error {
 	return CompileFor(ctx, Target{}, dir, pkg, out)
+}
+
+// Built compiles the main package pkg of the repository at root into bin/programs, and returns the program's path. Unlike a build into a
+// temporary folder, it links nothing if the program is up to date.
+func Built(ctx context.Context, root, pkg string) (string, error) {
+	program := filepath.Join(root, "bin", "programs", filepath.Base(pkg))
+	if err := os.MkdirAll(filepath.Dir(program), 0o755); err != nil {
+		return "", err
+	}
+	lock, err := os.Create(program + ".lock") // suites that run side by side build the same programs
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = lock.Close() }()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", fmt.Errorf("locking %s: %w", lock.Name(), err)
+	}
+	return program, Compile(ctx, root, pkg, program)
 }
 
 // CompileFor builds the Go main package pkg, a folder below dir, into the static executable out. The go.mod of its own module alone says of which

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"go/token"
+	"go/types"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/gcexportdata"
+	"golang.org/x/tools/go/packages"
+)
+
+const (
+	module = "github.com/altairalabs/omnia-sandboxes"
+	// goRecord has the types of the released packages, in the form that apidiff compares.
+	goRecord = recordFolder + "/go.exportdata.gz"
+)
+
+var publicPackages = []string{"./apis/...", "./generated/...", "./pkg/client"}
+
+// goEnvironment builds the product by its own go.mod, with the flags of all other builds, so that their cache serves.
+func goEnvironment() []string {
+	return append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath")
+}
+
+func loadGo(ctx context.Context, root string) ([]*types.Package, error) {
+	config := &packages.Config{Context: ctx, Dir: root, Env: goEnvironment(), Mode: packages.NeedName | packages.NeedTypes}
+	loaded, err := packages.Load(config, publicPackages...)
+	if err != nil {
+		return nil, fmt.Errorf("loading the Go API: %w", err)
+	}
+	var out []*types.Package
+	for _, p := range loaded {
+		if len(p.Errors) > 0 {
+			return nil, fmt.Errorf("loading %s: %w", p.PkgPath, p.Errors[0])
+		}
+		if !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+			out = append(out, p.Types)
+		}
+	}
+	return out, nil
+}
+
+func recordGo(ctx context.Context, root string) error {
+	loaded, err := loadGo(ctx, root)
+	if err != nil {
+		return err
+	}
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	if err := errors.Join(gcexportdata.WriteBundle(w, token.NewFileSet(), loaded), w.Close()); err != nil {
+		return fmt.Errorf("writing the Go API: %w", err)
+	}
+	return os.WriteFile(goRecord, packed.Bytes(), 0o644)
+}
+
+func compareGo(ctx context.Context, root string) ([]breakage, error) {
+	packed, err := os.ReadFile(goRecord)
+	if err != nil {
+		return nil, err
+	}
+	r, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", goRecord, err)
+	}
+	released, err := gcexportdata.ReadBundle(r, token.NewFileSet(), map[string]*types.Package{})
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", goRecord, err)
+	}
+	offered, err := loadGo(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	return diffGo(released, offered), nil
+}
+
+func diffGo(released, offered []*types.Package) []breakage {
+	var out []breakage
+	for _, old := range released {
+		path := strings.TrimPrefix(old.Path(), module+"/")
+		add := func(change string) { out = append(out, breakage{"go: " + path + change, "Go programs"}) }
+		i := slices.IndexFunc(offered, func(p *types.Package) bool { return p.Path() == old.Path() })
+		if i < 0 {
+			add(": removed")
+			continue
+		}
+		for _, change := range apidiff.Changes(old, offered[i]).Changes {
+			// Each new resource adds methods to the generated interfaces, as in client-go. Programs call these and do not implement them.
+			grows := strings.HasPrefix(path, "generated/") && strings.HasSuffix(change.Message, ": added")
+			if !change.Compatible && !grows {
+				add("." + change.Message)
+			}
+		}
+	}
+	return out
+}

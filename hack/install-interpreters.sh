@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Installs Python, Node and npm from Debian's packages, if the machine lacks them.
+set -o errexit -o nounset -o pipefail
+
+missing=()
+python3 -c 'import http.server' 2>/dev/null || missing+=(python3)
+command -v node >/dev/null || missing+=(nodejs)
+command -v npm >/dev/null || missing+=(npm)
+if ((${#missing[@]})); then
+	export DEBIAN_FRONTEND=noninteractive
+	{ apt-get update && apt-get install -y --no-install-recommends "${missing[@]}"; } || { echo "install ${missing[*]} by hand"; exit 1; }
+fi
