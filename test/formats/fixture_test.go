@@ -1,0 +1,97 @@
+// Package formats tests that what earlier versions have stored opens in this one, whole. Each folder of testdata was written by the real
+// server of one format, and never changes. A new format gets a new folder, from TestRecord.
+package formats
+
+import (
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+)
+
+// What every fixture is about. Its namespace has the name of its folder.
+const (
+	runtimeName = "agent"
+	session     = "s"
+	handle      = "shell/default"
+	project     = "projects/site"
+	// browserState is the browser session that was sealed.
+	browserState = `{"cookies":[{"name":"id","value":"of a test"}]}`
+)
+
+// testSeal has sealed the fixtures' browser sessions, and protects nothing.
+var testSeal = keys.Seal([]byte("a test key that protects nothing"))
+
+// fixture is the stored data of one format.
+type fixture struct {
+	name string
+	// etcd has the values by their keys below the group, such as sandboxclaims/<namespace>/<name>. The folder etcd has a file for each.
+	etcd map[string][]byte
+	surroundings
+}
+
+// surroundings is what the stored data refer to outside of etcd. It is in surroundings.yaml.
+type surroundings struct {
+	RecordedAt time.Time `json:"recordedAt"`
+	// Host has Omnia's objects.
+	Host []unstructured.Unstructured `json:"host"`
+	// Volume has the workspace volume. Git would keep neither its modes and times nor its empty folders.
+	Volume []volumeEntry `json:"volume,omitempty"`
+}
+
+type volumeEntry struct {
+	Path     string    `json:"path"`
+	Folder   bool      `json:"folder,omitempty"`
+	Mode     string    `json:"mode"`
+	Modified time.Time `json:"modified"`
+	Text     string    `json:"text,omitempty"`
+}
+
+func fixtures(t *testing.T) []*fixture {
+	folders, err := os.ReadDir("testdata")
+	require.NoError(t, err)
+	var all []*fixture
+	for _, folder := range folders {
+		all = append(all, open(t, folder.Name()))
+	}
+	return all
+}
+
+func open(t *testing.T, name string) *fixture {
+	t.Helper()
+	f := &fixture{name: name, etcd: map[string][]byte{}}
+	text, err := os.ReadFile(filepath.Join("testdata", name, "surroundings.yaml"))
+	require.NoError(t, err)
+	require.NoError(t, yaml.UnmarshalStrict(text, &f.surroundings))
+	values := os.DirFS(filepath.Join("testdata", name, "etcd"))
+	require.NoError(t, fs.WalkDir(values, ".", func(file string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			f.etcd[strings.TrimSuffix(file, ".json")], err = fs.ReadFile(values, file)
+		}
+		return err
+	}))
+	return f
+}
+
+// stored decodes the objects of a resource.
+func stored[T any](t *testing.T, f *fixture, resource string) []T {
+	t.Helper()
+	var all []T
+	for key, value := range f.etcd {
+		if strings.HasPrefix(key, resource+"/") {
+			var object T
+			require.NoError(t, json.Unmarshal(value, &object), key)
+			all = append(all, object)
+		}
+	}
+	return all
+}
