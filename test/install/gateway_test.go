@@ -33,7 +33,7 @@ type agent struct {
 }
 
 func (p person) installsNPMClient() {
-	p.does(`command -v npm && command -v python3 || { apt-get update; DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends npm python3; }
+	p.does(`"$ROOT/hack/install-interpreters.sh"
 		cp -r "$ROOT/test/install/testdata/npm" .; cd npm; npm ci --ignore-scripts --prefer-offline --no-audit
 		ln -s "$ROOT/clients/typescript" node_modules/omnia-sandboxes; cp "$ROOT/examples/agent/agent.ts" agent.mjs`)
 }

@@ -1,0 +1,202 @@
+package install
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+)
+
+// The commits that the upgrades begin at.
+const (
+	lastRelease = "f463fdf"
+	format1     = "93000ef"
+)
+
+var fromEarlier = flag.Bool("earlier", false, "build earlier commits from git's history, and upgrade from them")
+
+// withEarlier returns a person on an empty cluster, in whose folder "earlier" has the files of a commit.
+func withEarlier(t *testing.T, commit string) person {
+	if !*fromEarlier {
+		t.Skip("it builds an earlier commit: run make test-upgrade")
+	}
+	p := person{world: &world{Cluster: framework.Get(t), t: t}, dir: t.TempDir()}
+	p.kubeconfig = p.Info.Kubeconfig()
+	p.Vacate(t)
+	p.does(`set -o pipefail; mkdir earlier; git -C "$ROOT" archive $1 | tar -xC earlier`, commit)
+	require.NoError(t, p.LoadSampleImages(t.Context()))
+	return p
+}
+
+func TestUpgrade_FromTheLastRelease_SandboxesKeepPodsFilesAndAddresses_AndItsClientsWork(t *testing.T) {
+	p := withEarlier(t, lastRelease)
+	require.NoError(t, p.LoadBusyboxImage(t.Context()))
+	p.does(`make -C earlier release browser-image VERSION=v0.0.1 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.1"
+		make -C "$ROOT" release VERSION=v0.0.2 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.2"
+		go -C "$ROOT" run ./hack/cluster load "$PWD"/v0.0.?/images/*.tar "$PWD/earlier/bin/sandbox-browser.tar"
+		tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz`)
+	p = p.installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
+	p.does("kubectl delete sbclaim -n $NS --all --cascade=foreground") // that of the greeting would end at any time
+	kept := p.keeps()
+	sorts := p.createsEverySort()
+	before := p.runningSandboxes()
+	t.Logf("before the upgrade:\n%s", strings.Join(before, "\n"))
+
+	caller := p.Caller(p.namespace)
+	stop := framework.Steadily(t, 5, func(ctx context.Context, _ int) error {
+		sandbox, err := caller.Acquire(ctx, ofSort("plain"))
+		if err == nil && sandbox.UID != sorts["plain"].UID {
+			return fmt.Errorf("the handle has another claim: %s", sandbox.UID)
+		}
+		return err
+	})
+	p.does(`kubectl apply --server-side --force-conflicts -f v0.0.2/omnia-crds.yaml; kubectl apply --server-side -f v0.0.2/install.yaml
+		for workload in statefulset/sandbox-apiserver deployment/sandbox-gateway; do kubectl rollout status -n sandbox-system $workload --timeout=5m; done`)
+	p.sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
+	woken := p.acquires("suspended") // which takes the new leader
+	tally := stop()
+	t.Logf("%d acquires during the upgrade, %d failed; the longest took %s", tally.Count, len(tally.Failures), tally.Longest)
+	assert.Empty(t, tally.Failures)
+
+	assert.Subset(t, p.runningSandboxes(), before)
+	assert.Equal(t, sorts["suspended"].UID, woken.UID)
+	assert.Equal(t, "kept", p.does("kubectl sandbox shell -n $NS $1 -- cat file", kept))
+	for _, sort := range []string{"plain", "pooled", "session", "copy", "connected", "suspended"} {
+		assert.Equal(t, sort, p.inPod(p.acquires(sort), "cat $1", fileOf(sort)))
+	}
+	_, err := caller.Sync(t.Context(), sorts["copy"].Name, v1alpha1.PromotionOptions{})
+	assert.NoError(t, err, "a copy of the earlier version is promoted by this one")
+	p.in(t).inits().withToken().runsEarlierClients()
+}
+
+// fileOf is where a sandbox of this sort keeps a file.
+func fileOf(sort string) string {
+	if sort == "session" || sort == "copy" || sort == "suspended" {
+		return framework.WorkspacePath + "/file"
+	}
+	return "/tmp/file"
+}
+
+// createsEverySort runs an agent session, and a sandbox of each sort. It returns their claims by sort, which is also their session's name.
+func (p person) createsEverySort() map[string]*v1alpha1.SandboxClaim {
+	t, namespace := p.t, p.namespace
+	workspace := framework.MakeWorkspace(namespace)
+	p.CreateWorkspace(t, workspace)
+	volume, err := p.VolumeOf(t.Context(), workspace)
+	require.NoError(t, err)
+	require.NoError(t, volume.Write("project", map[string]string{"index": "old"}))
+	browsers, err := p.BrowserClasses(namespace, framework.MakeClass("").OnRealNodes())
+	require.NoError(t, err)
+	browsers[0].(*v1alpha1.SandboxClass).Spec.Connections[0].Required = false // so it starts signed out
+	class := func(name string) *framework.ClassWrapper { return framework.MakeClass(name).OnRealNodes() }
+	const kind = v1alpha1.SandboxClassKind
+	p.Create(t, class("plain").In(namespace), class("files").Workspace().In(namespace), class("sleeps").SuspendIdle().In(namespace),
+		class("connected").With(framework.Requires("docs")).In(namespace), browsers[0],
+		&v1alpha1.Connection{
+			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "docs"},
+			Spec:       v1alpha1.ConnectionSpec{ConnectionAccess: v1alpha1.ConnectionAccess{Hosts: []string{"docs.example.com"}}},
+		},
+		framework.MakeToolRegistry("sorts", namespace).SandboxOf("plain", kind, "plain").SandboxOf("pooled", kind, "plain").
+			SandboxOf("session", kind, "files").SessionWorkspace().SandboxOf("copy", kind, "files").TargetPath("project").
+			SandboxOf("connected", kind, "connected").Binds("docs").SandboxOf("suspended", kind, "sleeps").SandboxOf("browser", kind, "browser").Obj(),
+		framework.MakeRuntime(runtimeName, namespace).ToolRegistry("sorts").MaxConcurrent(20).Obj(),
+		framework.MakePool(namespace, runtimeName, "pooled", 1),
+		framework.AllowSessions(namespace), framework.MakeTier(namespace), framework.MakeAgent("coder", namespace, namespace),
+		framework.MakeSession("task", namespace, "coder"))
+	p.FreeSandboxes(t, namespace, 1)
+	claims := map[string]*v1alpha1.SandboxClaim{"browser": p.acquires("browser")}
+	for _, sort := range []string{"plain", "pooled", "session", "copy", "connected", "suspended"} {
+		claims[sort] = p.acquires(sort)
+		p.inPod(claims[sort], "echo $1 >$2", sort, fileOf(sort))
+	}
+	require.NoError(t, p.IdleOvernight(t.Context(), namespace, claims["suspended"].Name))
+	p.Session(t, namespace, "task", framework.Running)
+	return claims
+}
+
+func ofSort(sort string) v1alpha1.SandboxAcquireSpec {
+	return v1alpha1.SandboxAcquireSpec{AgentRuntime: runtimeName, SessionID: sort, Handle: sort + "/default"}
+}
+
+func (p person) acquires(sort string) *v1alpha1.SandboxClaim {
+	p.t.Helper()
+	sandbox, err := p.Caller(p.namespace).Acquire(p.t.Context(), ofSort(sort))
+	require.NoError(p.t, err)
+	return p.Claim(p.t, p.namespace, sandbox.Name, framework.Bound)
+}
+
+func (p person) inPod(claim *v1alpha1.SandboxClaim, script string, args ...string) string {
+	p.t.Helper()
+	pod := p.PodOf(p.t, p.namespace, claim.UID)
+	return p.does(`kubectl exec -n $NS -c sandbox $1 -- sh -c "$2" sh "${@:3}"`, append([]string{pod.Name, script}, args...)...)
+}
+
+// runningSandboxes describes each Ready Sandbox that is in use by its addresses and its pod, so that any change shows.
+func (p person) runningSandboxes() []string {
+	all, err := p.Sandbox.SandboxV1alpha1().Sandboxes(p.namespace).List(p.t.Context(), metav1.ListOptions{})
+	require.NoError(p.t, err)
+	var out []string
+	for _, s := range all.Items {
+		if s.Spec.ClaimRef == nil || s.Status.Phase != v1alpha1.SandboxReady {
+			continue
+		}
+		pod := p.PodOf(p.t, p.namespace, s.Spec.ClaimRef.UID)
+		out = append(out, fmt.Sprintf("%s at %v: pod %s at %s, %d restarts",
+			s.Name, s.Status.Addresses, pod.UID, pod.Status.PodIP, pod.Status.ContainerStatuses[0].RestartCount))
+	}
+	return out
+}
+
+// runsEarlierClients runs the plugin, both packages and the examples of the earlier commit.
+func (a agent) runsEarlierClients() {
+	assert.Regexp(a.t, "(?m)^hello$", a.does("kubectl sandbox run -n $NS -- echo hello"))
+	a.does(`"$ROOT/hack/install-interpreters.sh"
+		mkdir node_modules; ln -s ../earlier/clients/typescript node_modules/omnia-sandboxes; cp earlier/examples/agent/agent.ts agent.mjs`)
+	for _, example := range []string{"PYTHONPATH=earlier/clients/python python3 -B earlier/examples/agent/agent.py", "node agent.mjs"} {
+		assert.Contains(a.t, a.does(a.exports()+example), "Linux", example)
+	}
+}
+
+func TestUpgrade_FromFormat1_AHandleKeepsItsClaim_AndTheOldObjectsStayUntilTheyAreRemoved(t *testing.T) {
+	p, ctx := withEarlier(t, format1), t.Context()
+	server := filepath.Join(p.dir, "server.tar")
+	_, err := image.WritePackage(ctx, filepath.Join(p.dir, "earlier"), "./cmd/sandbox-apiserver", server, image.Spec{Reference: framework.ServerImage})
+	require.NoError(t, err)
+	p.does(`go -C "$ROOT" run ./hack/cluster load $1
+		for folder in omnia-crds overlays/local; do kubectl apply --server-side -k earlier/manifests/$folder; done`, server)
+	t.Cleanup(func() {
+		_, err := p.tries(context.Background(), "kubectl delete crd connections.omnia.altairalabs.ai")
+		assert.NoError(t, err)
+	})
+	require.NoError(t, p.WaitServed(ctx))
+	p.prepare()
+	old := p.acquire("s")
+	const oldObjects = "kubectl get -n $NS deployments,pods,services,networkpolicies -l omnia.altairalabs.ai/sandbox-claim-uid=$1 -o name"
+	before := p.does(oldObjects, string(old.UID))
+	require.Len(t, strings.Fields(before), 4)
+
+	require.NoError(t, p.LoadServerImage(ctx))
+	p.does(`kubectl apply --server-side --force-conflicts -k "$ROOT/manifests/omnia-crds"; kubectl apply --server-side -k "$ROOT/manifests/overlays/local"
+		kubectl rollout status -n sandbox-system statefulset/sandbox-apiserver --timeout=5m`)
+	now := p.acquire("s")
+	assert.Equal(t, old.UID, now.UID)
+	assert.Equal(t, now.Name, p.does("kubectl get sbclaim -n $NS -o jsonpath={.items[*].metadata.name}"), "there is no second claim")
+
+	const event = "kubectl get events -n $NS --field-selector reason=LeftByEarlierVersion -o jsonpath={..message}"
+	note := p.sees(old.Name+"-sandbox", event)
+	t.Log(note)
+	p.AfterCollector(t, p.namespace)
+	assert.Equal(t, before, p.does(oldObjects, string(old.UID)))
+	p.does(note[strings.Index(note, "kubectl delete"):])
+	assert.Empty(t, p.does(oldObjects, string(old.UID)))
+}
