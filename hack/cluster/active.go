@@ -51,11 +51,16 @@ const lockName = "@omnia-cluster"
 // alone makes a command refuse to run while another one changes this machine's cluster.
 func alone(do action) action {
 	return func(ctx context.Context, l layout, args []string) error {
-		lock, err := net.Listen("unix", lockName)
+		unlock, err := lock(lockName)
 		if err != nil {
 			return fmt.Errorf("another `hack/cluster` command is at work on this machine: wait for it (%w)", err)
 		}
-		defer func() { _ = lock.Close() }()
+		defer unlock()
 		return do(ctx, l, args)
 	}
+}
+
+func lock(name string) (unlock func(), err error) {
+	listener, err := net.Listen("unix", name)
+	return func() { _ = listener.Close() }, err
 }

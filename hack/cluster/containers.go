@@ -15,13 +15,43 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-// podCgroup is the cgroup in which the kubelet puts all pods, in each hierarchy of cgroup v1 or the one of v2.
-const podCgroup = "kubepods"
+const cgroupFS = "/sys/fs/cgroup"
 
-// stopContainers kills every process of a pod and removes the pods' cgroups.
-func stopContainers() error {
+// sideCgroup is the cgroup below which a side cluster has its pods.
+func sideCgroup(name string) string { return "omnia-side-" + name }
+
+// cgroupRoot is the cgroup below which this cluster has its pods, in each hierarchy of cgroup v1 or the one of v2.
+func cgroupRoot() string {
+	if name := currentSide(); name != "" {
+		return "/" + sideCgroup(name)
+	}
+	return "/"
+}
+
+// podCgroup is the cgroup in which the kubelet puts all pods.
+func podCgroup() string { return filepath.Join(cgroupRoot(), "kubepods") }
+
+// createSideCgroup creates a side cluster's cgroup in every hierarchy, because the kubelet requires that its root exists.
+func createSideCgroup(name string) error {
+	hierarchies, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
+	if err != nil {
+		return err
+	}
+	for _, hierarchy := range hierarchies {
+		if !strings.HasPrefix(hierarchy.Mountpoint, cgroupFS) {
+			continue
+		}
+		if err := os.MkdirAll(filepath.Join(hierarchy.Mountpoint, sideCgroup(name)), 0o755); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stopContainers kills every process in a cgroup, and removes it with all below.
+func stopContainers(cgroup string) error {
 	var roots []string
-	for _, pattern := range []string{"/sys/fs/cgroup/" + podCgroup, "/sys/fs/cgroup/*/" + podCgroup} {
+	for _, pattern := range []string{filepath.Join(cgroupFS, cgroup), filepath.Join(cgroupFS, "*", cgroup)} {
 		found, err := filepath.Glob(pattern)
 		if err != nil {
 			return err

@@ -38,7 +38,7 @@ func tearDown(l layout, p *progress) error {
 	for _, clone := range clones {
 		errs = append(errs, stopClone(clone))
 	}
-	errs = append(errs, stopContainers())
+	errs = append(errs, stopContainers(podCgroup()))
 	for _, clone := range clones {
 		errs = append(errs, unmountBelow(clone.dir()))
 	}
@@ -88,11 +88,20 @@ func programsOf(l layout) ([]process, error) {
 		if err != nil || !isComponent(l, executable) {
 			continue // Another program, one that has ended by now, or a kernel thread.
 		}
+		if !sameProcessNamespace(candidate.PID) {
+			continue // It belongs to a side cluster.
+		}
 		if p, err := identify(candidate.PID); err == nil {
 			found = append(found, p)
 		}
 	}
 	return found, nil
+}
+
+func sameProcessNamespace(pid int) bool {
+	own, _ := os.Readlink("/proc/self/ns/pid")
+	other, _ := os.Readlink(fmt.Sprintf("/proc/%d/ns/pid", pid))
+	return own == other
 }
 
 // isComponent tells whether an executable, as /proc shows it, is one of the cluster's programs in this clone.

@@ -75,3 +75,10 @@ func writeSysctls(values map[string]string) error {
 	}
 	return nil
 }
+
+// withoutNetwork returns the settings that all network namespaces share.
+func withoutNetwork(values map[string]string) map[string]string {
+	values = maps.Clone(values)
+	maps.DeleteFunc(values, func(name, _ string) bool { return strings.HasPrefix(name, "net.") })
+	return values
+}

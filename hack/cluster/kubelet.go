@@ -23,6 +23,7 @@ func (c *cluster) kubelet() (component, error) {
 		"Containerd":    containerdSocket(),
 		"ResolvConf":    c.config("resolv.conf"),
 		"Logs":          c.state("pod-logs"),
+		"CgroupRoot":    cgroupRoot(),
 		"VolumePlugins": c.state("volume-plugins"),
 	})
 	if err != nil {

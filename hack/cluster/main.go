@@ -4,7 +4,7 @@
 // Go module proxy, so no image registry and no download page is needed. `go run ./hack/cluster help` lists its commands.
 //
 // Run it as root from the repository's root. All files lie in .cluster, sockets in /run/omnia-cluster. A machine has
-// one such cluster at a time: up from another clone ends the earlier one.
+// one such cluster at a time: up from another clone ends the earlier one. Side clusters (aside.go) run beside it.
 //
 // It refuses to be a production installer: state does not survive down, nothing restarts a process that dies, nothing
 // listens beyond loopback and the machine's own address, no pod can send a packet out of the machine, and a machine
@@ -103,6 +103,10 @@ func newCommand() *cobra.Command {
 		alone(func(ctx context.Context, l layout, args []string) error {
 			return startAgain(ctx, l, p, args[0], args[1:]...)
 		}))
+	add("aside <name> -- <command>...", "Run a command on a cluster of its own, beside the machine's and without a network", oneArgBeforeDash,
+		func(ctx context.Context, l layout, args []string) error { return aside(ctx, l, args[0], args[1:]) })
+	add(sideInit, "", cobra.MinimumNArgs(1),
+		func(_ context.Context, l layout, args []string) error { return beSideInit(l, args) }).Hidden = true
 	add("down", "Stop everything and clean the machine; .cluster/bin stays", cobra.NoArgs,
 		alone(func(_ context.Context, l layout, _ []string) error { return down(l, p) }))
 	return root

@@ -19,11 +19,13 @@ func up(ctx context.Context, l layout, p *progress, options upOptions) error {
 	if done, err := adjust(ctx, l, p, options); done || err != nil {
 		return err
 	}
-	if err := build(ctx, l, p); err != nil {
-		return err
-	}
-	if err := tearDown(l, p); err != nil {
-		return fmt.Errorf("clearing what an earlier cluster left: %w", err)
+	if currentSide() == "" { // a side cluster begins empty, and must not rewrite the programs that it shares
+		if err := build(ctx, l, p); err != nil {
+			return err
+		}
+		if err := tearDown(l, p); err != nil {
+			return fmt.Errorf("clearing what an earlier cluster left: %w", err)
+		}
 	}
 	m, err := prepareMachine(l)
 	if err != nil {

@@ -14,6 +14,7 @@ tlsPrivateKeyFile: {{.PKI}}/kubelet-server.key
 containerRuntimeEndpoint: unix://{{.Containerd}}
 # runc without systemd, and on machines that still have cgroup v1.
 cgroupDriver: cgroupfs
+cgroupRoot: {{.CgroupRoot}}
 failCgroupV1: false
 failSwapOn: false
 maxPods: 250
