@@ -10,14 +10,14 @@ MODULES := . hack test
 PACKAGES := $(patsubst %,./%/...,$(MODULES))
 # A tool of a modfile is built outside of the workspace, and linted is all of it.
 LINT = $$(GOWORK=off go tool -n -modfile=hack/tools/dev/go.mod golangci-lint)
-E2E_TIMEOUT := 30m
-ISOLATION_TIMEOUT := 12m
-INTEGRATION_TIMEOUT := 25m
+E2E_TIMEOUT := 45m
+ISOLATION_TIMEOUT := 30m
+INTEGRATION_TIMEOUT := 40m
 PROPERTY_TIMEOUT := 60m
-CHAOS_TIMEOUT := 20m
+CHAOS_TIMEOUT := 40m
 CHAOS_ROUND_TIMEOUT := 170m
 ABUSE_TIMEOUT := 30m
-ABUSE_DURATION = 10m
+ABUSE_DURATION ?= 10m
 BENCH_NODES := 10
 BENCH_CONTROLLER_QPS := 500
 BENCH = go run ./test/bench $(if $(ONLY),-only=$(ONLY)) $(if $(SIZES),-sizes=$(SIZES))
@@ -55,14 +55,34 @@ generate: ## Generate all that is made from the types
 	hack/update-codegen.sh
 	hack/update-docs.sh
 
+.PHONY: check
+check: ## Check the format, lint and unit tests of what differs from the commit SINCE=HEAD
+	hack/check.sh $(SINCE)
+
 .PHONY: test
-test: ABUSE_DURATION = 20s
-test: verify unit test-clients test-browser integration property e2e test-isolation test-abuse test-chaos ## Pass every test
+test: ## Pass every test, several suites at a time, and print a table of them
+	ABUSE_DURATION=20s go run ./hack/suites
+
+.PHONY: test-full
+test-full: ## The same with the long and repeated forms, and then the upgrade from the last release: long
+	FULL_TESTS=1 go run ./hack/suites
+	$(MAKE) test-upgrade
+
+# What suites would otherwise fetch or build at the same time, or on a side cluster, which has no network.
+.PHONY: test-prepare
+test-prepare: test-cluster
+	for module in $(MODULES); do GOWORK=off go -C $$module mod download || exit 1; done
+	go list -deps -test $(PACKAGES) >/dev/null
+	hack/install-interpreters.sh
+	go run ./test/prepare
 
 .PHONY: unit
 unit: ## Test the packages, each for itself
-	go test ./... ./hack/... ./test/bench/... ./test/doubles/... ./test/framework/... ./test/images/... ./test/judge/... ./test/measure/... ./test/meter/... ./test/report/... ./test/soak/...
-	GOWORK=off go -C hack/release test -timeout 20m ./...
+	go test ./... ./hack/... $(patsubst %,./test/%/...,bench doubles framework images judge measure meter report soak)
+
+.PHONY: test-release-tool
+test-release-tool: ## Test what writes a release, and its chart
+	GOWORK=off go -C hack/release test -timeout 60m ./...
 
 .PHONY: test-clients
 test-clients: ## Test the Python and TypeScript packages against the tool server
@@ -90,8 +110,23 @@ property: test-cluster ## Play agents and time at random against the server (CHE
 	go test -count=1 -timeout $(PROPERTY_TIMEOUT) -v ./test/property/... $(if $(CHECKS),-rapid.checks=$(CHECKS)) $(if $(SEED),-rapid.seed=$(SEED))
 
 .PHONY: e2e
-e2e: test-cluster ## Test sandboxes in real pods, the server as people install it, and what watches over it
-	go test -count=1 -timeout $(E2E_TIMEOUT) -v -p=1 ./test/e2e ./test/install/... ./test/monitoring
+e2e: e2e-sandboxes e2e-install ## Both of the following
+
+.PHONY: e2e-sandboxes
+e2e-sandboxes: test-cluster ## Test sandboxes in real pods
+	go test -count=1 -timeout $(E2E_TIMEOUT) -v ./test/e2e
+
+.PHONY: e2e-install
+e2e-install: test-cluster ## Test the server as people install it, and what watches over it
+	go test -count=1 -timeout $(E2E_TIMEOUT) -v -p=1 ./test/install/... ./test/monitoring
+
+.PHONY: test-formats
+test-formats: test-cluster ## Open and use what earlier versions have stored
+	go test -count=1 -timeout $(E2E_TIMEOUT) -v ./test/formats
+
+.PHONY: test-upgrade
+test-upgrade: test-cluster ## Upgrade running installations of earlier commits, which it builds from git's history: long
+	go test -count=1 -timeout 90m -v ./test/install -run='^TestUpgrade_' -earlier
 
 # Its tests mostly wait, so more of them wait beside each other than there are processors.
 .PHONY: test-isolation
@@ -136,7 +171,7 @@ test-cluster:
 	go run ./hack/cluster up --fake-nodes=2
 
 .PHONY: verify
-verify: verify-format verify-tidy verify-generated verify-docs verify-lint verify-vulnerabilities ## Check format, lint (with vet), that generated files are up to date, and known vulnerabilities
+verify: verify-format verify-tidy verify-generated verify-docs verify-lint verify-scripts verify-compat verify-vulnerabilities ## Check format, lint, generated files, compatibility with the last release, and known vulnerabilities
 
 .PHONY: verify-format
 verify-format:
@@ -155,9 +190,21 @@ verify-docs:
 	hack/verify-docs.sh
 
 .PHONY: verify-lint
-verify-lint:
+verify-lint: verify-lint-release
 	$(LINT) run $(PACKAGES)
+
+.PHONY: verify-lint-release
+verify-lint-release:
 	lint=$(LINT) && cd hack/release && GOWORK=off $$lint run ./...
+
+.PHONY: verify-scripts
+verify-scripts:
+	hack/verify-scripts.sh
+
+.PHONY: verify-compat
+verify-compat:
+	hack/install-interpreters.sh
+	go run ./hack/compat
 
 .PHONY: verify-vulnerabilities
 verify-vulnerabilities:

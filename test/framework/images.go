@@ -103,7 +103,11 @@ func (c *Cluster) LoadImages(ctx context.Context, images map[string]image.Spec) 
 	var tarballs []string
 	for folder, spec := range images {
 		tarball := filepath.Join(c.Info.Dir, "images", filepath.Base(folder)+".tar")
-		if _, err := image.WritePackage(ctx, c.Root, folder, tarball, spec); err != nil {
+		var err error
+		if spec.Binary, err = image.Built(ctx, c.Root, folder); err != nil {
+			return err
+		}
+		if _, err := image.Write(tarball, spec); err != nil {
 			return fmt.Errorf("building image %s: %w", spec.Reference, err)
 		}
 		tarballs = append(tarballs, tarball)

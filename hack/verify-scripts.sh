@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Lints Python with ruff and JavaScript with oxlint, and checks the types of all but tests with mypy and tsc.
+# It leaves out the files in hack/tools/scripts/unchecked.list, which are older than these checks.
+set -o errexit -o nounset -o pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+config=hack/tools/scripts
+python_tools=(ruff==0.16.9 mypy==2.3.0)
+python_env=bin/python-tools-$(cksum <<<"${python_tools[*]}" | cut -d' ' -f1)
+
+install_python_tools() {
+	[[ -x $python_env/bin/ruff && -x $python_env/bin/mypy ]] && return
+	rm -rf "$python_env"
+	if command -v micromamba >/dev/null; then
+		micromamba create --quiet --yes --prefix "$PWD/$python_env" --override-channels --channel conda-forge "${python_tools[@]}"
+		return
+	fi
+	python3 -c 'import ensurepip' 2>/dev/null || { apt-get update && apt-get install --yes --no-install-recommends python3-venv; }
+	python3 -m venv "$python_env"
+	"$python_env/bin/pip" install --quiet "${python_tools[@]}"
+}
+
+# checked prints the files with these patterns that exist and are checked. sources leaves out the tests among them.
+checked() {
+	git ls-files --cached --others --exclude-standard -- "$@" | while read -r file; do
+		[[ ! -e $file ]] || grep -qxF "$file" "$config/unchecked.list" || echo "$file"
+	done
+}
+sources() { checked "$@" | { grep -vE '(^|/)(test|testdata)/|(^|/)test_[^/]*$|\.test\.[^/]*$' || true; }; }
+
+# on_input runs a command on the files that its input names, unless there are none.
+on_input() { xargs --no-run-if-empty --delimiter='\n' "$@"; }
+
+hack/install-interpreters.sh
+install_python_tools
+checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
+sources '*.py' | on_input "$python_env/bin/mypy" --strict --follow-imports=silent
+
+npm --prefix "$config" ci --ignore-scripts --prefer-offline --no-audit --no-fund --silent
+checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings
+sources '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict --skipLibCheck \
+	--target esnext --module nodenext --typeRoots "$config/node_modules/@types"
