@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -39,7 +40,11 @@ func TestConnection_ProgramsOfAnUnchangedImage_TrustTheProxy(t *testing.T) {
 		s.Image, s.ToolServer = programsImage, &v1alpha1.ToolServer{}
 		s.Resources.Limits = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("2"), corev1.ResourceMemory: resource.MustParse("512Mi")}
 	})
-	require.NoError(t, w.LoadProgramsImage(t.Context(), programsImage, framework.Curl, framework.Git, framework.Python, framework.Node, framework.Java))
+	programs := []image.Program{framework.Curl, framework.Git, framework.Python, framework.Node}
+	if framework.Full() {
+		programs = append(programs, framework.Java)
+	}
+	require.NoError(t, w.LoadProgramsImage(t.Context(), programsImage, programs...))
 	w.Create(t, framework.TrackerSecret(w.namespace))
 	pod := w.PodOf(t, w.namespace, w.bound("s").UID)
 	for name, script := range map[string]string{
@@ -53,6 +58,9 @@ print(r.urlopen("` + me + `", context=c).read())'`,
 			framework.Java.Path + " Me.java " + me,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "Java" {
+				framework.LongFormOf(t, "the other programs")
+			}
 			out, err := w.Shell(t.Context(), pod, "/tmp", script)
 			require.NoError(t, err)
 			assert.Contains(t, out, "robot")

@@ -42,9 +42,9 @@ func TestUpgrade_FromTheLastRelease_SandboxesKeepPodsFilesAndAddresses_AndItsCli
 	p := withEarlier(t, lastRelease)
 	require.NoError(t, p.LoadBusyboxImage(t.Context()))
 	p.does(`make -C earlier release browser-image VERSION=v0.0.1 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.1"
-		make -C "$ROOT" release VERSION=v0.0.2 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.2"
-		go -C "$ROOT" run ./hack/cluster load "$PWD"/v0.0.?/images/*.tar "$PWD/earlier/bin/sandbox-browser.tar"
+		go -C "$ROOT" run ./hack/cluster load "$PWD"/v0.0.1/images/*.tar "$PWD/earlier/bin/sandbox-browser.tar"
 		tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz`)
+	p.releases("v0.0.2")
 	p = p.installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
 	p.does("kubectl delete sbclaim -n $NS --all --cascade=foreground") // that of the greeting would end at any time
 	kept := p.keeps()

@@ -17,7 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// person has a terminal with kubectl, helm and the plugin, in a folder that has the releases v0.0.1 and v0.0.2. Of the repository, only examples and clients are used.
+// person has a terminal with kubectl, helm and the plugin, in a folder that has releases. Of the repository, only examples and clients are used.
 type person struct {
 	*world
 	dir, kubeconfig string
@@ -28,12 +28,13 @@ func TestRelease(t *testing.T) {
 	p.kubeconfig = p.Info.Kubeconfig()
 	p.Vacate(t)
 	require.NoError(t, p.LoadBusyboxImage(t.Context()))
-	p.does(`for version in v0.0.1 v0.0.2; do
-		make -C "$ROOT" release VERSION=$version PLATFORMS=linux/$ARCH DIST="$PWD/$version"
-		go -C "$ROOT" run ./hack/cluster load "$PWD/$version"/images/*.tar
-	done
-	tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz
-	ln -s "$(GOWORK=off go -C "$ROOT/hack/release" tool -n helm)" helm`)
+	p.releases("v0.0.1")
+	p.does("tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz")
+	last := "v0.0.1"
+	if framework.Full() {
+		last = "v0.0.2"
+		p.releases(last)
+	}
 
 	t.Run("by install.yaml", func(t *testing.T) {
 		p := p.installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
@@ -44,14 +45,25 @@ func TestRelease(t *testing.T) {
 		}
 		t.Run("the gateway", func(t *testing.T) { p.in(t).usesGateway() })
 		streams.Wait()
-		p.upgrades("kubectl apply --server-side -f v0.0.2/install.yaml")
-		p.removes("kubectl delete apiservice v1alpha1.sandbox.omnia; kubectl delete -f v0.0.2/install.yaml --ignore-not-found")
+		if framework.Full() { // TestHA and test/formats have the short forms of an upgrade
+			p.upgrades("kubectl apply --server-side -f v0.0.2/install.yaml")
+		}
+		p.removes(last, "kubectl delete apiservice v1alpha1.sandbox.omnia; kubectl delete -f $1/install.yaml --ignore-not-found")
 	})
 	t.Run("by the chart", func(t *testing.T) {
+		framework.LongFormOf(t, "the tests in hack/release, which compare the chart with install.yaml")
+		p.does(`ln -s "$(GOWORK=off go -C "$ROOT/hack/release" tool -n helm)" helm`)
 		p := p.installs(t, "helm install omnia-sandboxes v0.0.1/omnia-sandboxes-0.0.1.tgz -n kube-system --set crds=true")
 		p.upgrades("helm upgrade omnia-sandboxes v0.0.2/omnia-sandboxes-0.0.2.tgz -n kube-system --reset-then-reuse-values")
-		p.removes("helm uninstall omnia-sandboxes -n kube-system --wait")
+		p.removes(last, "helm uninstall omnia-sandboxes -n kube-system --wait")
 	})
+}
+
+// releases writes this tree's release into a folder with the version's name, and loads its images.
+func (p person) releases(version string) {
+	p.t.Helper()
+	p.does(`make -C "$ROOT" release VERSION=$1 PLATFORMS=linux/$ARCH DIST="$PWD/$1"
+		go -C "$ROOT" run ./hack/cluster load "$PWD/$1"/images/*.tar`, version)
 }
 
 // in is the same person in a new namespace.
@@ -142,8 +154,9 @@ func (p person) upgrades(command string) {
 	assert.Equal(p.t, "kept", p.does("kubectl sandbox shell -n $NS $1 -- cat file", claim))
 }
 
-func (p person) removes(command string) {
-	p.does("for kind in sbp ags sbclaim sbx; do kubectl delete $kind --all --all-namespaces; done; " + command + "; kubectl delete -f v0.0.2/omnia-crds.yaml")
+// removes uninstalls a release by a command, to which its version is $1.
+func (p person) removes(version, command string) {
+	p.does("for kind in sbp ags sbclaim sbx; do kubectl delete $kind --all --all-namespaces; done; "+command+"; kubectl delete -f $1/omnia-crds.yaml", version)
 	p.nothingLeft()
-	assert.Empty(p.t, p.does("kubectl get -f v0.0.2/install.yaml --ignore-not-found -o name"))
+	assert.Empty(p.t, p.does("kubectl get -f $1/install.yaml --ignore-not-found -o name", version))
 }

@@ -12,10 +12,11 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
 // upgradeAndBack plays another build: its template differs, and it has stored claims and a Sandbox with fields that this one does
-// not know. All the while there are replicas of both, and in the end only those of this one.
+// not know. The long form also rolls the replicas back.
 func (h *ha) upgradeAndBack() {
 	claim := h.claimOf("every")
 	acquires := h.startAcquires()
@@ -25,12 +26,13 @@ func (h *ha) upgradeAndBack() {
 	h.storedByALaterBuild("sandboxclaims", claim.Name)
 	h.storedByALaterBuild("sandboxclaims", h.claimOf(standing[0]).Name)
 	h.storedByALaterBuild("sandboxes", claim.Status.SandboxName)
-	h.rolled("rollout", "undo", haDeployment)
-	acquires.noneFails()
-	for _, pod := range h.servers() {
-		assert.NotContains(h.t, pod.Annotations, "sandbox.omnia/build", "it was gone back")
+	if framework.Full() {
+		h.rolled("rollout", "undo", haDeployment)
+		for _, pod := range h.servers() {
+			assert.NotContains(h.t, pod.Annotations, "sandbox.omnia/build", "it was gone back")
+		}
 	}
-
+	acquires.noneFails()
 	require.Equal(h.t, claim.UID, h.acquire("every").UID, "what is not known is no hindrance")
 	labelled, err := h.Sandbox.SandboxV1alpha1().SandboxClaims(h.namespace).Patch(h.t.Context(), claim.Name, types.MergePatchType,
 		[]byte(`{"metadata": {"labels": {"sandbox.omnia/test": "labelled"}}}`), metav1.PatchOptions{})

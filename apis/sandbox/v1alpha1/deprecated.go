@@ -34,7 +34,7 @@ func IsNotYetSupported(err error) bool { return is(err, StatusReasonNotYetSuppor
 // to every ClassReference, also where an empty kind means something else.
 //
 // Deprecated: use SetDefaults_SandboxClaimSpec.
-var SetDefaults_ClassReference = func(ref *ClassReference) { //nolint:staticcheck // the name is the earlier function's
+var SetDefaults_ClassReference = func(ref *ClassReference) {
 	ref.Kind = cmp.Or(ref.Kind, SandboxClassKind)
 }
 
