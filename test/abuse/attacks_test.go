@@ -37,22 +37,22 @@ func (h *hostile) attacks() []flood.Kind {
 			Send: h.rewrite("v1", "pods", 0, func(name string, _ int) any { return pod(h.namespace, name, labels(3000)) })},
 		{Name: "EndpointSlices with 3,000 labels", Workers: 1, Pause: 15 * time.Second,
 			Send: h.rewrite("discovery.k8s.io/v1", "endpointslices", 0, func(name string, _ int) any { return endpointSlice(name, labels(3000)) })},
-		{Name: "bodies of 1.4 MB", Workers: 1, Pause: 2 * time.Second, Send: func(ctx context.Context, s *flood.Sender) {
+		{Name: "bodies of 1.4 MB", Workers: 1, Pause: 2 * time.Second, Opens: true, Send: func(ctx context.Context, s *flood.Sender) {
 			h.act(ctx, s, oneOf(actions...), asJSON, manyManagedFields)
 		}},
-		{Name: "random bodies", Workers: 3, Pause: 300 * time.Millisecond, Send: func(ctx context.Context, s *flood.Sender) {
+		{Name: "random bodies", Workers: 3, Pause: 300 * time.Millisecond, Opens: true, Send: func(ctx context.Context, s *flood.Sender) {
 			action := oneOf(actions...)
 			h.act(ctx, s, action, randomContentType(), randomBody(action))
 		}},
-		{Name: "others' runtimes, random names and methods", Workers: 3, Pause: 300 * time.Millisecond, Send: h.stranger},
-		{Name: "new sessions that do not wait", Workers: 3, Pause: 300 * time.Millisecond, Send: func(ctx context.Context, s *flood.Sender) {
+		{Name: "others' runtimes, random names and methods", Workers: 3, Pause: 300 * time.Millisecond, Opens: true, Send: h.stranger},
+		{Name: "new sessions that do not wait", Workers: 3, Pause: 300 * time.Millisecond, Opens: true, Send: func(ctx context.Context, s *flood.Sender) {
 			h.act(ctx, s, "acquire", asJSON, acquire(busyRuntime, utilrand.String(20), works, 0))
 		}},
-		{Name: "new sessions whose sandboxes fail", Workers: 1, Pause: 300 * time.Millisecond, Send: func(ctx context.Context, s *flood.Sender) {
+		{Name: "new sessions whose sandboxes fail", Workers: 1, Pause: 300 * time.Millisecond, Opens: true, Send: func(ctx context.Context, s *flood.Sender) {
 			h.act(ctx, s, "acquire", asJSON, acquire(failingRuntime, utilrand.String(20), fails, 0))
 		}},
 		// They share 50 claims. More would be refused, because too many of the runtime's claims would wait.
-		{Name: "300 acquires that wait", Workers: 300, Pause: 20 * time.Second, Send: func(ctx context.Context, s *flood.Sender) {
+		{Name: "300 acquires that wait", Workers: 300, Pause: 20 * time.Second, Opens: true, Send: func(ctx context.Context, s *flood.Sender) {
 			h.act(ctx, s, "acquire", asJSON, acquire(waitingRuntime, fmt.Sprintf("waits-%d", rand.IntN(50)), works, v1alpha1.MaxWaitSeconds))
 		}},
 	}

@@ -68,13 +68,13 @@ func (s *apiServer) kinds() []flood.Kind {
 		{Name: "idle connections", Workers: 2000, Pause: 20 * time.Second, Send: s.hold("")},
 		{Name: "slow headers", Workers: 100, Pause: time.Second, Send: s.hold("GET / HTTP/1.1\r\nHost: ")},
 		{Name: "slow bodies", Workers: 100, Pause: time.Second, Send: s.hold(slowRequest)},
-		{Name: "headers of 1 MB", Workers: 2, Pause: time.Second, Send: s.request(func() (string, http.Header) {
+		{Name: "headers of 1 MB", Workers: 2, Pause: time.Second, Opens: true, Send: s.request(func() (string, http.Header) {
 			return "/", http.Header{"X-Huge": {strings.Repeat("x", mostHeaders)}}
 		})},
-		{Name: "unknown tokens, random paths", Workers: 3, Pause: 300 * time.Millisecond, Send: s.request(func() (string, http.Header) {
+		{Name: "unknown tokens, random paths", Workers: 3, Pause: 300 * time.Millisecond, Opens: true, Send: s.request(func() (string, http.Header) {
 			return "/" + rand.Text(), unknownToken()
 		})},
-		{Name: "unknown tokens, acquire", Workers: 3, Pause: 300 * time.Millisecond, Send: s.request(func() (string, http.Header) {
+		{Name: "unknown tokens, acquire", Workers: 3, Pause: 300 * time.Millisecond, Opens: true, Send: s.request(func() (string, http.Header) {
 			return acquirePath, unknownToken()
 		})},
 	}

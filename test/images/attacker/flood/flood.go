@@ -24,6 +24,9 @@ type Kind struct {
 	Pause   time.Duration
 	// Send sends one or more requests. It is called again until the time is over.
 	Send func(context.Context, *Sender)
+	// Opens has Send called once before the time begins and the other kinds compete with it. Otherwise a kind with few requests might get
+	// no connection or no answer in a short run, and nothing would show that it reaches the server.
+	Opens bool
 }
 
 // Result says how often requests of one kind got which answer: a status code, or a word where there was none.
@@ -34,13 +37,18 @@ type Result struct {
 
 // Run sends requests of all kinds for as long as it is told.
 func Run(ctx context.Context, during time.Duration, kinds []Kind) []Result {
+	results := make([]Result, len(kinds))
+	for i, kind := range kinds {
+		results[i] = Result{Name: kind.Name, Answers: map[string]int{}}
+		if kind.Opens {
+			kind.Send(ctx, &Sender{pause: time.Nanosecond, answers: results[i].Answers})
+		}
+	}
 	ctx, cancel := context.WithCancel(ctx) // without a deadline, because connections fail for it a moment before the context ends
 	defer cancel()
 	defer time.AfterFunc(during, cancel).Stop()
-	results := make([]Result, len(kinds))
 	var running sync.WaitGroup
 	for i, kind := range kinds {
-		results[i] = Result{Name: kind.Name, Answers: map[string]int{}}
 		sender := &Sender{pause: kind.Pause, answers: results[i].Answers}
 		for range kind.Workers {
 			running.Go(func() {

@@ -28,6 +28,15 @@ func TestRun_CountsAnswers_ButNotWhatItCutsOff(t *testing.T) {
 	assert.Equal(t, []Result{{"a", map[string]int{"401": 3}}}, results)
 }
 
+func TestRun_AKindThatOpens_IsAnsweredHoweverShortTheRun(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
+	results := Run(t.Context(), 0, []Kind{{Name: "a", Workers: 1, Pause: time.Hour, Opens: true, Send: func(ctx context.Context, s *Sender) {
+		s.Do(ctx, server.Client(), http.MethodGet, server.URL, nil, nil)
+	}}})
+	assert.Equal(t, []Result{{"a", map[string]int{"404": 1}}}, results)
+}
+
 func TestDo_NobodyListens_NoAnswer(t *testing.T) {
 	s := &Sender{pause: time.Millisecond, answers: map[string]int{}}
 	s.Do(t.Context(), http.DefaultClient, http.MethodGet, "http://127.0.0.1:1", nil, nil)
