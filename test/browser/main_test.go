@@ -30,6 +30,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
 const grantToken = "the-token-of-the-pod"
@@ -119,16 +120,18 @@ func (w *world) start(args ...string) *process {
 	w.Cleanup(func() {
 		_ = p.Process.Signal(syscall.SIGTERM)
 		<-p.ended
+		if w.Failed() {
+			w.Logf("sandbox-browser ended with %s:\n%s", p.ProcessState, &p.log)
+		}
 		require.NotRegexp(w, doubles.ForumCookie+"|H0rse|"+grantToken, p.log.String())
 	})
 	return p
 }
 
 func (w *world) freeAddress() string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := framework.FreePort("127.0.0.1")
 	require.NoError(w, err)
-	defer func() { _ = listener.Close() }()
-	return listener.Addr().String()
+	return fmt.Sprint("127.0.0.1:", port)
 }
 
 func (w *world) ready(p *process) *process {

@@ -99,7 +99,7 @@ func (e *EtcdCluster) prepare(ip string) error {
 	for i := range etcdSize {
 		m := &EtcdMember{Index: i, cluster: e}
 		for _, url := range []*string{&m.endpoint, &m.peer} {
-			port, err := freePort(ip)
+			port, err := FreePort(ip)
 			if err != nil {
 				return err
 			}

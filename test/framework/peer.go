@@ -76,7 +76,7 @@ func (p *Peer) start(ctx context.Context, flags []string) error {
 	if err := c.WriteKubeconfig(ctx, kubeconfig, peerNamespace, peerName); err != nil {
 		return err
 	}
-	port, err := freePort("127.0.0.1")
+	port, err := FreePort("127.0.0.1")
 	if err != nil {
 		return err
 	}

@@ -23,8 +23,8 @@ var portsGiven = func() *atomic.Int64 {
 	return start
 }()
 
-// freePort finds a port that nothing listens on.
-func freePort(ip string) (int, error) {
+// FreePort finds a port that nothing listens on. Unlike a port that the kernel chooses, no other socket gets it by chance before it is used.
+func FreePort(ip string) (int, error) {
 	var last error
 	for range ports {
 		port := firstPort + int(portsGiven.Add(1)%ports)

@@ -15,7 +15,7 @@ func StartPrometheus(t testing.TB, c *Cluster, configFile string) string {
 	t.Helper()
 	binary, err := c.DebianProgram(t.Context(), "prometheus", "prometheus")
 	require.NoError(t, err)
-	port, err := freePort("127.0.0.1")
+	port, err := FreePort("127.0.0.1")
 	require.NoError(t, err)
 	address, log := fmt.Sprintf("127.0.0.1:%d", port), filepath.Join(filepath.Dir(configFile), "prometheus.log")
 	p, err := spawn(log, binary, "--config.file="+configFile, "--storage.tsdb.path=data", "--web.listen-address="+address)

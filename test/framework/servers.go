@@ -168,7 +168,7 @@ func (s *Servers) Add(ctx context.Context) (*Server, error) {
 func (s *Servers) add(index int) (err error) {
 	server := &Server{Index: index, set: s, log: filepath.Join(s.Dir, fmt.Sprintf("server-%d.log", index))}
 	for _, port := range []*int{&server.Port, &server.PodPort, &server.CanaryPort} {
-		if *port, err = freePort(s.cluster.Info.NodeIP); err != nil {
+		if *port, err = FreePort(s.cluster.Info.NodeIP); err != nil {
 			return err
 		}
 	}
