@@ -56,6 +56,7 @@ func MigrateStatus(claim *v1alpha1.SandboxClaim, now time.Time) {
 	at := metav1.MicroTime{Time: now}
 	SetStatus(claim, creating(), at)
 	if claim.Status.BoundAt != nil {
+		claim.Status.Wait = nil // or it would be withdrawn as abandoned if it had to queue
 		claim.Status.LastDisruption = &v1alpha1.Disruption{
 			Reason: v1alpha1.ReasonSandboxReplaced, Message: "The server was upgraded, and the sandbox was replaced by a new one.", At: at,
 		}

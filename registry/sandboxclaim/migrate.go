@@ -20,36 +20,46 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
-// Migrate converts a claim of format 1 (pkg/lifecycle/format1.go), and returns the name that it has afterwards. The claim keeps its UID, its
-// spec and its times. Migrate returns a conflict if the claim no longer has this resourceVersion.
+// Migrate converts a claim of format 1 (pkg/lifecycle/format1.go), and returns the claim that its handle has afterwards. The claim keeps its
+// UID, its spec and its age. Migrate returns a conflict if the claim no longer has this resourceVersion.
 //
 // Only the leader may call it. While a server of format 1 leads, it deletes the Deployment of any claim that it does not find.
-func (s *Storage) Migrate(ctx context.Context, namespace, name, resourceVersion string) (string, error) {
-	ctx, c := request.WithNamespace(ctx, namespace), s.writes
+func (s *Storage) Migrate(ctx context.Context, namespace, name, resourceVersion string) (metav1.Object, error) {
+	c := s.writes
+	ctx = request.WithRequestInfo(request.WithNamespace(ctx, namespace), &request.RequestInfo{ // by which the store chooses its validation
+		IsResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: v1alpha1.SchemeGroupVersion.Version, Resource: "sandboxclaims",
+	})
 	old, err := c.get(ctx, name)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	if old.ResourceVersion != resourceVersion {
-		return "", changedMeanwhile(name)
+		return nil, changedMeanwhile(name)
 	}
 	versioned, migrated := versionedClaim(old), old.DeepCopy()
-	renames := lifecycle.HasFormat1Name(versioned)
 	lifecycle.MigrateStatus(versioned, c.clock.Now())
 	copyStatus(versioned, migrated)
-	if !renames { // it was created by hand
-		ctx := request.WithRequestInfo(ctx, &request.RequestInfo{ // by which the store chooses its validation
-			IsResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: v1alpha1.SchemeGroupVersion.Version, Resource: "sandboxclaims",
-		})
+	if !lifecycle.HasFormat1Name(versioned) { // it was created by hand
 		_, _, err := c.status.Update(ctx, name, rest.DefaultUpdatedObjectInfo(migrated), nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
-		return name, err
+		return migrated, err
 	}
 	migrated.Name = ClaimName(runtimeOf(old), old.Spec.SessionID, old.Spec.Handle)
-	err = c.move(ctx, old, migrated)
-	if storage.IsExist(err) { // the handle got a second claim from a version that did not migrate, and acquire finds only that one
-		err = c.delete(ctx, old)
+	if err := c.move(ctx, old, migrated); !storage.IsExist(err) {
+		return migrated, err
 	}
-	return migrated.Name, err
+	return c.dropDuplicate(ctx, old, migrated.Name)
+}
+
+// dropDuplicate deletes a claim whose handle got a second one from a version that did not migrate, and returns the second, which is the only one
+// that acquire finds. No user asks for this deletion, so it skips admission.
+func (c *claims) dropDuplicate(ctx context.Context, old *sandbox.SandboxClaim, name string) (metav1.Object, error) {
+	second, err := c.get(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("reading the second claim of the handle: %v", err) //nolint:errorlint // even NotFound must be tried again
+	}
+	asRead := &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{ResourceVersion: &old.ResourceVersion}}
+	_, _, err = c.store.Delete(ctx, old.Name, rest.ValidateAllObjectFunc, asRead)
+	return second, err
 }
 
 // move stores a claim under its new name and deletes the old key, in one transaction. It bypasses the strategy, which would give the claim
@@ -78,9 +88,14 @@ func (c *claims) move(ctx context.Context, old, renamed *sandbox.SandboxClaim) e
 	return err
 }
 
-// hasUnmigrated reports whether the key has a claim that Migrate has yet to rename. It asks only the cache, because every new claim pays for it.
-func (c *claims) hasUnmigrated(ctx context.Context, of key) bool {
-	old, err := c.cached(ctx, lifecycle.Format1Name(of.runtime, of.session, of.handle))
+// awaitsMigration reports whether the call, which has found no claim, must look again because its handle has one of format 1. It asks only
+// the cache, because every new claim pays for it.
+func (a *acquisition) awaitsMigration(ctx context.Context) bool {
+	if a.req.named {
+		return false
+	}
+	of := a.req.key
+	old, err := a.claims.cached(ctx, lifecycle.Format1Name(of.runtime, of.session, of.handle))
 	return err == nil && keyOf(old) == of && lifecycle.NeedsMigration(versionedClaim(old))
 }
 

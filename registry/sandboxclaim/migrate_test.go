@@ -48,8 +48,9 @@ func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 		assert.True(t, apierrors.IsServerTimeout(err), "no second claim is created before the migration: %v", err)
 	}
 
-	name, err := w.Migrate(t.Context(), namespace, old.Name, old.ResourceVersion)
+	now, err := w.Migrate(t.Context(), namespace, old.Name, old.ResourceVersion)
 	require.NoError(t, err)
+	name := now.GetName()
 	assert.Equal(t, todaysName, name)
 	_, err = w.writes.get(w.agent(), old.Name)
 	assert.True(t, apierrors.IsNotFound(err), "%v", err)
@@ -62,6 +63,7 @@ func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 	assert.True(t, v1alpha1.WrittenByAcquire(migrated.Status.Conditions))
 	assert.Equal(t, sandbox.PhasePending, migrated.Status.Phase)
 	assert.Empty(t, migrated.Status.Addresses)
+	assert.Nil(t, migrated.Status.Wait)
 	assert.False(t, lifecycle.NeedsMigration(versionedClaim(migrated)))
 
 	answer, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
@@ -74,8 +76,9 @@ func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 func TestMigrate_ClaimCreatedByHand_KeepsItsName(t *testing.T) {
 	w := newWorld(t, 10)
 	old := w.ofFormat1("by-hand")
-	name, err := w.Migrate(t.Context(), namespace, old.Name, old.ResourceVersion)
+	now, err := w.Migrate(t.Context(), namespace, old.Name, old.ResourceVersion)
 	require.NoError(t, err)
+	name := now.GetName()
 	assert.Equal(t, old.Name, name)
 	assert.False(t, lifecycle.NeedsMigration(versionedClaim(w.get(name))))
 }
@@ -102,8 +105,9 @@ func TestMigrate_HandleHasASecondClaim_ThatOneStays(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, w.Claims.Storage.Create(w.agent(), key, second, &sandbox.SandboxClaim{}, 0, false))
 
-	_, err = w.Migrate(t.Context(), namespace, old.Name, old.ResourceVersion)
+	now, err := w.Migrate(t.Context(), namespace, old.Name, old.ResourceVersion)
 	require.NoError(t, err)
+	assert.Equal(t, second.UID, now.GetUID())
 	assert.Equal(t, second.UID, w.get(todaysName).UID)
 	_, err = w.writes.get(w.agent(), old.Name)
 	assert.True(t, apierrors.IsNotFound(err), "%v", err)

@@ -96,7 +96,7 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 		Vanished: a.history.vanished(), Recreated: a.history.recreated, Replaced: a.history.replaces != "",
 	}
 	if claim == nil {
-		facts.Unmigrated = !a.req.named && a.claims.hasUnmigrated(ctx, a.req.key)
+		facts.Unmigrated = a.awaitsMigration(ctx)
 		return facts, nil
 	}
 	facts.Claim = versionedClaim(claim)

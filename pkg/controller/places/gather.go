@@ -48,8 +48,7 @@ func (r *Reconciler) claimsAndSandboxes(ctx context.Context, key types.Namespace
 	if err := r.Own.List(ctx, &claimList, ofRuntime...); err != nil {
 		return nil, nil, fmt.Errorf("listing the claims of AgentRuntime %s: %w", key, err)
 	}
-	// A Sandbox names its claim, so a claim gets none before controller/claim has given it its final name.
-	claims := slices.DeleteFunc(setup.Pointers(claimList.Items), lifecycle.NeedsMigration)
+	claims := setup.Pointers(claimList.Items)
 	sandboxes, err := r.withJustBound(ctx, claims, setup.Pointers(sandboxList.Items))
 	return claims, sandboxes, err
 }

@@ -125,6 +125,10 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 	if err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(places.Claims, lifecycle.NeedsMigration) {
+		// Such a claim gets no Sandbox before it has its final name, and no later claim may take its place meanwhile.
+		return &pass{requeueAfter: setup.Soon}, nil
+	}
 	p := &pass{
 		Decision:     places.Decide(),
 		runtime:      places.Runtime,

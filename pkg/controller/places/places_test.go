@@ -320,3 +320,13 @@ func TestAffectsPlaces(t *testing.T) {
 	assert.True(t, affectsPlaces().Update(update))
 	assert.True(t, affectsPlaces().Delete(event.TypedDeleteEvent[*v1alpha1.Sandbox]{Object: after}))
 }
+
+func TestPass_AClaimAwaitsItsMigration_NoOtherTakesItsPlace(t *testing.T) {
+	old := setuptest.Claim("old")
+	old.Status.Phase, old.Status.SandboxName = v1alpha1.PhaseBound, "old-sandbox"
+	w := newWorld(t, old, setuptest.Claim("new"))
+	_, after, err := w.pass()
+	require.NoError(t, err)
+	assert.Empty(t, w.sandboxes())
+	assert.Positive(t, after)
+}

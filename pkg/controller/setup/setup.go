@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
@@ -100,6 +101,6 @@ func Soonest(delays ...time.Duration) time.Duration {
 	return out
 }
 
-// ClaimMigrator converts a claim of format 1 unless it has another resourceVersion by now, and returns its new name. It writes to the store
-// directly, because no request of the API can rename an object.
-type ClaimMigrator func(ctx context.Context, namespace, name, resourceVersion string) (string, error)
+// ClaimMigrator converts a claim of format 1 unless it has another resourceVersion by now, and returns the claim that its handle has
+// afterwards. It writes to the store directly, because no request of the API can rename an object.
+type ClaimMigrator func(ctx context.Context, namespace, name, resourceVersion string) (metav1.Object, error)
