@@ -73,7 +73,7 @@ test-full: ## The same with the long and repeated forms, and then the upgrade fr
 test-prepare: test-cluster
 	for module in $(MODULES); do GOWORK=off go -C $$module mod download || exit 1; done
 	go list -deps -test $(PACKAGES) >/dev/null
-	hack/install-interpreters.sh
+	hack/verify-scripts.sh --install-only
 	go run ./test/prepare
 
 .PHONY: unit

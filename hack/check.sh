@@ -24,6 +24,7 @@ if ((${#packages[@]})); then
 	lint "${packages[@]}"
 	go test -short "${packages[@]}"
 fi
+if touches '(^|/)go\.(mod|sum)$'; then make --no-print-directory verify-tidy; fi
 if touches '^hack/release/'; then make --no-print-directory verify-lint-release test-release-tool; fi
 if touches '\.(py|js|mjs|cjs|ts)$'; then hack/verify-scripts.sh; fi
 if touches '^clients/'; then clients/test/run.sh; fi

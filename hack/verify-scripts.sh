@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Lints Python with ruff and JavaScript with oxlint, and checks the types of all but tests with mypy and tsc.
 # It leaves out the files in hack/tools/scripts/unchecked.list, which are older than these checks.
+# With --install-only it only installs these tools.
 set -o errexit -o nounset -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -33,10 +34,11 @@ on_input() { xargs --no-run-if-empty --delimiter='\n' "$@"; }
 
 hack/install-interpreters.sh
 install_python_tools
+[[ $config/node_modules/.package-lock.json -nt $config/package-lock.json ]] || npm --prefix "$config" ci --ignore-scripts --prefer-offline
+[[ ${1:-} != --install-only ]] || exit 0
+
 checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
 sources '*.py' | on_input "$python_env/bin/mypy" --strict --follow-imports=silent
-
-npm --prefix "$config" ci --ignore-scripts --prefer-offline --no-audit --no-fund --silent
 checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings
 sources '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict --skipLibCheck \
 	--target esnext --module nodenext --typeRoots "$config/node_modules/@types"

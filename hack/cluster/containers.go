@@ -50,13 +50,12 @@ func createSideCgroup(name string) error {
 
 // stopContainers kills every process in a cgroup, and removes it with all below.
 func stopContainers(cgroup string) error {
-	var roots []string
-	for _, pattern := range []string{filepath.Join(cgroupFS, cgroup), filepath.Join(cgroupFS, "*", cgroup)} {
-		found, err := filepath.Glob(pattern)
-		if err != nil {
-			return err
-		}
-		roots = append(roots, found...)
+	roots, err := filepath.Glob(filepath.Join(cgroupFS, "*", cgroup))
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(cgroupFS, "cgroup.controllers")); err == nil { // cgroup v2 has only one hierarchy
+		roots = []string{filepath.Join(cgroupFS, cgroup)}
 	}
 	var problem error
 	empty := waitFor(10*time.Second, func() bool {

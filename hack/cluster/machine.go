@@ -46,7 +46,11 @@ func findMachine() (machine, error) {
 		return machine{}, err
 	}
 	m.nodeIP = ownNodeIP
-	return m, runCommand("ip", "link", "set", dummyLink, "up")
+	if err := runCommand("ip", "link", "set", dummyLink, "up"); err != nil {
+		return machine{}, err
+	}
+	// The kernel wants a route to a Service's address before kube-proxy's rules can replace that address.
+	return m, runCommand("ip", "route", "add", serviceCIDR, "dev", dummyLink)
 }
 
 // choose picks the node's address: the default route's interface before other hardware before the rest.

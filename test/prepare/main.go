@@ -29,6 +29,12 @@ func prepare(ctx context.Context) error {
 	if _, err := c.DebianProgram(ctx, "busybox-static", "busybox"); err != nil {
 		return err
 	}
+	// verify needs these too. If it built them at its low priority, the suites would wait for its lock.
+	for _, program := range []string{"sandbox-apiserver", "sandbox-browser", "sandbox-egress", "sandbox-gateway", "sandbox-tools"} {
+		if _, err := image.Built(ctx, c.Root, "./cmd/"+program); err != nil {
+			return err
+		}
+	}
 	_, err = c.BuildServer(ctx)
 	return err
 }
