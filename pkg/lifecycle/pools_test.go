@@ -202,7 +202,8 @@ func TestPools_PoolIsGone_SoAreItsFreeSandboxes(t *testing.T) {
 
 func TestPools_TheStoreWasSetBack_OlderFreeSandboxesAreDeleted(t *testing.T) {
 	old, fresh := free("old", age(time.Hour)), free("new", age(time.Minute))
-	p := Places{Runtime: ceilings(9, 3), Claims: claimList{waiter("a", 0)}, Sandboxes: []*v1alpha1.Sandbox{old, fresh}, Classes: anyClass, Pools: []Pool{poolOf(1)},
+	p := Places{Runtime: ceilings(9, 3), Claims: claimList{waiter("a", 0)}, Sandboxes: []*v1alpha1.Sandbox{old, fresh},
+		Classes: anyClass, Pools: []Pool{poolOf(1)},
 		Now: now, StoreSince: now.Add(-2 * time.Minute)}
 	decided := p.Decide()
 	assert.Equal(t, []*v1alpha1.Sandbox{old}, decided.Delete)

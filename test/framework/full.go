@@ -8,14 +8,6 @@ import (
 // Full reports whether the long forms of tests run too, as in `make test-full`.
 func Full() bool { return os.Getenv("FULL_TESTS") != "" }
 
-// Repeats returns how often to repeat something: few times in `make test`, and many times in `make test-full`.
-func Repeats(few, many int) int {
-	if Full() {
-		return many
-	}
-	return few
-}
-
 // LongFormOf skips a test unless the long forms run. short names the test that keeps the same promise in `make test`.
 func LongFormOf(t testing.TB, short string) {
 	t.Helper()
