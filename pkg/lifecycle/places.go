@@ -38,7 +38,7 @@ type Places struct {
 	Seal keys.Seal
 	// Storage is the namespace's workspace volume. It matters only if a pool or an Unbound claim has a class with a workspace.
 	Storage Storage
-	// OfNamespace are the claims of all runtimes in the namespace. They matter only if an Unbound claim mounts a path.
+	// OfNamespace are the claims of all runtimes in the namespace. They matter only if an Unbound claim MayBeNested.
 	OfNamespace []v1alpha1.SandboxClaim
 }
 

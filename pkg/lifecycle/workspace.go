@@ -99,13 +99,18 @@ func OnlyFilesLeft(object metav1.Object) bool {
 	return object.GetDeletionTimestamp() != nil && slices.Contains(finalizers, v1alpha1.FinalizerFiles) && !slices.Contains(finalizers, v1alpha1.FinalizerHost)
 }
 
+// MayBeNested reports whether a claim must be checked against the directories of its namespace's other claims: it is new, and mounts a path.
+func MayBeNested(claim *v1alpha1.SandboxClaim) bool {
+	return claim.Spec.Mounted().Path != "" && claim.Status.Phase == ""
+}
+
 // nested gives the verdict on a new claim whose directory lies inside or around that of another live claim; false if there is none. Of two such claims
 // that come at once, both are refused.
 func nested(claim *v1alpha1.SandboxClaim, others []v1alpha1.SandboxClaim) (Verdict, bool) {
-	own := claim.Spec.Mounted().Path
-	if own == "" || claim.Status.Phase != "" {
+	if !MayBeNested(claim) {
 		return Verdict{}, false
 	}
+	own := claim.Spec.Mounted().Path
 	for i := range others {
 		other := &others[i]
 		if Live(other.Status.Phase, other.DeletionTimestamp != nil) && mounts.Nested(own, other.Spec.Mounted().Path) {

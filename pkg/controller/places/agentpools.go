@@ -81,7 +81,7 @@ func (r *Reconciler) decideForAgent(ctx context.Context, agent types.NamespacedN
 		facts.storage = volumes.Create(ctx, r.Clusters, p.CreateVolume)
 		p.Decision = r.agentPlaces(agent.Namespace, facts).DecidePools()
 	}
-	if facts.storage.Verdict.Reason == v1alpha1.ReasonNoWorkspaceStorage {
+	if slices.ContainsFunc(p.Pools, func(plan lifecycle.PoolPlan) bool { return plan.Reason == v1alpha1.ReasonNoWorkspaceStorage }) {
 		p.requeueAfter = setup.Recheck
 	}
 	return p, nil

@@ -69,7 +69,7 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 	if places.Connections, places.Sessions, err = r.readBound(ctx, namespace, bindings); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(unbound, func(claim *v1alpha1.SandboxClaim) bool { return claim.Spec.Mounted().Path != "" }) {
+	if slices.ContainsFunc(unbound, lifecycle.MayBeNested) {
 		var all v1alpha1.SandboxClaimList
 		if err := r.Own.List(ctx, &all, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
 			return fmt.Errorf("listing the claims of namespace %s: %w", namespace, err)
