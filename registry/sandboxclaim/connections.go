@@ -3,7 +3,6 @@ package sandboxclaim
 import (
 	"context"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
@@ -83,9 +82,9 @@ func (a *acquisition) addSubjects(ctx context.Context, bindings []v1alpha1.Conne
 
 // SessionOf gives the session of a claim, as far as this replica's cache knows it.
 func (s *Storage) SessionOf(ctx context.Context, namespace, name string) string {
-	claim, err := s.Claims.Get(request.WithNamespace(ctx, namespace), name, &metav1.GetOptions{ResourceVersion: txn.FromCache})
+	claim, err := s.writes.cached(request.WithNamespace(ctx, namespace), name)
 	if err != nil {
 		return ""
 	}
-	return claim.(*sandbox.SandboxClaim).Spec.SessionID
+	return claim.Spec.SessionID
 }

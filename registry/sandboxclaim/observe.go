@@ -126,8 +126,8 @@ func (a *acquisition) adopt(claim *v1alpha1.SandboxClaim) {
 	a.terms.mount, _ = a.terms.mount.Accept(claim)
 }
 
-// ofEarlier says whether a claim or a record was created for an earlier AgentRuntime of the same name. Its files may not be meant for the agents of
-// this one.
+// ofEarlier reports whether a claim or a record was created for an earlier AgentRuntime of the same name. Its files might not be intended
+// for the agents of this one.
 func ofEarlier(object metav1.Object, owner *omniav1alpha1.AgentRuntime) bool {
 	return slices.ContainsFunc(object.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
 		return ref.Kind == "AgentRuntime" && ref.Name == owner.Name && ref.UID != owner.UID

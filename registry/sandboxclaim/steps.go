@@ -119,7 +119,7 @@ func (a *acquisition) take(ctx context.Context, step lifecycle.AcquireStep, clai
 	}
 }
 
-// changedSince says whether a write failed because the claim has changed since it was read. That may also be so if etcd did not answer.
+// changedSince reports whether a write failed because the claim has changed since it was read. If etcd did not answer, it may have changed too.
 func changedSince(err error) bool {
 	if refusal.IsReason(apierrors.ReasonForError(err)) { // apimachinery goes by the code of a reason that it does not know, such as MountNotFound
 		return false
