@@ -41,15 +41,17 @@ func TestMain(m *testing.M) {
 	if flag.Parse(); testing.Short() {
 		return
 	}
-	dir, err := os.MkdirTemp("", "browser-")
-	program = filepath.Join(dir, "sandbox-browser")
-	_, missing := image.DebianFiles(context.Background(), image.Browser...)
-	if err := errors.Join(err, missing, image.Compile(context.Background(), "../..", "./cmd/sandbox-browser", program)); err != nil {
+	ctx := context.Background()
+	root, err := filepath.Abs("../..")
+	if err == nil {
+		program, err = image.Built(ctx, root, "./cmd/sandbox-browser")
+	}
+	_, missing := image.DebianFiles(ctx, image.Browser...)
+	if err := errors.Join(err, missing); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 	m.Run()
-	_ = os.RemoveAll(dir)
 }
 
 // world is a Forum behind a proxy, and a folder for a browser's files.

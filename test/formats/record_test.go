@@ -47,7 +47,7 @@ func newWorld(t *testing.T, namespace string) *world {
 		ObjectMeta: metav1.ObjectMeta{Namespace: framework.SystemNamespace, Name: keystore.SecretName},
 		Data:       map[string][]byte{"seal-1": testSeal[:]},
 	}
-	w.kubectl("delete", "--ignore-not-found", "namespace/"+namespace) // of an earlier run
+	w.kubectl("delete", "--ignore-not-found", "namespace/"+namespace) // the fixture fixes its name, so it must not exist
 	w.whileStopped(func() {
 		require.NoError(t, w.Client.Delete(t.Context(), secret.DeepCopy()))
 		w.CreateUntilEnd(t, secret)

@@ -1,7 +1,6 @@
 package formats
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io/fs"
@@ -56,7 +55,7 @@ var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d`)
 // later moves all times in a value.
 func later(t *testing.T, value []byte, by time.Duration) []byte {
 	const layout = "2006-01-02T15:04:05"
-	return timestamp.ReplaceAllFunc(bytes.Clone(value), func(text []byte) []byte {
+	return timestamp.ReplaceAllFunc(value, func(text []byte) []byte {
 		at, err := time.Parse(layout, string(text))
 		require.NoError(t, err)
 		return at.Add(by).AppendFormat(nil, layout)

@@ -71,13 +71,16 @@ func TestUpgrade_FromTheLastRelease_SandboxesKeepPodsFilesAndAddresses_AndItsCli
 	assert.Subset(t, p.runningSandboxes(), before)
 	assert.Equal(t, sorts["suspended"].UID, woken.UID)
 	assert.Equal(t, "kept", p.does("kubectl sandbox shell -n $NS $1 -- cat file", kept))
-	for _, sort := range []string{"plain", "pooled", "session", "copy", "connected", "suspended"} {
-		assert.Equal(t, sort, p.inPod(p.acquires(sort), "cat $1", fileOf(sort)))
+	for _, sort := range sortsWithAFile {
+		assert.Equal(t, sort, p.inPod(p.acquires(sort), "cat "+fileOf(sort)))
 	}
 	_, err := caller.Sync(t.Context(), sorts["copy"].Name, v1alpha1.PromotionOptions{})
 	assert.NoError(t, err, "a copy of the earlier version is promoted by this one")
 	p.in(t).inits().withToken().runsEarlierClients()
 }
+
+// sortsWithAFile are all sorts of sandbox but the browser, which has no shell.
+var sortsWithAFile = []string{"plain", "pooled", "session", "copy", "connected", "suspended"}
 
 // fileOf is where a sandbox of this sort keeps a file.
 func fileOf(sort string) string {
@@ -115,9 +118,9 @@ func (p person) createsEverySort() map[string]*v1alpha1.SandboxClaim {
 		framework.MakeSession("task", namespace, "coder"))
 	p.FreeSandboxes(t, namespace, 1)
 	claims := map[string]*v1alpha1.SandboxClaim{"browser": p.acquires("browser")}
-	for _, sort := range []string{"plain", "pooled", "session", "copy", "connected", "suspended"} {
+	for _, sort := range sortsWithAFile {
 		claims[sort] = p.acquires(sort)
-		p.inPod(claims[sort], "echo $1 >$2", sort, fileOf(sort))
+		p.inPod(claims[sort], "printf "+sort+" >"+fileOf(sort))
 	}
 	require.NoError(t, p.IdleOvernight(t.Context(), namespace, claims["suspended"].Name))
 	p.Session(t, namespace, "task", framework.Running)
@@ -135,10 +138,11 @@ func (p person) acquires(sort string) *v1alpha1.SandboxClaim {
 	return p.Claim(p.t, p.namespace, sandbox.Name, framework.Bound)
 }
 
-func (p person) inPod(claim *v1alpha1.SandboxClaim, script string, args ...string) string {
+func (p person) inPod(claim *v1alpha1.SandboxClaim, script string) string {
 	p.t.Helper()
-	pod := p.PodOf(p.t, p.namespace, claim.UID)
-	return p.does(`kubectl exec -n $NS -c sandbox $1 -- sh -c "$2" sh "${@:3}"`, append([]string{pod.Name, script}, args...)...)
+	out, err := p.Shell(p.t.Context(), p.PodOf(p.t, p.namespace, claim.UID), "/", script)
+	require.NoError(p.t, err)
+	return out
 }
 
 // runningSandboxes describes each Ready Sandbox that is in use by its addresses and its pod, so that any change shows.
