@@ -26,11 +26,15 @@ func (w *world) ofFormat1(name string) *sandbox.SandboxClaim {
 	key, err := w.Claims.KeyFunc(w.agent(), name)
 	require.NoError(w.t, err)
 	require.NoError(w.t, w.Claims.Storage.Create(w.agent(), key, claim, &sandbox.SandboxClaim{}, 0, false))
+	w.awaitCached(name)
+	return w.get(name)
+}
+
+func (w *world) awaitCached(name string) {
 	require.Eventually(w.t, func() bool {
 		_, err := w.writes.cached(w.agent(), name)
 		return err == nil
 	}, patience, time.Millisecond)
-	return w.get(name)
 }
 
 var (
@@ -66,6 +70,7 @@ func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 	assert.Nil(t, migrated.Status.Wait)
 	assert.False(t, lifecycle.NeedsMigration(versionedClaim(migrated)))
 
+	w.awaitCached(name) // until then an acquire is told to ask again
 	answer, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	require.NoError(t, err)
 	assert.Equal(t, old.UID, answer.ClaimUID)
