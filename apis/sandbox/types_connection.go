@@ -54,8 +54,9 @@ type ClientCredentials string
 const ClientCredentialsKeep ClientCredentials = "Keep"
 
 type RequestRule struct {
-	Methods []string
-	Paths   []string
+	Methods   []string
+	Paths     []string
+	WebSocket bool
 }
 
 type Credential struct {

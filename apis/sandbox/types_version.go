@@ -33,16 +33,17 @@ const (
 )
 
 type ProjectVersionSpec struct {
-	Project     string
-	Number      int64
-	Cause       PromotionCause
-	Volume      WorkspaceVolume
-	ClaimRef    *ClaimReference
-	Directory   string
-	Due         *metav1.MicroTime
-	Of          *VersionReference
-	RequestedBy *RequestedBy
-	Caller      string
+	Project      string
+	Number       int64
+	Cause        PromotionCause
+	Volume       WorkspaceVolume
+	ClaimRef     *ClaimReference
+	Directory    string
+	Due          *metav1.MicroTime
+	AfterSandbox types.UID
+	Of           *VersionReference
+	RequestedBy  *RequestedBy
+	Caller       string
 	PromotionOptions
 }
 

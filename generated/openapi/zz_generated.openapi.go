@@ -3508,11 +3508,11 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"cause": {
 						SchemaProps: spec.SchemaProps{
-							Description: "cause is Asked, Idle, Released, Undo or Retry.\n\nPossible enum values:\n - `\"Asked\"` means that somebody called sync.\n - `\"Idle\"` means that the claim was about to end because nobody used it.\n - `\"Released\"` means that the claim was about to end because its conversation had.\n - `\"Retry\"` means that a version that failed or was refused is tried again.\n - `\"Undo\"` means that an earlier version is taken back.",
+							Description: "cause is Asked, Idle, Released, Final, Undo or Retry.\n\nPossible enum values:\n - `\"Asked\"` means that somebody called sync.\n - `\"Final\"` means that the claim has ended. It promotes what changed between the promotion before the end and the end of the pod.\n - `\"Idle\"` means that the claim was about to end because nobody used it.\n - `\"Released\"` means that the claim was about to end because its conversation had.\n - `\"Retry\"` means that a version that failed or was refused is tried again.\n - `\"Undo\"` means that an earlier version is taken back.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
-							Enum:        []interface{}{"Asked", "Idle", "Released", "Retry", "Undo"},
+							Enum:        []interface{}{"Asked", "Final", "Idle", "Released", "Retry", "Undo"},
 						},
 					},
 					"volume": {
@@ -3537,8 +3537,15 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"due": {
 						SchemaProps: spec.SchemaProps{
-							Description: "due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released.",
+							Description: "due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released, or that it follows, if the cause is Final.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"afterSandbox": {
+						SchemaProps: spec.SchemaProps{
+							Description: "afterSandbox is the UID of the Sandbox whose pod must have ended before this promotion starts, if the cause is Final.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"of": {
@@ -3707,7 +3714,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "changes lists up to 256 paths, conflicts first. It is empty if the log of the promotion's pod could not be read.",
+							Description: "changes lists up to 256 paths, conflicts and skipped ones first. It is empty if the log of the promotion's pod could not be read.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3954,6 +3961,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestRule(ref common.Referen
 									},
 								},
 							},
+						},
+					},
+					"webSocket": {
+						SchemaProps: spec.SchemaProps{
+							Description: "webSocket also allows these requests to open a WebSocket. The proxy does not read its messages, so the sandbox can then do whatever the host offers there, whichever methods the rule names.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},
@@ -6457,7 +6471,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "changes lists up to 256 paths, conflicts first. It is empty if the log of the promotion's pod could not be read.",
+							Description: "changes lists up to 256 paths, conflicts and skipped ones first. It is empty if the log of the promotion's pod could not be read.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

@@ -14,6 +14,9 @@ const DelegationHeader = "X-Omnia-Delegation"
 // KeepReleaseHeader, if it is true, keeps a request for the subresource proxy from cancelling a release.
 const KeepReleaseHeader = "X-Omnia-Keep-Release"
 
+// PassiveHeader, if it is true, keeps a request for the subresource proxy from counting as use of the sandbox.
+const PassiveHeader = "X-Omnia-Passive"
+
 // OnlySandbox stands in the handle of an acquire for the sandbox of a ToolRegistry that declares no other.
 const OnlySandbox = "-"
 

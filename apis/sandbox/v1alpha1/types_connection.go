@@ -147,6 +147,10 @@ type RequestRule struct {
 	// +listType=atomic
 	// +k8s:maxItems=32
 	Paths []string `json:"paths,omitempty"`
+	// webSocket also allows these requests to open a WebSocket. The proxy does not read its messages, so the sandbox can then do whatever the
+	// host offers there, whichever methods the rule names.
+	// +optional
+	WebSocket bool `json:"webSocket,omitempty"`
 }
 
 // Credential is a header that the egress proxy adds to requests.

@@ -52,6 +52,8 @@ const (
 	CauseIdle PromotionCause = "Idle"
 	// CauseReleased means that the claim was about to end because its conversation had.
 	CauseReleased PromotionCause = "Released"
+	// CauseFinal means that the claim has ended. It promotes what changed between the promotion before the end and the end of the pod.
+	CauseFinal PromotionCause = "Final"
 	// CauseUndo means that an earlier version is taken back.
 	CauseUndo PromotionCause = "Undo"
 	// CauseRetry means that a version that failed or was refused is tried again.
@@ -65,7 +67,7 @@ type ProjectVersionSpec struct {
 	// number counts the project's versions from 1. A preview has none.
 	// +optional
 	Number int64 `json:"number,omitempty"`
-	// cause is Asked, Idle, Released, Undo or Retry.
+	// cause is Asked, Idle, Released, Final, Undo or Retry.
 	Cause PromotionCause `json:"cause"`
 	// volume is where the project is stored.
 	Volume WorkspaceVolume `json:"volume"`
@@ -75,9 +77,12 @@ type ProjectVersionSpec struct {
 	// directory holds that work. It is relative to the workspace's content.
 	// +optional
 	Directory string `json:"directory,omitempty"`
-	// due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released.
+	// due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released, or that it follows, if the cause is Final.
 	// +optional
 	Due *metav1.MicroTime `json:"due,omitempty"`
+	// afterSandbox is the UID of the Sandbox whose pod must have ended before this promotion starts, if the cause is Final.
+	// +optional
+	AfterSandbox types.UID `json:"afterSandbox,omitempty"`
 	// of names the version that is taken back or tried again.
 	// +optional
 	Of *VersionReference `json:"of,omitempty"`
@@ -182,7 +187,7 @@ type ProjectVersionStatus struct {
 	// bytes is the size of the new and replaced files.
 	// +optional
 	Bytes int64 `json:"bytes,omitempty"`
-	// changes lists up to 256 paths, conflicts first. It is empty if the log of the promotion's pod could not be read.
+	// changes lists up to 256 paths, conflicts and skipped ones first. It is empty if the log of the promotion's pod could not be read.
 	// +optional
 	// +listType=atomic
 	Changes []ProjectChange `json:"changes,omitempty"`

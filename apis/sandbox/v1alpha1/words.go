@@ -32,6 +32,8 @@ const (
 	// AnnotationTraceparent is on a claim and its Sandbox if the acquire that created the claim was traced: the W3C traceparent of its span.
 	// The controllers' spans belong to that trace until the claim is first Bound. Any other text is ignored.
 	AnnotationTraceparent = "sandbox.omnia/traceparent"
+	// AnnotationCreatedAs is on an AgentSession: the name under which it was created. It marks an export or a backup of the session.
+	AnnotationCreatedAs = "sandbox.omnia/created-as"
 	// AnnotationKeep is on a Sandbox whose claim was deleted by propagationPolicy Orphan: it stays until somebody deletes it.
 	AnnotationKeep = "sandbox.omnia/keep"
 	// AnnotationWorksFor is on a workspace pod: the UIDs of the objects that it works for, in the order of its task's paths.
@@ -119,7 +121,7 @@ const (
 )
 
 // Reasons of a SandboxPool's Ready condition. It also has AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound, CeilingReached,
-// WaitingForStorage, NoWorkspaceStorage, and the reasons for which Connections are refused.
+// InvalidConfiguration, WaitingForStorage, NoWorkspaceStorage, and the reasons for which Connections are refused.
 const (
 	ReasonPoolFull       = "PoolFull"       // True: as many Sandboxes stand free as should.
 	ReasonFilling        = "Filling"        // Sandboxes are being created, or their pods are not ready.
@@ -135,6 +137,7 @@ const (
 	ReasonClassNotFound         = "ClassNotFound"         // no such class.
 	ReasonAgentRuntimeNotFound  = "AgentRuntimeNotFound"  // no such AgentRuntime.
 	ReasonSandboxesDisabled     = "SandboxesDisabled"     // the runtime's spec.sandbox.enabled is not true.
+	ReasonInvalidConfiguration  = "InvalidConfiguration"  // a field of the AgentRuntime has a value that cannot be read.
 	ReasonSandboxRejected       = "SandboxRejected"       // the API server rejected the sandbox's objects.
 	ReasonInvalidImageName      = "InvalidImageName"      // the class's image is not an image reference.
 	ReasonErrImageNeverPull     = "ErrImageNeverPull"     // the image is not on the node and may not be pulled.
@@ -180,14 +183,17 @@ const (
 // Reasons of a ProjectVersion. It also has TooLarge, VolumeFull and VolumeNotWritable.
 const (
 	ReasonInLine             = "InLine"             // Waiting: other promotions come first.
+	ReasonWaitingForPod      = "WaitingForPod"      // Waiting: the pod of its sandbox has not ended yet.
 	ReasonCannotStart        = "CannotStart"        // Waiting: its pod is refused or does not start; the message quotes the cluster.
 	ReasonInterrupted        = "Interrupted"        // Waiting: its pod ended before the promotion did, and another goes on with it.
 	ReasonPromoting          = "Promoting"          // Running.
 	ReasonPromoted           = "Promoted"           // Completed: the changes are in the project.
+	ReasonPartlyPromoted     = "PartlyPromoted"     // Completed: the work of an ended claim may not be whole in the project, and is kept for a retry.
 	ReasonPreviewed          = "Previewed"          // Completed: the changes are listed, and nothing was written.
 	ReasonConflicts          = "Conflicts"          // Refused: files were changed on both sides.
 	ReasonPlanChanged        = "PlanChanged"        // Refused: the changes are not those of the digest in expect.
 	ReasonProjectNotWritable = "ProjectNotWritable" // Refused: a link is on the project's path, or one of its directories may not be written.
+	ReasonProjectNotFound    = "ProjectNotFound"    // Refused: the project was renamed or removed since the work was copied from it.
 	ReasonFilesGone          = "FilesGone"          // Failed: the work to promote, or what an undo needs, is no longer there.
 	ReasonAbandoned          = "Abandoned"          // Failed: it was deleted, or its pods died again and again, before it changed anything.
 	ReasonFileError          = "FileError"          // Failed: another error of the file system.
@@ -234,6 +240,7 @@ const (
 	ReasonInputInvalid                = "InputInvalid"                // Failed: the ConfigMap's task is too large, or no text.
 	ReasonTaskTooLargeForClaim        = "TaskTooLargeForClaim"        // Failed: a task of more than 4 KiB in claim mode.
 	ReasonTemplateNotBootstrapCapable = "TemplateNotBootstrapCapable" // Failed: claim mode, and the Agent's bootstrap is None.
+	ReasonRestored                    = "Restored"                    // Failed: it is the export or the backup of an earlier session, and was not run again.
 	ReasonForkMismatch                = "ForkMismatch"                // Failed: the session to fork is gone, has no files, or has another Agent, user or scopes.
 	ReasonAttestationFailed           = "AttestationFailed"           // Failed: the server has no attestation service, or that has refused.
 )
@@ -260,14 +267,15 @@ const (
 
 // Reasons of a refused acquire, touch or release: the reason of the metav1.Status, as the specification names it.
 const (
-	StatusReasonSandboxesDisabled   metav1.StatusReason = "SandboxesDisabled"   // 403: the runtime's spec.sandbox.enabled is not true.
-	StatusReasonMaxPerSession       metav1.StatusReason = "MaxPerSession"       // 403: the session holds the runtime's maxPerSession.
-	StatusReasonMaxInstances        metav1.StatusReason = "MaxInstances"        // 403: the session holds the sandbox's maxInstances.
-	StatusReasonMaxWaiting          metav1.StatusReason = "MaxWaiting"          // 429: too many claims of the runtime wait for a sandbox.
-	StatusReasonUnknownSandbox      metav1.StatusReason = "UnknownSandbox"      // 422: the handle names a sandbox that the ToolRegistry does not declare.
-	StatusReasonSandboxEnded        metav1.StatusReason = "SandboxEnded"        // 410: there is no claim, and it must exist or its mount must be declared again.
-	StatusReasonDeclarationMismatch metav1.StatusReason = "DeclarationMismatch" // 409: the handle's claim mounts something else.
-	StatusReasonSandboxFailed       metav1.StatusReason = "SandboxFailed"       // 409: the claim failed; the message is its Ready message.
+	StatusReasonSandboxesDisabled    metav1.StatusReason = "SandboxesDisabled"    // 403: the runtime's spec.sandbox.enabled is not true.
+	StatusReasonInvalidConfiguration metav1.StatusReason = "InvalidConfiguration" // 422: a field of the AgentRuntime, ToolRegistry or Workspace cannot be read.
+	StatusReasonMaxPerSession        metav1.StatusReason = "MaxPerSession"        // 403: the session holds the runtime's maxPerSession.
+	StatusReasonMaxInstances         metav1.StatusReason = "MaxInstances"         // 403: the session holds the sandbox's maxInstances.
+	StatusReasonMaxWaiting           metav1.StatusReason = "MaxWaiting"           // 429: too many claims of the runtime wait for a sandbox.
+	StatusReasonUnknownSandbox       metav1.StatusReason = "UnknownSandbox"       // 422: the handle names a sandbox that the ToolRegistry does not declare.
+	StatusReasonSandboxEnded         metav1.StatusReason = "SandboxEnded"         // 410: there is no claim, and it must exist or its mount must be declared again.
+	StatusReasonDeclarationMismatch  metav1.StatusReason = "DeclarationMismatch"  // 409: the handle's claim mounts something else.
+	StatusReasonSandboxFailed        metav1.StatusReason = "SandboxFailed"        // 409: the claim failed; the message is its Ready message.
 )
 
 // Reasons of an acquire whose mount is refused.

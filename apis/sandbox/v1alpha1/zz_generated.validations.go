@@ -2467,6 +2467,7 @@ func Validate_RequestRule(
 		errs = append(errs, fn(fldPath.Child("paths"), obj.Paths, oldVal, oldObj != nil)...)
 	}
 
+	// field RequestRule.WebSocket has no validation
 	return errs
 }
 

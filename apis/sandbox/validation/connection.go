@@ -39,7 +39,7 @@ func ValidateConnection(c *sandbox.Connection) field.ErrorList {
 
 // ValidateConnectionUpdate checks a changed Connection, or its status. Errors that the stored one has too are ignored, because the list of public suffixes grows.
 func ValidateConnectionUpdate(c, old *sandbox.Connection) field.ErrorList {
-	return slices.Concat(validateMetaUpdate(&c.ObjectMeta, &old.ObjectMeta), newErrors(validateConnectionSpec(old.Spec), validateConnectionSpec(c.Spec)),
+	return slices.Concat(validateMetaUpdate(&c.ObjectMeta, &old.ObjectMeta), NewErrors(validateConnectionSpec(old.Spec), validateConnectionSpec(c.Spec)),
 		uncovered(metav1validation.ValidateConditions(c.Status.Conditions, field.NewPath("status", "conditions"))))
 }
 
@@ -130,6 +130,9 @@ func validateRequests(requests []sandbox.RequestRule, at *field.Path) field.Erro
 	for i, rule := range requests {
 		if len(rule.Methods)+len(rule.Paths) == 0 {
 			errs = append(errs, field.Required(at.Index(i), "name methods or paths: an empty entry would allow everything"))
+		}
+		if rule.WebSocket && len(rule.Methods) > 0 && !slices.Contains(rule.Methods, "GET") {
+			errs = append(errs, field.Invalid(at.Index(i).Child("methods"), rule.Methods, "must include GET, with which a WebSocket is opened"))
 		}
 		for j, method := range rule.Methods {
 			if !patterns.IsMethod(method) {

@@ -69,6 +69,8 @@ type Connection struct {
 type Request struct {
 	Methods []string `json:"methods,omitempty"`
 	Paths   []string `json:"paths,omitempty"`
+	// WebSocket lets it match an upgrade to WebSocket too.
+	WebSocket bool `json:"webSocket,omitempty"`
 }
 
 // Credential is added to the requests for some hosts.

@@ -8,6 +8,7 @@ package v1alpha1
 import (
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	v1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	types "k8s.io/apimachinery/pkg/types"
 )
 
 // ProjectVersionSpecApplyConfiguration represents a declarative configuration of the ProjectVersionSpec type for use
@@ -19,7 +20,7 @@ type ProjectVersionSpecApplyConfiguration struct {
 	Project *string `json:"project,omitempty"`
 	// number counts the project's versions from 1. A preview has none.
 	Number *int64 `json:"number,omitempty"`
-	// cause is Asked, Idle, Released, Undo or Retry.
+	// cause is Asked, Idle, Released, Final, Undo or Retry.
 	Cause *sandboxv1alpha1.PromotionCause `json:"cause,omitempty"`
 	// volume is where the project is stored.
 	Volume *WorkspaceVolumeApplyConfiguration `json:"volume,omitempty"`
@@ -27,8 +28,10 @@ type ProjectVersionSpecApplyConfiguration struct {
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
 	// directory holds that work. It is relative to the workspace's content.
 	Directory *string `json:"directory,omitempty"`
-	// due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released.
+	// due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released, or that it follows, if the cause is Final.
 	Due *v1.MicroTime `json:"due,omitempty"`
+	// afterSandbox is the UID of the Sandbox whose pod must have ended before this promotion starts, if the cause is Final.
+	AfterSandbox *types.UID `json:"afterSandbox,omitempty"`
 	// of names the version that is taken back or tried again.
 	Of *VersionReferenceApplyConfiguration `json:"of,omitempty"`
 	// requestedBy is copied from the claim. It is not a credential.
@@ -97,6 +100,14 @@ func (b *ProjectVersionSpecApplyConfiguration) WithDirectory(value string) *Proj
 // If called multiple times, the Due field is set to the value of the last call.
 func (b *ProjectVersionSpecApplyConfiguration) WithDue(value v1.MicroTime) *ProjectVersionSpecApplyConfiguration {
 	b.Due = &value
+	return b
+}
+
+// WithAfterSandbox sets the AfterSandbox field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AfterSandbox field is set to the value of the last call.
+func (b *ProjectVersionSpecApplyConfiguration) WithAfterSandbox(value types.UID) *ProjectVersionSpecApplyConfiguration {
+	b.AfterSandbox = &value
 	return b
 }
 

@@ -40,7 +40,7 @@ type ProjectVersionStatusApplyConfiguration struct {
 	Conflicts *int32 `json:"conflicts,omitempty"`
 	// bytes is the size of the new and replaced files.
 	Bytes *int64 `json:"bytes,omitempty"`
-	// changes lists up to 256 paths, conflicts first. It is empty if the log of the promotion's pod could not be read.
+	// changes lists up to 256 paths, conflicts and skipped ones first. It is empty if the log of the promotion's pod could not be read.
 	Changes []ProjectChangeApplyConfiguration `json:"changes,omitempty"`
 	// conditions has Complete, which is true once the phase is Completed.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`

@@ -14,6 +14,9 @@ type RequestRuleApplyConfiguration struct {
 	Methods []string `json:"methods,omitempty"`
 	// paths are exact, or end in `/*` for everything below (at most 32). The query is not compared. Unset allows all.
 	Paths []string `json:"paths,omitempty"`
+	// webSocket also allows these requests to open a WebSocket. The proxy does not read its messages, so the sandbox can then do whatever the
+	// host offers there, whichever methods the rule names.
+	WebSocket *bool `json:"webSocket,omitempty"`
 }
 
 // RequestRuleApplyConfiguration constructs a declarative configuration of the RequestRule type for use with
@@ -39,5 +42,13 @@ func (b *RequestRuleApplyConfiguration) WithPaths(values ...string) *RequestRule
 	for i := range values {
 		b.Paths = append(b.Paths, values[i])
 	}
+	return b
+}
+
+// WithWebSocket sets the WebSocket field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the WebSocket field is set to the value of the last call.
+func (b *RequestRuleApplyConfiguration) WithWebSocket(value bool) *RequestRuleApplyConfiguration {
+	b.WebSocket = &value
 	return b
 }
