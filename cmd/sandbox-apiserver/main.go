@@ -15,6 +15,7 @@ import (
 	"k8s.io/component-base/term"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/flagerrors"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
@@ -51,6 +52,7 @@ func newCommand() *cobra.Command {
 	}
 	width, _, _ := term.TerminalSize(cmd.OutOrStdout())
 	cliflag.SetUsageAndHelpFunc(cmd, *sets, width)
+	cmd.SetFlagErrorFunc(flagerrors.Explain)
 	cmd.CompletionOptions.DisableDefaultCmd = true
 	cmd.AddCommand(newSnapshotCommand(), newRestoreCommand())
 	cmd.SetContext(genericapiserver.SetupSignalContext())

@@ -12,6 +12,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -67,9 +68,9 @@ func asJSON(of any) string {
 // WorkspaceVolume is the PersistentVolumeClaim of a Workspace, as Omnia creates it. It has no owner, so that only a person deletes the files.
 func WorkspaceVolume(workspace *omniav1alpha1.Workspace, defaultClass string) (*corev1.PersistentVolumeClaim, error) {
 	storage, namespace := workspace.Spec.Storage, workspace.Spec.Namespace.Name
-	size, err := resource.ParseQuantity(cmp.Or(storage.Size, "10Gi"))
+	size, err := units.ParseSize(cmp.Or(storage.Size, "10Gi"), resource.MustParse("1Mi"))
 	if err != nil {
-		return nil, fmt.Errorf("spec.storage.size of Workspace %s is %q: set a quantity such as 10Gi", workspace.Name, storage.Size)
+		return nil, fmt.Errorf("spec.storage.size of Workspace %s is %q, which %w", workspace.Name, storage.Size, err)
 	}
 	claim := &corev1.PersistentVolumeClaim{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: lifecycle.VolumeName(namespace), Labels: map[string]string{

@@ -82,7 +82,7 @@ func TestWorkspaceVolume_TheWorkspaceSetsIt(t *testing.T) {
 	assert.Equal(t, []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, volume.Spec.AccessModes)
 	assert.Equal(t, ptr.To("disk"), volume.Spec.StorageClassName)
 	_, err = volumeOf(omniav1alpha1.WorkspaceStorage{Size: "large"}, "")
-	require.EqualError(t, err, `spec.storage.size of Workspace team is "large": set a quantity such as 10Gi`)
+	require.EqualError(t, err, `spec.storage.size of Workspace team is "large", which must be a quantity, such as 512Mi or 2Gi`)
 }
 
 func TestAnswerOf(t *testing.T) {

@@ -141,7 +141,7 @@ func TestInit_WritesWhatItsFlagsSay(t *testing.T) {
 
 func TestInit_BadFlags_AreNamed(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--memory 512": `--memory is "512": give a size of at least 64Mi`, "--disk 1GB": `--disk is "1GB"`, "--workdir testbed": "--workdir: Invalid value",
+		"--memory 512": `--memory is "512", which is less than 64Mi`, "--disk 1GB": `--disk is "1GB"`, "--workdir testbed": "--workdir: Invalid value",
 		"--allow 10.0.0.1": "must be a DNS name", "--secret s": "apply to named hosts",
 	} {
 		w := newWorld(t)

@@ -23,6 +23,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxvalidation "github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
 )
 
 //go:embed init.yaml.tmpl
@@ -100,10 +101,9 @@ func (o *initOptions) complete() (err error) {
 	return err
 }
 
-// checkSize has a minimum, because 512 and 512m are valid quantities that nobody means.
 func checkSize(flag, value string, least resource.Quantity) error {
-	if size, err := resource.ParseQuantity(value); err != nil || size.Cmp(least) < 0 {
-		return fmt.Errorf("%s is %q: give a size of at least %s, such as 2Gi", flag, value, &least)
+	if _, err := units.ParseSize(value, least); err != nil {
+		return fmt.Errorf("%s is %q, which %w", flag, value, err)
 	}
 	return nil
 }

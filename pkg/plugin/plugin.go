@@ -28,6 +28,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/flagerrors"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
@@ -76,6 +77,7 @@ func (p *plugin) main(ctx context.Context, args []string) int {
 		p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.syncCommand(), p.undoCommand(), p.retryVersionCommand(),
 		p.mcpCommand(), p.enrolCommand(), p.versionCommand())
 	shortenHelp(root)
+	root.SetFlagErrorFunc(flagerrors.Explain)
 	root.SetArgs(args)
 	root.SetOut(p.Out)
 	root.SetErr(p.ErrOut)

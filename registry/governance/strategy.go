@@ -90,7 +90,7 @@ func (s strategy[T]) ValidateUpdate(_ context.Context, obj, old runtime.Object) 
 	case s.immutable:
 		return append(errs, field.Forbidden(field.NewPath("spec"), "is immutable: create another, then delete this one"))
 	}
-	return append(errs, s.validate(obj.(T))...)
+	return append(errs, validation.NewErrors(s.validate(old.(T)), s.validate(obj.(T)))...)
 }
 
 func (strategy[T]) WarningsOnCreate(context.Context, runtime.Object) []string { return nil }

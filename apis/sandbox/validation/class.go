@@ -33,7 +33,7 @@ func ValidateSandboxClass(meta *metav1.ObjectMeta, spec *sandbox.SandboxClassSpe
 func ValidateSandboxClassUpdate(meta, oldMeta *metav1.ObjectMeta, spec, old *sandbox.SandboxClassSpec) field.ErrorList {
 	errs := validateMetaUpdate(meta, oldMeta)
 	at := field.NewPath("spec")
-	errs = append(errs, newErrors(validateClassSpec(old, at), validateClassSpec(spec, at))...)
+	errs = append(errs, NewErrors(validateClassSpec(old, at), validateClassSpec(spec, at))...)
 	if !slices.Equal(spec.Ports, old.Ports) {
 		errs = append(errs, field.Forbidden(at.Child("ports"), "are immutable, because live claims depend on them: create a new class"))
 	}
@@ -47,7 +47,7 @@ func ValidateSandboxClassUpdate(meta, oldMeta *metav1.ObjectMeta, spec, old *san
 // new class.
 func ValidateNamespaceSelector(selector, old *metav1.LabelSelector) field.ErrorList {
 	at := field.NewPath("spec", "namespaceSelector")
-	return newErrors(validateSelector(old, at), validateSelector(selector, at))
+	return NewErrors(validateSelector(old, at), validateSelector(selector, at))
 }
 
 func validateSelector(selector *metav1.LabelSelector, at *field.Path) field.ErrorList {
@@ -67,8 +67,8 @@ func validateSelector(selector *metav1.LabelSelector, at *field.Path) field.Erro
 	return sorted(errs)
 }
 
-// newErrors gives the errors that the stored object does not have.
-func newErrors(stored, errs field.ErrorList) field.ErrorList {
+// NewErrors returns the errors that the stored object does not have, so that stricter rules never reject a value that is unchanged.
+func NewErrors(stored, errs field.ErrorList) field.ErrorList {
 	return slices.DeleteFunc(errs, func(err *field.Error) bool {
 		return slices.ContainsFunc(stored, func(s *field.Error) bool { return s.Error() == err.Error() })
 	})

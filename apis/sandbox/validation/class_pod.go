@@ -7,13 +7,18 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
 )
+
+// No container starts with a smaller limit than smallestLimit. Other sizes may be tiny on purpose, but not less than onePage.
+var smallestLimit, onePage = resource.MustParse("1Mi"), resource.MustParse("4Ki")
 
 func validateFilesystem(fs *sandbox.Filesystem, at *field.Path) field.ErrorList {
 	if fs == nil {
@@ -47,6 +52,8 @@ func validateFilesystem(fs *sandbox.Filesystem, at *field.Path) field.ErrorList 
 		}
 		if v.SizeLimit.Sign() <= 0 {
 			errs = append(errs, field.Invalid(volume.Child("sizeLimit"), v.SizeLimit.String(), "is required and must be positive, for example 1Gi"))
+		} else if err := units.CheckSize(v.SizeLimit, onePage); err != nil {
+			errs = append(errs, field.Invalid(volume.Child("sizeLimit"), v.SizeLimit.String(), err.Error()))
 		}
 	}
 	return errs
@@ -81,7 +88,7 @@ func validateStateFile(fs *sandbox.Filesystem, p string, at *field.Path) field.E
 
 func validateResources(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
 	limits, requests := spec.Resources.Limits, spec.Resources.Requests
-	errs := validateQuantities(limits, at.Child("limits"))
+	errs := validateQuantities(limits, smallestLimit, at.Child("limits"))
 	if !spec.Trusted {
 		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 			if limit := limits[name]; limit.IsZero() { // to Kubernetes, 0 means no limit
@@ -90,7 +97,7 @@ func validateResources(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 			}
 		}
 	}
-	errs = append(errs, validateQuantities(requests, at.Child("requests"))...)
+	errs = append(errs, validateQuantities(requests, onePage, at.Child("requests"))...)
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
 		request := requests[name]
 		if limit, set := limits[name]; set && request.Cmp(limit) > 0 && limit.Sign() >= 0 {
@@ -103,7 +110,7 @@ func validateResources(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	return errs
 }
 
-func validateQuantities(list corev1.ResourceList, at *field.Path) field.ErrorList {
+func validateQuantities(list corev1.ResourceList, minimumSize resource.Quantity, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	for _, name := range slices.Sorted(maps.Keys(list)) {
 		q := list[name]
@@ -111,9 +118,22 @@ func validateQuantities(list corev1.ResourceList, at *field.Path) field.ErrorLis
 			errs = append(errs, field.Invalid(at.Key(string(name)), string(name), "must be cpu, memory, ephemeral-storage, hugepages-<size>, or an extended resource, for example example.com/gpu"))
 		} else if q.Sign() < 0 {
 			errs = append(errs, field.Invalid(at.Key(string(name)), q.String(), "must not be negative"))
+		} else if err := checkMagnitude(name, q, minimumSize); err != nil {
+			errs = append(errs, field.Invalid(at.Key(string(name)), q.String(), err.Error()))
 		}
 	}
 	return errs
+}
+
+// checkMagnitude rejects a quantity whose unit must be a typo.
+func checkMagnitude(name corev1.ResourceName, q, minimumSize resource.Quantity) error {
+	switch {
+	case name == corev1.ResourceCPU:
+		return units.CheckCPU(q)
+	case !q.IsZero() && (name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage):
+		return units.CheckSize(q, minimumSize)
+	}
+	return nil
 }
 
 // isContainerResource says whether a container can request this resource: one of Kubernetes' own, or one whose name has a domain.

@@ -33,7 +33,7 @@ func manyVolumes(n int) func(*class) {
 		c.Filesystem.Scratch = nil
 		for i := range n {
 			c.Filesystem.Scratch = append(c.Filesystem.Scratch, sandbox.ScratchVolume{Name: fmt.Sprintf("v%d", i), MountPath: fmt.Sprintf("/v%d", i),
-				SizeLimit: resource.MustParse("1"), Medium: sandbox.ScratchMediumMemory})
+				SizeLimit: resource.MustParse("1Mi"), Medium: sandbox.ScratchMediumMemory})
 		}
 	}
 }
@@ -71,7 +71,8 @@ func TestValidateSandboxClassFilesystem(t *testing.T) {
 		"a path with a colon":                 {volumeAt("/a:b"), []string{volume + ".mountPath"}},
 		"a path of 1024: good":                {volumeAt("/" + characters(1023)), nil},
 		"a path of 1025":                      {volumeAt("/" + characters(1024)), []string{volume + ".mountPath"}},
-		"a size of 1 byte: good":              {volumeOf("1"), nil},
+		"a size of one page: good":            {volumeOf("4Ki"), nil},
+		"a size without a unit":               {volumeOf("1"), []string{volume + ".sizeLimit"}},
 		"a size of 0":                         {volumeOf("0"), []string{volume + ".sizeLimit"}},
 		"a size of -1":                        {volumeOf("-1"), []string{volume + ".sizeLimit"}},
 		"in memory: good":                     {scratch(func(v *sandbox.ScratchVolume) { v.Medium = sandbox.ScratchMediumMemory }), nil},

@@ -31,6 +31,7 @@ import (
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/flagerrors"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
@@ -59,7 +60,8 @@ func (o *Options) AddFlags(flags *flag.FlagSet) {
 	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "of the cluster; by default the pod's own ServiceAccount")
 	flags.StringVar(&o.CertFile, "tls-cert-file", "", "certificate with which /mcp is served; read again when it changes")
 	flags.StringVar(&o.KeyFile, "tls-key-file", "", "its key")
-	flags.DurationVar(&o.Wait, "wait", gateway.DefaultWait, "how long a call waits for its sandbox")
+	o.Wait = gateway.DefaultWait
+	flags.Var((*flagerrors.Duration)(&o.Wait), "wait", "the `duration` for which a call waits for its sandbox")
 	flags.IntVar(&o.MaxCalls, "max-calls", gateway.DefaultMaxCalls, "how many requests may be in flight; the callers of one namespace get half at most")
 }
 
