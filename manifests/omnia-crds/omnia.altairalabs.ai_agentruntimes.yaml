@@ -79,7 +79,12 @@ spec:
                   idleTimeout:
                     description: idleTimeout is after how long without use a claim
                       is deleted. Default 30m.
+                    maxLength: 32
                     type: string
+                    x-kubernetes-validations:
+                    - message: must be a duration in the units h, m and s, such as
+                        30m; write a day as 24h
+                      rule: self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')
                   maxConcurrent:
                     description: maxConcurrent is how many claims of the runtime may
                       be admitted at once. Default 10.
@@ -95,11 +100,21 @@ spec:
                   mountReleaseGrace:
                     description: mountReleaseGrace is releaseGrace for a claim that
                       mounts a project or the session workspace. Default 5m.
+                    maxLength: 32
                     type: string
+                    x-kubernetes-validations:
+                    - message: must be a duration in the units h, m and s, such as
+                        30m; write a day as 24h
+                      rule: self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')
                   releaseGrace:
                     description: releaseGrace is how long after the end of its conversation
                       a claim is deleted. Default 2m.
+                    maxLength: 32
                     type: string
+                    x-kubernetes-validations:
+                    - message: must be a duration in the units h, m and s, such as
+                        30m; write a day as 24h
+                      rule: self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')
                 type: object
               serviceGroup:
                 description: serviceGroup names the services of its Workspace that

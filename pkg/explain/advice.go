@@ -32,6 +32,7 @@ var remedies = map[string]string{
 	v1alpha1.ReasonClassNotFound:        "Create {class} so that this namespace may use it, or correct the classRef that names it.",
 	v1alpha1.ReasonAgentRuntimeNotFound: "Create {runtime}.",
 	v1alpha1.ReasonSandboxesDisabled:    "Set spec.sandbox.enabled of {runtime} to true.",
+	v1alpha1.ReasonInvalidConfiguration: "Correct the field of {runtime} that is named above.",
 	v1alpha1.ReasonErrImageNeverPull:    "Load the image on the nodes, or change the imagePullPolicy of {class}.",
 	v1alpha1.ReasonNoUserNamespace:      "Change the user, nodeSelector or runtimeClassName of {class}, or add nodes that support user namespaces.",
 	v1alpha1.ReasonQueueWaitExceeded:    "Raise the limit that is named above, or wait until fewer sandboxes are in use.",

@@ -28,7 +28,7 @@ type fault struct{ reason, message string }
 func SandboxesValid(in Registry) (metav1.Condition, bool) {
 	spec := &in.ToolRegistry.Spec
 	namesSandbox := func(h omniav1alpha1.RegistryHandler) bool { return h.Sandbox != nil }
-	if len(spec.Sandboxes) == 0 && !slices.ContainsFunc(spec.Handlers, namesSandbox) {
+	if in.ToolRegistry.Invalid == "" && len(spec.Sandboxes) == 0 && !slices.ContainsFunc(spec.Handlers, namesSandbox) {
 		return metav1.Condition{}, false
 	}
 	faults := in.faults()
@@ -50,6 +50,9 @@ func SandboxesValid(in Registry) (metav1.Condition, bool) {
 
 // faults has the faults of the sandboxes first, then those of the handlers.
 func (in Registry) faults() []fault {
+	if invalid := in.ToolRegistry.Invalid; invalid != "" {
+		return faultOf(omniav1alpha1.ReasonInvalidField, "%s", invalid)
+	}
 	var faults []fault
 	for _, sandbox := range in.ToolRegistry.Spec.Sandboxes {
 		faults = append(faults, in.sandboxFaults(sandbox)...)

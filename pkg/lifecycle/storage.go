@@ -46,6 +46,8 @@ func StorageOf(in StorageFacts) Storage {
 		return AwaitedStorage("%v", err)
 	case in.Claim == nil && workspace == nil:
 		return never("no Workspace owns it. Create one with spec.storage")
+	case in.Claim == nil && workspace.Invalid != "":
+		return AwaitedStorage("%s", workspace.Invalid)
 	case in.Claim == nil && !workspace.StorageEnabled():
 		return never("the storage of Workspace %s is disabled. Set its spec.storage.enabled to true", workspace.Name)
 	case in.Claim == nil && !in.Provision:

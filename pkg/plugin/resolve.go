@@ -79,7 +79,7 @@ func (p *plugin) runtimeNames(ctx context.Context) (names []string, err error) {
 	var runtimes omniav1alpha1.AgentRuntimeList
 	err = p.objects.List(ctx, &runtimes, client.InNamespace(p.namespace))
 	for i := range runtimes.Items {
-		if runtimes.Items[i].SandboxesEnabled() {
+		if runtimes.Items[i].SandboxesEnabled() || runtimes.Items[i].Invalid != "" { // whoever uses that one is told why it fails
 			names = append(names, runtimes.Items[i].Name)
 		}
 	}
@@ -109,11 +109,17 @@ func (p *plugin) runtimeAndRegistry(ctx context.Context, name string) (*omniav1a
 	if err != nil {
 		return nil, nil, err
 	}
+	if runtime.Invalid != "" {
+		return nil, nil, errors.New(runtime.Invalid)
+	}
 	if ref := runtime.Spec.ToolRegistryRef; ref != nil {
 		err = p.get(ctx, ref.Name, registry)
 	}
 	if runtime.Spec.ToolRegistryRef == nil || apierrors.IsNotFound(err) {
 		return nil, nil, errors.New(lifecycle.RegistryMissing(runtime))
+	}
+	if registry.Invalid != "" {
+		return nil, nil, errors.New(registry.Invalid)
 	}
 	return runtime, registry, err
 }

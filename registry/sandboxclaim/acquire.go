@@ -119,6 +119,9 @@ func checkBody(ctx context.Context, kind, name string, body runtime.Object, errs
 // begin looks up what the handle names. It refuses all that can be refused without reading claims.
 func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRuntime, name string, spec *sandbox.SandboxAcquireSpec,
 	options *metav1.CreateOptions) (*acquisition, error) {
+	if owner.Invalid != "" {
+		return nil, invalidConfiguration(owner.Invalid)
+	}
 	if !owner.SandboxesEnabled() {
 		return nil, refusal.New(v1alpha1.StatusReasonSandboxesDisabled, "",
 			"AgentRuntime %s/%s may not have sandboxes: set its spec.sandbox.enabled to true", owner.Namespace, owner.Name)
@@ -164,6 +167,8 @@ func (r *AcquireREST) declaredSandbox(ctx context.Context, owner *omniav1alpha1.
 		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "%s", lifecycle.RegistryMissing(owner))
 	case err != nil:
 		return nil, fmt.Errorf("reading the ToolRegistry of AgentRuntime %s/%s: %w", owner.Namespace, owner.Name, err)
+	case registry.Invalid != "":
+		return nil, invalidConfiguration(registry.Invalid)
 	}
 	if name == v1alpha1.OnlySandbox {
 		if name, err = onlySandbox(registry); err != nil {
@@ -197,7 +202,7 @@ func onlySandbox(registry *omniav1alpha1.ToolRegistry) (string, error) {
 func (r *AcquireREST) servable(ctx context.Context, registry *omniav1alpha1.ToolRegistry, declared omniav1alpha1.RegistrySandbox) error {
 	var roles mounts.Roles
 	if declared.TargetPath != "" {
-		workspace, err := r.neighbours.Workspace(ctx, registry.Namespace)
+		workspace, err := r.callers.workspace(ctx, registry.Namespace)
 		if err != nil {
 			return err
 		}

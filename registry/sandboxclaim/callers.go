@@ -79,6 +79,15 @@ func (c *callers) authorizeEvenIfGone(ctx context.Context, namespace, runtimeNam
 	return runtime, nil
 }
 
+// workspace returns the Workspace that owns a namespace, or nil. It refuses an invalid one, in which a grant may have lost its expiry.
+func (c *callers) workspace(ctx context.Context, namespace string) (*omniav1alpha1.Workspace, error) {
+	workspace, err := c.neighbours.Workspace(ctx, namespace)
+	if workspace != nil && workspace.Invalid != "" {
+		return nil, invalidConfiguration(workspace.Invalid)
+	}
+	return workspace, err
+}
+
 func noSuchRuntime(name string) error {
 	return apierrors.NewNotFound(omniav1alpha1.Resource("agentruntimes"), name)
 }

@@ -51,7 +51,7 @@ func (r *AcquireREST) wantedMount(ctx context.Context, owner *omniav1alpha1.Agen
 	if wanted.Scratch() {
 		return wanted, nil
 	}
-	workspace, err := r.neighbours.Workspace(ctx, owner.Namespace)
+	workspace, err := r.callers.workspace(ctx, owner.Namespace)
 	if err != nil {
 		return mounts.Wanted{}, err
 	}

@@ -62,6 +62,10 @@ func sandboxFailed(claim *sandbox.SandboxClaim) error {
 	return refusal.New(v1alpha1.StatusReasonSandboxFailed, claim.Name, "sandbox %s failed (%s): %s; %s", claim.Name, ready.Reason, ready.Message, remedy)
 }
 
+func invalidConfiguration(description string) error {
+	return refusal.New(v1alpha1.StatusReasonInvalidConfiguration, "", "%s", description)
+}
+
 func ended(name, why string) error {
 	return refusal.New(v1alpha1.StatusReasonSandboxEnded, name, "sandbox %s has ended: %s; acquire without mustExist to create it again", name, why)
 }

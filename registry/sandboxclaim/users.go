@@ -24,7 +24,7 @@ func (c *callers) signedIn(ctx context.Context, runtimeName, session string) (de
 	asked.Caller, _ = request.UserFrom(ctx)
 	var err error
 	if delegation.HasToken(ctx) {
-		if asked.Workspace, err = c.neighbours.Workspace(ctx, request.NamespaceValue(ctx)); err != nil {
+		if asked.Workspace, err = c.workspace(ctx, request.NamespaceValue(ctx)); err != nil {
 			return delegation.SignedIn{}, err
 		}
 	}

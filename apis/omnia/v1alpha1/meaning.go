@@ -24,12 +24,12 @@ func (r *AgentRuntime) SandboxesEnabled() bool { return r.sandbox().Enabled }
 
 // MaxConcurrent is how many claims of the runtime may be admitted at once.
 func (r *AgentRuntime) MaxConcurrent() int32 {
-	return ptr.Deref(r.sandbox().MaxConcurrent, DefaultMaxConcurrent)
+	return max(ptr.Deref(r.sandbox().MaxConcurrent, DefaultMaxConcurrent), 0)
 }
 
 // MaxPerSession is how many live claims one session of the runtime may have.
 func (r *AgentRuntime) MaxPerSession() int32 {
-	return ptr.Deref(r.sandbox().MaxPerSession, DefaultMaxPerSession)
+	return max(ptr.Deref(r.sandbox().MaxPerSession, DefaultMaxPerSession), 0)
 }
 
 // IdleTimeout is after how long without use a claim is deleted. One that is not positive is ignored: it would delete every claim at once.
@@ -75,8 +75,8 @@ func (s RegistrySandbox) Instances() int32 {
 	return *s.MaxInstances
 }
 
-// UnmarshalJSON ignores a sandbox field that is no HandlerSandbox. The specification does not define the field (see RegistryHandler). If
-// Omnia uses it for something else, the registry must still be readable, because one that is not would fail the list of all registries.
+// UnmarshalJSON ignores a sandbox field that is not a HandlerSandbox. The specification does not define the field (see RegistryHandler),
+// so Omnia may use it for something else.
 func (h *RegistryHandler) UnmarshalJSON(data []byte) error {
 	var handler struct {
 		Name    string          `json:"name"`

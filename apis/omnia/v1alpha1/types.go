@@ -26,6 +26,9 @@ type AgentRuntime struct {
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
 	Spec AgentRuntimeSpec `json:"spec,omitempty"`
+
+	// Invalid describes the fields that could not be decoded, and are unset. It is empty if there are none.
+	Invalid string `json:"-"`
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
@@ -87,12 +90,21 @@ type AgentRuntimeSandbox struct {
 	MaxPerSession *int32 `json:"maxPerSession,omitempty"`
 	// idleTimeout is after how long without use a claim is deleted. Default 30m.
 	// +optional
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')",message="must be a duration in the units h, m and s, such as 30m; write a day as 24h"
 	IdleTimeout *metav1.Duration `json:"idleTimeout,omitempty"`
 	// releaseGrace is how long after the end of its conversation a claim is deleted. Default 2m.
 	// +optional
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')",message="must be a duration in the units h, m and s, such as 30m; write a day as 24h"
 	ReleaseGrace *metav1.Duration `json:"releaseGrace,omitempty"`
 	// mountReleaseGrace is releaseGrace for a claim that mounts a project or the session workspace. Default 5m.
 	// +optional
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')",message="must be a duration in the units h, m and s, such as 30m; write a day as 24h"
 	MountReleaseGrace *metav1.Duration `json:"mountReleaseGrace,omitempty"`
 	// connections binds a Connection to each role that the runtime's sandboxes offer.
 	// +optional
@@ -121,6 +133,9 @@ type ToolRegistry struct {
 
 	Spec   ToolRegistrySpec   `json:"spec,omitempty"`
 	Status ToolRegistryStatus `json:"status,omitempty"`
+
+	// Invalid describes the fields of spec.sandboxes that could not be decoded, and are unset. It is empty if there are none.
+	Invalid string `json:"-"`
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

@@ -14,6 +14,9 @@ type Workspace struct {
 
 	Spec   WorkspaceSpec   `json:"spec,omitempty"`
 	Status WorkspaceStatus `json:"status,omitempty"`
+
+	// Invalid describes the fields that could not be decoded, and are unset. It is empty if there are none.
+	Invalid string `json:"-"`
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

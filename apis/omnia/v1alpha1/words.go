@@ -9,6 +9,7 @@ const ConditionSandboxesValid = "SandboxesValid"
 // sandboxes come before handlers.
 const (
 	ReasonValid                 = "Valid"                 // True: nothing is wrong.
+	ReasonInvalidField          = "InvalidField"          // a field of a sandbox has a value of the wrong type.
 	ReasonInvalidName           = "InvalidName"           // a sandbox's name is not a DNS label, so no handle can name it.
 	ReasonClassNotFound         = "ClassNotFound"         // a sandbox's class does not exist, or only as the other kind.
 	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // a sandbox has a targetPath or the session's workspace, but its class has no filesystem.workspace.

@@ -129,7 +129,8 @@ func sandboxSpecChanged() predicate.TypedPredicate[*omniav1alpha1.AgentRuntime] 
 		CreateFunc: func(e event.TypedCreateEvent[*omniav1alpha1.AgentRuntime]) bool { return !e.IsInInitialList },
 		UpdateFunc: func(e event.TypedUpdateEvent[*omniav1alpha1.AgentRuntime]) bool {
 			before, after := &e.ObjectOld.Spec, &e.ObjectNew.Spec
-			return !equality.Semantic.DeepEqual(before.Sandbox, after.Sandbox) || !equality.Semantic.DeepEqual(before.ToolRegistryRef, after.ToolRegistryRef)
+			return e.ObjectOld.Invalid != e.ObjectNew.Invalid ||
+				!equality.Semantic.DeepEqual(before.Sandbox, after.Sandbox) || !equality.Semantic.DeepEqual(before.ToolRegistryRef, after.ToolRegistryRef)
 		},
 	}
 }

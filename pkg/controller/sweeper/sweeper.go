@@ -142,6 +142,9 @@ func (r *Reconciler) sessionOf(ctx context.Context, record *v1alpha1.WorkspaceDi
 	if err != nil {
 		return lifecycle.SessionUnanswered, err
 	}
+	if workspace != nil && workspace.Invalid != "" || runtime != nil && runtime.Invalid != "" {
+		return lifecycle.SessionUnanswered, errors.New("the AgentRuntime or its Workspace is invalid, so its session-api is not known")
+	}
 	if workspace.SessionURL(runtime) == "" {
 		return lifecycle.SessionUnknowable, nil
 	}
