@@ -7,10 +7,22 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/admission/plugin/policy/mutating"
+	genericapiserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/client-go/discovery"
 	"k8s.io/klog/v2"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
 )
+
+// serviceAccountName is the name that the manifests and the chart give the server's ServiceAccount.
+const serviceAccountName = "sandbox-apiserver"
+
+func (o *Options) admissionInitializers(c *genericapiserver.RecommendedConfig) ([]admission.PluginInitializer, error) {
+	initializer, err := policyparams.NewInitializer(c.ClientConfig, c.SharedInformerFactory, o.Namespace+":"+serviceAccountName)
+	return []admission.PluginInitializer{initializer}, err
+}
 
 // fitAdmissionToHost leaves out the admission plugin MutatingAdmissionPolicy if the host cluster does not serve its kind in v1, as before Kubernetes
 // 1.36. The plugin would wait for the policies for ever, and refuse every write meanwhile.

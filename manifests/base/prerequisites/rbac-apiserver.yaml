@@ -56,6 +56,10 @@ rules:
       - validatingadmissionpolicies
       - validatingadmissionpolicybindings
     verbs: [get, list, watch]
+  # Gatekeeper generates policies that match every resource, and whose parameters are its constraints.
+  - apiGroups: [constraints.gatekeeper.sh]
+    resources: ["*"]
+    verbs: [get, list, watch]
   # Omnia's kinds say who may acquire sandboxes for an AgentRuntime, how many it may have, and which class a handle means.
   - apiGroups: [omnia.altairalabs.ai]
     resources: [agentruntimes, toolregistries, workspaces]
