@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
+	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -57,10 +58,12 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	generic.BuildHandlerChainFunc = buildHandlerChain
 	recommended := *o.Generic
 	recommended.Traces = nil // traces.applyTo replaces them
+	recommended.ExtraAdmissionInitializers = o.admissionInitializers
 	traces.applyTo(&generic.Config)
 	if err := recommended.ApplyTo(generic); err != nil {
 		return nil, fmt.Errorf("applying the server's options: %w", err)
 	}
+	generic.AdmissionControl = policyparams.WithPlainMessages(generic.AdmissionControl.(policyparams.Chain))
 	generic.SecureServing.Listener = limitConnections(generic.SecureServing.Listener, maxConnections)
 	var err error
 	if generic.Authorization.Authorizer, err = o.authorizer(); err != nil {
@@ -72,6 +75,7 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
-	generic.Authentication.Authenticator = withCallerToken(generic.Authentication.Authenticator, callertoken.NewReviewer(client.AuthenticationV1().TokenReviews()))
+	callerTokens := callertoken.NewReviewer(client.AuthenticationV1().TokenReviews())
+	generic.Authentication.Authenticator = finishReviews(withCallerToken(generic.Authentication.Authenticator, callerTokens))
 	return &Config{Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces}, nil
 }

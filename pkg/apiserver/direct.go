@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"bytes"
+	"context"
 	"net"
 	"net/http"
 	"sync/atomic"
@@ -20,8 +21,8 @@ import (
 // connections and requests are limited by the address that they come from, before anything else is done for them.
 
 const (
-	// maxConnections is how many connections may be open. The Kubernetes API server needs few, because it sends many requests over each. On each of
-	// them, somebody may have the server hold 1 MB of headers.
+	// maxConnections is how many connections may be open beside those of the Kubernetes API server and of this server itself. On each of them,
+	// somebody may have the server hold 1 MB of headers.
 	maxConnections = 400
 	// connectionRate is how many connections one address may open a second, after connectionBurst at once. A TLS handshake costs the server far more
 	// processor time than its caller.
@@ -30,9 +31,11 @@ const (
 	ratedAddresses = 4096
 	// maxDirectRequests is how many direct requests may be served at once. Probes and scrapers need few.
 	maxDirectRequests = 400
+	// guaranteedRequests is how many of them an address gets however many the others have, so that the kubelet's probes are always answered.
+	guaranteedRequests = 2
 )
 
-// limitConnections closes a new connection at once if its address has its share of the places, or opens them too fast.
+// limitConnections is fairshare.Listener, and also closes a new connection if its address opens them too fast.
 func limitConnections(listener net.Listener, places int) net.Listener {
 	return fairshare.Listener(listener, places, limitRate())
 }
@@ -46,9 +49,10 @@ func limitRate() func(from string) bool {
 // limitDirect answers 429 to direct requests while their address has its share of the places. It does not limit the front proxy's requests, nor those
 // of the server itself.
 func limitDirect(next http.Handler, places int, proxy *authenticatorfactory.RequestHeaderConfig) http.Handler {
-	served, isFrontProxy := fairshare.New[string](places), frontProxyCheck(proxy)
+	served, isFrontProxy := fairshare.NewWithGuarantee[string](places, guaranteedRequests), frontProxyCheck(proxy)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if access.IsByServer(r.Context()) || isFrontProxy(r) {
+		if own := access.IsByServer(r.Context()); own || isFrontProxy(r) {
+			fairshare.Authenticated(r, trustedCaller(own))
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -59,6 +63,21 @@ func limitDirect(next http.Handler, places int, proxy *authenticatorfactory.Requ
 		}
 		defer served.Return(from)
 		next.ServeHTTP(w, r)
+	})
+}
+
+func trustedCaller(own bool) string {
+	if own {
+		return "loopback"
+	}
+	return "front proxy"
+}
+
+// finishReviews keeps a request that was cancelled until its token has been reviewed. The review would go on without it, and then count
+// against no limit.
+func finishReviews(next authenticator.Request) authenticator.Request {
+	return authenticator.RequestFunc(func(r *http.Request) (*authenticator.Response, bool, error) {
+		return next.AuthenticateRequest(r.WithContext(context.WithoutCancel(r.Context())))
 	})
 }
 

@@ -1,15 +1,16 @@
 package apiserver
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/authentication/request/headerrequest"
 
@@ -63,6 +64,10 @@ func TestLimitDirect_OneAddress_HasItsShare(t *testing.T) {
 	require.Equal(t, http.StatusTooManyRequests, <-ask("10.0.0.1", nil, false))
 	require.Equal(t, http.StatusTooManyRequests, <-ask("10.0.0.1", stranger, false), "a certificate of another CA changes nothing")
 	all = append(all, served("10.0.0.2", nil, false), served("10.0.0.1", proxy, false), served("10.0.0.1", nil, true))
+	for _, stranger := range []string{"10.0.0.3", "10.0.0.4"} {
+		all = append(all, served(stranger, nil, false))
+	}
+	all = append(all, served("10.0.0.9", nil, false), served("10.0.0.9", nil, false)) // the kubelet's probes, although all four are taken
 	close(end)
 	for _, code := range all {
 		assert.Equal(t, http.StatusOK, <-code)
@@ -71,38 +76,13 @@ func TestLimitDirect_OneAddress_HasItsShare(t *testing.T) {
 	assert.Equal(t, http.StatusOK, <-all[0], "its places are free again")
 }
 
-func TestLimitConnections_MoreOfOneAddress_AreClosed(t *testing.T) {
-	plain, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	listener := limitConnections(plain, maxConnections)
-	defer func() { _ = listener.Close() }()
-	dial := func() net.Conn {
-		conn, err := net.Dial("tcp", plain.Addr().String())
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = conn.Close() })
-		return conn
-	}
-	var accepted []net.Conn
-	for range maxConnections / 2 {
-		dial()
-		conn, err := listener.Accept()
-		require.NoError(t, err)
-		accepted = append(accepted, conn)
-	}
-	refused := dial()
-	next := make(chan net.Conn)
-	go func() {
-		conn, _ := listener.Accept()
-		next <- conn
-	}()
-	_, err = refused.Read(make([]byte, 1))
-	require.Error(t, err, "it is closed at once")
-	for _, conn := range accepted {
-		require.NoError(t, conn.Close())
-		_ = conn.Close() // it counts once
-	}
-	dial()
-	require.NotNil(t, <-next)
+func TestFinishReviews_TheCallerHangsUp_TheReviewIsWaitedFor(t *testing.T) {
+	gone, hangUp := context.WithCancel(t.Context())
+	hangUp()
+	_, _, err := finishReviews(authenticator.RequestFunc(func(r *http.Request) (*authenticator.Response, bool, error) {
+		return nil, false, r.Context().Err()
+	})).AuthenticateRequest(httptest.NewRequestWithContext(gone, http.MethodGet, "/", nil))
+	assert.NoError(t, err)
 }
 
 func TestLimitConnections_OpenedTooFast_AreClosed(t *testing.T) {

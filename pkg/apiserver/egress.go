@@ -26,7 +26,8 @@ import (
 
 const (
 	isolationRequire, isolationReport = "Require", "Report"
-	// maxPodConnections is how many connections the pod endpoint holds. Each egress proxy has two, and each free pod of an Agent one.
+	// maxPodConnections is how many authenticated connections the pod endpoint holds, and how many others.
+	// Each egress proxy has two, and each free pod of an Agent one.
 	maxPodConnections = 2000
 )
 

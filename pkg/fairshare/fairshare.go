@@ -7,6 +7,8 @@ import "sync"
 // holder who has none can take the last one.
 type Limit[Holder comparable] struct {
 	places int
+	// guaranteed is how many a holder gets even if none are free.
+	guaranteed int
 
 	mu    sync.Mutex
 	taken int
@@ -18,11 +20,17 @@ func New[Holder comparable](places int) *Limit[Holder] {
 	return &Limit[Holder]{places: places, by: map[Holder]int{}}
 }
 
+// NewWithGuarantee returns a limit under which each holder can have the guaranteed number, even beyond the total. Use it where holders are
+// addresses, since a few of them together could otherwise lock out all others.
+func NewWithGuarantee[Holder comparable](places, guaranteed int) *Limit[Holder] {
+	return &Limit[Holder]{places: places, guaranteed: guaranteed, by: map[Holder]int{}}
+}
+
 // Take takes a place, and says whether there was one for this holder.
 func (l *Limit[Holder]) Take(holder Holder) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.by[holder] >= l.places-l.taken {
+	if l.by[holder] >= max(l.places-l.taken, l.guaranteed) {
 		return false
 	}
 	l.by[holder]++

@@ -39,11 +39,9 @@ func (h *handler) caller(r *http.Request) (name, token string, err error) {
 	if token = strings.TrimSpace(token); !strings.EqualFold(scheme, "Bearer") {
 		token = ""
 	}
-	address := fairshare.HostOf(r.RemoteAddr)
-	if !h.reviews.Take(address) {
-		return "", "", errBusy
+	name, err = h.reviews.authenticate(r.Context(), fairshare.HostOf(r.RemoteAddr), token)
+	if err == nil {
+		fairshare.Authenticated(r, name)
 	}
-	defer h.reviews.Return(address)
-	name, err = h.authenticate(r.Context(), token)
 	return name, token, err
 }

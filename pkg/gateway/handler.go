@@ -39,11 +39,11 @@ var (
 // handler serves the gateway's URLs.
 type handler struct {
 	*Gateway
-	authenticate Authenticate
-	mcp          http.Handler
-	requests     stateless.Requests
-	// reviews is shared by addresses; calls and pieces, of upstream.SmallMessage bytes each, by callers.
-	reviews, calls, pieces *fairshare.Limit[string]
+	reviews  *reviews
+	mcp      http.Handler
+	requests stateless.Requests
+	// calls and pieces, of upstream.SmallMessage bytes each, are shared by callers.
+	calls, pieces *fairshare.Limit[string]
 }
 
 type requestKey struct{}
@@ -54,8 +54,8 @@ func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler 
 	// The SDK's check of the Host header would refuse a mesh's proxy, which dials localhost. No web page has a token.
 	options := &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}
 	h := &handler{
-		Gateway: g, authenticate: authenticate, mcp: mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, options),
-		reviews: fairshare.New[string](maxCalls), calls: fairshare.New[string](maxCalls), pieces: fairshare.New[string](maxLarge / upstream.SmallMessage),
+		Gateway: g, mcp: mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, options),
+		reviews: newReviews(authenticate, maxCalls), calls: fairshare.New[string](maxCalls), pieces: fairshare.New[string](maxLarge / upstream.SmallMessage),
 	}
 	mux := http.NewServeMux()
 	for _, end := range []string{"", "/{$}", "/{sandbox}", "/{sandbox}/{$}"} {

@@ -45,6 +45,15 @@ type caller struct {
 	sandbox string
 }
 
+// connectionHolder is whose share the caller's connections count against. A namespace's proxies have their own, so that its agents cannot cost
+// them a revocation.
+func (c caller) connectionHolder() string {
+	if c.proxy != "" {
+		return c.namespace + "/proxies"
+	}
+	return c.namespace
+}
+
 type callers struct {
 	host     kubernetes.Interface
 	reviewed *expiring.LRUExpireCache // by the token's hash
@@ -67,6 +76,9 @@ func callerOf(r *http.Request) caller { return r.Context().Value(callerKey{}).(c
 func (c *callers) authenticate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		pod, err := c.identify(r)
+		if err == nil {
+			fairshare.Authenticated(r, pod.connectionHolder())
+		}
 		rate, introspects := podRate, r.URL.Path == broker.IntrospectPath
 		if introspects && pod.sandbox == "" {
 			rate = gatewayRate
