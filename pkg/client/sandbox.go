@@ -51,6 +51,11 @@ func (s *Sandbox) Status(ctx context.Context, findPod bool) (v1alpha1.SandboxTou
 	return s.touch(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true, FindPod: findPod})
 }
 
+// Peek is Status, but does not count as use of the sandbox.
+func (s *Sandbox) Peek(ctx context.Context, findPod bool) (v1alpha1.SandboxTouchStatus, error) {
+	return s.touch(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true, FindPod: findPod}, metav1.DryRunAll)
+}
+
 // ReportDisruption is Renew, and records that the agent was told of LastDisruption, so that no other caller tells it again.
 func (s *Sandbox) ReportDisruption(ctx context.Context) error {
 	if !s.LastDisruption.Unreported() {
@@ -60,9 +65,9 @@ func (s *Sandbox) ReportDisruption(ctx context.Context) error {
 	return err
 }
 
-func (s *Sandbox) touch(ctx context.Context, spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
+func (s *Sandbox) touch(ctx context.Context, spec v1alpha1.SandboxTouchSpec, dryRun ...string) (v1alpha1.SandboxTouchStatus, error) {
 	spec.UID = s.UID
-	answer, err := s.client.claims.Touch(ctx, s.Name, &v1alpha1.SandboxTouch{Spec: spec}, metav1.CreateOptions{})
+	answer, err := s.client.claims.Touch(ctx, s.Name, &v1alpha1.SandboxTouch{Spec: spec}, metav1.CreateOptions{DryRun: dryRun})
 	if err == nil {
 		return answer.Status, nil
 	}

@@ -55,6 +55,9 @@ func (c *call) listTools(ctx context.Context, asked *mcp.ListToolsRequest) (mcp.
 	}
 	result := &toolList{ResultType: resultComplete, Tools: list(answer.Tools), NextCursor: answer.NextCursor}
 	result.Meta, result.CacheScope = c.loss.describe(mcp.Meta(answer.Meta)), "private"
+	if given.Cursor == "" {
+		c.describeUse(result, answer)
+	}
 	return result, nil
 }
 
@@ -170,7 +173,7 @@ func (c *call) send(ctx context.Context, sandbox *sandboxclient.Sandbox, asked u
 	data, err := session.Call(ctx, asked)
 	var result *sandboxResult
 	if err == nil {
-		result, err = parseResult(data)
+		result, err = parseResult(data, session)
 	}
 	if tool, isCall := asked.Params["name"].(string); isCall && err == nil {
 		c.reportLoss(ctx, sandbox, session, tool, result)

@@ -85,9 +85,12 @@ func (g *Gateway) server(requestOf func(context.Context) *request) *mcp.Server {
 				return c.listTools(ctx, asked)
 			case *mcp.CallToolRequest:
 				return c.callTool(ctx, asked)
-			default:
-				return next(ctx, method, asked)
 			}
+			result, err := next(ctx, method, asked)
+			if err != nil {
+				return nil, err
+			}
+			return c.withInstructions(ctx, result)
 		}
 	})
 	return server

@@ -94,7 +94,7 @@ func (c *call) reportLoss(ctx context.Context, sandbox *sandboxclient.Sandbox, s
 	}
 	listing, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	if len(result.StructuredContent) > 0 && takesNotice(outputSchemaOf(listing, session, c.room, tool)) {
+	if len(result.StructuredContent) > 0 && takesNotice(session.Tool(listing, c.room, tool).OutputSchema) {
 		result.StructuredContent = withNotice(result.StructuredContent, notice)
 	}
 	reporting, cancel := context.WithTimeout(ctx, reportTimeout)
@@ -113,7 +113,7 @@ func (c *call) awaitCause(ctx context.Context, sandbox *sandboxclient.Sandbox) {
 		case <-ctx.Done():
 			return
 		}
-		status, err := sandbox.Status(ctx, false)
+		status, err := sandbox.Peek(ctx, false)
 		if err != nil {
 			return
 		}

@@ -46,13 +46,15 @@ func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) 
 	}
 }
 
-// findPod keeps nothing of ctx but the caller's token. The trace of the call would take the connection to the API server for one to the
+// findPod does not count as use, because a sandbox can cause a new connection by closing one.
+//
+// It keeps nothing of ctx but the caller's token. The trace of the call would take the connection to the API server for one to the
 // sandbox, and a call that was never sent would count as interrupted.
 func findPod(ctx context.Context, sandbox *sandboxclient.Sandbox) (v1alpha1.SandboxTouchStatus, error) {
 	untraced, cancel := context.WithTimeout(withToken(context.Background(), tokenOf(ctx)), renewTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	return sandbox.Status(untraced, true)
+	return sandbox.Peek(untraced, true)
 }
 
 // ByProxy is the Reach of a gateway outside of the cluster: the subresource proxy, with the rights of this config.
@@ -72,8 +74,9 @@ func ByProxy(config *rest.Config) (func(*sandboxclient.Sandbox, string) http.Rou
 				return nil, fmt.Errorf("the path %.100q leads out of the sandbox", r.URL.Path)
 			}
 			r = r.Clone(r.Context())
-			r.Header.Set(v1alpha1.KeepReleaseHeader, "true") // Only the acquire says that the conversation goes on.
-
+			// Only a call's own acquire and touches count as use. Earlier servers know only the second header.
+			r.Header.Set(v1alpha1.PassiveHeader, "true")
+			r.Header.Set(v1alpha1.KeepReleaseHeader, "true")
 			r.Host, r.URL = "", &url.URL{Scheme: server.Scheme, Host: server.Host, Path: proxy + "/" + strings.TrimPrefix(r.URL.Path, "/"), RawQuery: r.URL.RawQuery}
 			answer, err := transport.RoundTrip(r)
 			if err != nil || answer.StatusCode < http.StatusBadRequest || answer.Header.Get("Content-Security-Policy") == "sandbox" {

@@ -41,13 +41,17 @@ type (
 		ResultType, NextCursor            string
 		Content, StructuredContent, Tools json.RawMessage
 		IsError                           bool
+
+		// These are from the session that it came by.
+		instructions string
+		ofToolServer bool
 	}
 )
 
 const resultComplete = "complete"
 
-func parseResult(data json.RawMessage) (*sandboxResult, error) {
-	result := &sandboxResult{}
+func parseResult(data json.RawMessage, from *upstream.Session) (*sandboxResult, error) {
+	result := &sandboxResult{instructions: from.Instructions(), ofToolServer: from.IsToolServer()}
 	if err := json.Unmarshal(data, result); err != nil {
 		return nil, fmt.Errorf("its result is malformed: %w", err)
 	}

@@ -23,6 +23,8 @@ type Route struct {
 	Namespace, Runtime, Session, Sandbox, Instance string
 	Port, Path, Transport                          string
 	MustExist                                      bool
+	// Instructions gets the sandbox when a client connects, so that the answer has the instructions of its server.
+	Instructions bool
 	// What a new sandbox mounts, the session that it replaces, and the token of the user for whom it does.
 	MountRole, MountID, ReplacesSession, Delegation string
 }
@@ -32,7 +34,7 @@ const (
 	transportSSE  = "sse"
 )
 
-var parameters = []string{"instance", "port", "path", "transport", "mustExist", "mountRole", "mountId", "replacesSession"}
+var parameters = []string{"instance", "port", "path", "transport", "mustExist", "instructions", "mountRole", "mountId", "replacesSession"}
 
 // routeOf reads a request's URL and headers.
 func routeOf(r *http.Request) (Route, error) {
@@ -53,8 +55,10 @@ func routeOf(r *http.Request) (Route, error) {
 		ReplacesSession: cmp.Or(r.Header.Get("Omnia-Replaces-Session"), query.Get("replacesSession")),
 		Delegation:      r.Header.Get(v1alpha1.DelegationHeader),
 	}
-	if route.MustExist, err = strconv.ParseBool(query.Get("mustExist")); err != nil && query.Has("mustExist") {
-		return Route{}, errors.New("write mustExist as mustExist=true or mustExist=false")
+	for name, value := range map[string]*bool{"mustExist": &route.MustExist, "instructions": &route.Instructions} {
+		if *value, err = strconv.ParseBool(query.Get(name)); err != nil && query.Has(name) {
+			return Route{}, fmt.Errorf("write %[1]s as %[1]s=true or %[1]s=false", name)
+		}
 	}
 	if route.Session == "-" {
 		if route.Session = r.Header.Get(sessionHeader); route.Session == "" {

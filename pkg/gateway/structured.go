@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -11,44 +10,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
 
-// maxToolPages is how many pages of a sandbox's tools are searched for a schema.
-const maxToolPages = 10
-
 // The keywords with which a string in the notice's field cannot make a valid result invalid: of the schema, and of that field.
 var (
 	harmlessInSchema = []string{"$schema", "$defs", "title", "description", "type", "properties", "required", "additionalProperties"}
 	harmlessInField  = []string{"title", "description", "type", "default"}
 )
-
-// outputSchemaOf asks a sandbox for the output schema of a tool; nil if there is none. It decodes one tool at a time, since the list is hostile.
-func outputSchemaOf(ctx context.Context, session *upstream.Session, room upstream.Room, name string) json.RawMessage {
-	params := map[string]any{}
-	for range maxToolPages {
-		data, err := session.Call(ctx, upstream.Call{Method: "tools/list", Params: params, Room: room})
-		if err != nil {
-			return nil
-		}
-		page, err := parseResult(data)
-		if err != nil {
-			return nil
-		}
-		tools := json.NewDecoder(bytes.NewReader(list(page.Tools)))
-		for _, err = tools.Token(); err == nil && tools.More(); {
-			var tool struct {
-				Name         string
-				OutputSchema json.RawMessage
-			}
-			if err = tools.Decode(&tool); err == nil && tool.Name == name {
-				return tool.OutputSchema
-			}
-		}
-		if page.NextCursor == "" {
-			break
-		}
-		params["cursor"] = page.NextCursor
-	}
-	return nil
-}
 
 // takesNotice reports whether an output schema declares the notice's field, and allows any text in it.
 func takesNotice(outputSchema json.RawMessage) bool {

@@ -102,6 +102,9 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	assert.Contains(w.t, r.Header.Get(v1alpha1.CallerTokenHeader), goodToken)
 	body, _ := io.ReadAll(r.Body)
 	action := path.Base(r.URL.Path)
+	if r.URL.Query().Has("dryRun") {
+		action += "?dryRun"
+	}
 	w.asked = append(w.asked, fmt.Sprintf("%s %s %s", action, r.Header.Get(v1alpha1.DelegationHeader), body))
 	out.Header().Set("Content-Type", "application/json")
 	if strings.Contains(string(body), "reportedDisruption") {
@@ -110,7 +113,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	var answer any = v1alpha1.SandboxTouch{Status: v1alpha1.SandboxTouchStatus{
 		RenewAfterSeconds: 30, PodAddresses: map[string]string{"mcp": w.pod}, LastDisruption: w.disruption,
 	}}
-	if refused := w.refusals[action]; refused != nil {
+	if refused := w.refusals[path.Base(r.URL.Path)]; refused != nil {
 		refused.ErrStatus.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 		out.WriteHeader(int(refused.ErrStatus.Code))
 		answer = refused.ErrStatus
@@ -143,7 +146,7 @@ func (w *world) heard() (all string) {
 
 // tools has count, which counts the calls of its MCP session and reports three steps, hang, and ask, which pings within its call and beside it.
 func (w *world) tools() *mcp.Server {
-	server, counts := mcp.NewServer(&mcp.Implementation{Name: "sandbox"}, nil), map[*mcp.ServerSession]int{}
+	server, counts := mcp.NewServer(&mcp.Implementation{Name: "sandbox"}, &mcp.ServerOptions{Instructions: "Count first."}), map[*mcp.ServerSession]int{}
 	mcp.AddTool(server, &mcp.Tool{Name: "count"}, func(ctx context.Context, r *mcp.CallToolRequest, _ map[string]any) (_ *mcp.CallToolResult, out struct{ Calls int }, _ error) {
 		for i := 1.0; i <= 3 && r.Params.GetProgressToken() != nil; i++ {
 			_ = r.Session.NotifyProgress(ctx, &mcp.ProgressNotificationParams{ProgressToken: r.Params.GetProgressToken(), Progress: i, Meta: mcp.Meta{"stream": "stdout"}})

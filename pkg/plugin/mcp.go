@@ -56,6 +56,7 @@ func (p *plugin) mcpCommand() *cobra.Command {
 	cmd.Flags().StringVar(&route.Port, "port", "", "The name of the class's port that speaks MCP; by default its only one, or mcp")
 	cmd.Flags().StringVar(&route.Path, "path", "", "The path of the sandbox's MCP server; by default /mcp, or /sse")
 	cmd.Flags().StringVar(&route.Transport, "transport", "", "sse, if the sandbox's server does not speak streamable HTTP")
+	cmd.Flags().BoolVar(&route.Instructions, "instructions", false, "Get the sandbox when the client connects, and pass on its server's instructions then")
 	return cmd
 }
 

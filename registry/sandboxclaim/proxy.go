@@ -72,11 +72,16 @@ func (r *ProxyREST) Connect(ctx context.Context, name string, options runtime.Ob
 		return nil, err
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-		if _, err := r.claims.touch(ctx, claim, owner.IdleTimeout(), request.Header.Get(v1alpha1.KeepReleaseHeader) == "true"); err != nil {
+		passive := request.Header.Get(v1alpha1.PassiveHeader) == "true"
+		err := usable(claim)
+		if !passive {
+			_, err = r.claims.touch(ctx, claim, owner.IdleTimeout(), request.Header.Get(v1alpha1.KeepReleaseHeader) == "true")
+		}
+		if err != nil {
 			responder.Error(err)
 			return
 		}
-		lasts := func(ctx context.Context) { r.keepInUse(ctx, claim, owner.IdleTimeout()) }
+		lasts := func(ctx context.Context) { r.follow(ctx, claim, owner.IdleTimeout(), passive) }
 		if err := r.serve(w, request.WithContext(ctx), claim, port, "/"+path, lasts); err != nil {
 			responder.Error(err)
 		}
@@ -161,8 +166,9 @@ func checkPort(claim *sandbox.SandboxClaim, port string) error {
 	return nil
 }
 
-// keepInUse touches the claim until the request or the server ends, the claim has gone, or the caller may no longer use it.
-func (r *ProxyREST) keepInUse(ctx context.Context, claim *sandbox.SandboxClaim, idleTimeout time.Duration) {
+// follow returns when the request or the server ends, the claim has gone, or the caller may no longer use it. Until then it touches the claim,
+// unless the request is passive.
+func (r *ProxyREST) follow(ctx context.Context, claim *sandbox.SandboxClaim, idleTimeout time.Duration, passive bool) {
 	for {
 		select {
 		case <-r.claims.clock.After(touchInterval(idleTimeout)):
@@ -173,9 +179,9 @@ func (r *ProxyREST) keepInUse(ctx context.Context, claim *sandbox.SandboxClaim, 
 		}
 		current, owner, err := claimToUse(ctx, r.claims, r.callers, claim.Name, claim.UID)
 		if err == nil {
-			err = r.callers.mayProxy(ctx, claim.Name)
+			err = cmp.Or(r.callers.mayProxy(ctx, claim.Name), usable(current))
 		}
-		if err == nil {
+		if err == nil && !passive {
 			_, err = r.claims.touch(ctx, current, owner.IdleTimeout(), true) // or a sandbox could outlive its release by an answer that never ends
 		}
 		if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {

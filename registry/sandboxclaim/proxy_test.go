@@ -157,10 +157,29 @@ func TestProxy_AnOpenRequest_KeepsItsClaim_AndEndsWith(t *testing.T) {
 func TestProxy_AnOpenRequest_WithdrawsNoRelease(t *testing.T) {
 	p := newProxied(t)
 	claim := p.set(p.name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = &metav1.MicroTime{Time: began.Add(time.Hour)} })
-	go p.Proxy.keepInUse(p.agent(), claim, time.Hour)
+	go p.Proxy.follow(p.agent(), claim, time.Hour, false)
 	for range 3 {
 		require.Eventually(t, p.clock.HasWaiters, patience, time.Millisecond)
 		p.clock.Step(30 * time.Second)
 	}
 	assert.NotNil(t, p.get(p.name).Status.ReleaseAt)
+}
+
+func TestProxy_APassiveRequest_IsNoUse(t *testing.T) {
+	p := newProxied(t)
+	before := p.get(p.name).Status.LastUsedAt
+	p.clock.Step(20 * time.Minute)
+	handler, err := p.Proxy.Connect(p.agent(), p.name, &sandbox.SandboxProxyOptions{Path: "/mcp/a"}, &errorResponder{})
+	require.NoError(t, err)
+	asked, answer := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
+	asked.Header.Set(v1alpha1.PassiveHeader, "true")
+	handler.ServeHTTP(answer, asked)
+	assert.Equal(t, "/a", answer.Body.String())
+
+	go p.Proxy.follow(p.agent(), p.get(p.name), time.Hour, true)
+	for range 3 {
+		require.Eventually(t, p.clock.HasWaiters, patience, time.Millisecond)
+		p.clock.Step(30 * time.Second)
+	}
+	assert.Equal(t, before, p.get(p.name).Status.LastUsedAt)
 }

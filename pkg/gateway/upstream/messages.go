@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 )
@@ -34,6 +36,8 @@ type message struct {
 	Params  json.RawMessage `json:"params,omitempty"`
 	Result  json.RawMessage `json:"result,omitempty"`
 	Error   *jsonrpc.Error  `json:"error,omitempty"`
+
+	header http.Header // further headers of the request that sends it
 }
 
 // encode does not escape HTML, which could make a request six times as long as its caller sent it.
@@ -78,6 +82,9 @@ func (m *metered) Read(p []byte) (int, error) {
 type events struct {
 	meter *metered
 	lines *bufio.Reader
+	// lastID is the ID of the last whole event that had one, and retry the pause that the server wants before a new connection.
+	lastID string
+	retry  time.Duration
 }
 
 func newEvents(from io.Reader, room Room) *events {
@@ -85,9 +92,15 @@ func newEvents(from io.Reader, room Room) *events {
 	return &events{meter: meter, lines: bufio.NewReader(meter)}
 }
 
+// continueWith reads on from another connection.
+func (e *events) continueWith(from io.Reader) {
+	e.meter.from, e.meter.size = from, 0
+	e.lines.Reset(e.meter)
+}
+
 // next returns the data of the next event of this name.
 func (e *events) next(wanted string) ([]byte, error) {
-	name, data := "message", []byte(nil)
+	name, data, id := "message", []byte(nil), e.lastID
 	for {
 		line, err := e.lines.ReadBytes('\n')
 		if err != nil {
@@ -97,12 +110,18 @@ func (e *events) next(wanted string) ([]byte, error) {
 		switch field, value, _ := bytes.Cut(line, []byte(":")); {
 		case string(field) == "event":
 			name = string(bytes.TrimSpace(value))
+		case string(field) == "id" && len(value) <= maxName:
+			id = string(bytes.TrimPrefix(value, []byte(" ")))
+		case string(field) == "retry":
+			if milliseconds, err := strconv.ParseUint(string(bytes.TrimSpace(value)), 10, 32); err == nil {
+				e.retry = time.Duration(milliseconds) * time.Millisecond
+			}
 		case string(field) == "data" && data == nil:
 			data = value
 		case string(field) == "data":
 			data = append(append(data, '\n'), value...)
 		case len(line) == 0:
-			e.meter.size = 0
+			e.meter.size, e.lastID = 0, id
 			if data = bytes.TrimSpace(data); name == wanted && len(data) > 0 {
 				return data, nil
 			}
@@ -119,22 +138,21 @@ func (e *events) message() (*message, error) {
 	return decode(data)
 }
 
-// messagesOf returns what reads the next message of an answer, which is an event stream or one message.
-func messagesOf(answer *http.Response, room Room) func() (*message, error) {
-	if strings.HasPrefix(answer.Header.Get("Content-Type"), "text/event-stream") {
-		return newEvents(answer.Body, room).message
+func isEventStream(answer *http.Response) bool {
+	return strings.HasPrefix(answer.Header.Get("Content-Type"), "text/event-stream")
+}
+
+// onlyMessage reads an answer that is not an event stream.
+func onlyMessage(answer *http.Response, room Room) (*message, error) {
+	data, err := io.ReadAll(&metered{from: answer.Body, room: room})
+	if err != nil {
+		return nil, err
 	}
-	return func() (*message, error) {
-		data, err := io.ReadAll(&metered{from: answer.Body, room: room})
-		if err != nil {
-			return nil, err
-		}
-		m, err := decode(data)
-		if answer.StatusCode != http.StatusOK && (err != nil || m.Error == nil) {
-			return nil, notMCP(answer, data)
-		}
-		return m, err
+	m, err := decode(data)
+	if answer.StatusCode != http.StatusOK && (err != nil || m.Error == nil) {
+		return nil, notMCP(answer, data)
 	}
+	return m, err
 }
 
 func notMCP(answer *http.Response, body []byte) error {

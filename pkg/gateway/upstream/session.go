@@ -21,6 +21,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"k8s.io/utils/lru"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
@@ -35,6 +36,8 @@ const (
 	briefTimeout, streamTimeout = 3 * time.Second, time.Second
 	// maxName is how long the name of a session may be.
 	maxName = 1 << 10
+	// maxInstructions is how many bytes of a server's instructions are kept.
+	maxInstructions = 8 << 10
 	// maxPause is how long the connection to an unknown server is used again. Node and uvicorn close theirs after five seconds, and a call that meets
 	// that moment could not be told from one that has begun.
 	maxPause = 4 * time.Second
@@ -51,14 +54,17 @@ type Endpoint struct {
 
 // Session is an MCP session. It is safe for concurrent use.
 type Session struct {
-	endpoint         Endpoint
-	id, revision     string
-	stream           *sharedStream // nil unless the endpoint speaks SSE
-	calls            atomic.Int64
-	last             atomic.Pointer[lastCall]
-	keepsConnections bool            // the server is known never to close an idle one
-	ctx              context.Context // ends with the session
-	end              context.CancelCauseFunc
+	endpoint     Endpoint
+	id, revision string
+	stream       *sharedStream // nil unless the endpoint speaks SSE
+	calls        atomic.Int64
+	last         atomic.Pointer[lastCall]
+	isToolServer bool // it never closes an idle connection
+	instructions string
+	pace         *pace
+	marked       *lru.Cache      // of a tool's name to its []marked
+	ctx          context.Context // ends with the session
+	end          context.CancelCauseFunc
 }
 
 type lastCall struct {
@@ -83,7 +89,7 @@ func (e NotSentError) Error() string { return e.Err.Error() }
 
 // Open begins a session, which outlives ctx.
 func Open(ctx context.Context, endpoint Endpoint, room Room) (*Session, error) {
-	s := &Session{endpoint: endpoint}
+	s := &Session{endpoint: endpoint, pace: newPace(), marked: lru.New(rememberedTools)}
 	s.ctx, s.end = context.WithCancelCause(context.WithoutCancel(ctx))
 	s.last.Store(&lastCall{ctx, time.Now()})
 
@@ -109,32 +115,58 @@ func (s *Session) initialize(ctx context.Context, room Room) error {
 		"protocolVersion": sessionRevision, "capabilities": struct{}{}, "clientInfo": mcp.Implementation{Name: "sandbox-gateway", Version: version.Version},
 	}})
 	var agreed struct {
-		ProtocolVersion string
-		ServerInfo      struct{ Name string }
+		ProtocolVersion, Instructions string
+		ServerInfo                    struct{ Name string }
 	}
 	if err == nil {
 		err = json.Unmarshal(answer, &agreed)
 	}
 	if _, refused := errors.AsType[*jsonrpc.Error](err); s.stream == nil && (refused || agreed.ProtocolVersion >= statelessRevision) {
 		s.id, s.revision = "", statelessRevision
-		_, err := s.Call(ctx, Call{Method: "server/discover", Room: room})
+		answer, err := s.Call(ctx, Call{Method: "server/discover", Room: room})
+		_ = json.Unmarshal(answer, &agreed) // only the instructions are read
+		s.setInstructions(agreed.Instructions)
 		return err
 	}
 	if err != nil {
 		return err
 	}
+	s.setInstructions(agreed.Instructions)
 	if s.stream == nil {
-		s.revision, s.keepsConnections = fmt.Sprintf("%.10s", agreed.ProtocolVersion), agreed.ServerInfo.Name == "sandbox-tools"
+		s.revision, s.isToolServer = fmt.Sprintf("%.10s", agreed.ProtocolVersion), agreed.ServerInfo.Name == "sandbox-tools"
 	}
 	return s.send(ctx, &message{Method: "notifications/initialized"})
 }
+
+func (s *Session) setInstructions(text string) {
+	s.instructions = strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxInstructions)], ""))
+}
+
+// Instructions returns what the server has said about the use of its tools.
+func (s *Session) Instructions() string { return s.instructions }
+
+// IsToolServer reports whether the server says that it is sandbox-tools.
+func (s *Session) IsToolServer() bool { return s.isToolServer }
 
 // Lost says that the server has ended the session.
 func (s *Session) Lost() bool { return s.ctx.Err() != nil }
 
 // Call sends a request and returns its result. The server's own error is a *jsonrpc.Error.
 func (s *Session) Call(ctx context.Context, call Call) (json.RawMessage, error) {
-	if before := s.last.Swap(&lastCall{ctx, time.Now()}); !s.keepsConnections && time.Since(before.began) > maxPause {
+	s.pace.called()
+	tool, _ := call.Params["name"].(string)
+	if s.revision != statelessRevision || tool == "" {
+		return s.call(ctx, call, nil)
+	}
+	result, err := s.call(ctx, call, s.headersFor(ctx, tool, call))
+	if refused, ok := errors.AsType[*jsonrpc.Error](err); ok && refused.Code == mcp.CodeHeaderMismatch {
+		s.marked.Remove(tool) // its schema may have changed
+	}
+	return result, err
+}
+
+func (s *Session) call(ctx context.Context, call Call, header http.Header) (json.RawMessage, error) {
+	if before := s.last.Swap(&lastCall{ctx, time.Now()}); !s.isToolServer && time.Since(before.began) > maxPause {
 		s.closeIdleConnections()
 	}
 	id := json.RawMessage(strconv.FormatInt(s.calls.Add(1), 10))
@@ -146,7 +178,7 @@ func (s *Session) Call(ctx context.Context, call Call) (json.RawMessage, error) 
 	if s.stream != nil {
 		exchange = s.exchangeOnStream
 	}
-	result, err := exchange(ctx, &message{ID: id, Method: call.Method, Params: params}, call)
+	result, err := exchange(ctx, &message{ID: id, Method: call.Method, Params: params, header: header}, call)
 	if err != nil && ctx.Err() != nil && (s.id != "" || s.stream != nil) { // A server with sessions goes on although its client has hung up.
 		last, cancel := s.briefly()
 		defer cancel()
@@ -180,8 +212,7 @@ func (s *Session) paramsOf(call Call, id json.RawMessage) map[string]any {
 func (s *Session) exchange(ctx context.Context, request *message, call Call) (json.RawMessage, error) {
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp()
-	tool, _ := call.Params["name"].(string)
-	answer, err := s.post(ctx, request, tool)
+	answer, err := s.post(ctx, request)
 	if err != nil {
 		return nil, err
 	}
@@ -189,8 +220,13 @@ func (s *Session) exchange(ctx context.Context, request *message, call Call) (js
 	if request.Method == "initialize" {
 		s.id = fmt.Sprintf("%.*s", maxName, answer.Header.Get(stateless.SessionHeader))
 	}
-	result, err := s.await(call, messagesOf(answer, call.Room))
-	if err == nil { // The connection serves again only if its stream is read to the end.
+	if !isEventStream(answer) {
+		return s.await(ctx, call, func() (*message, error) { return onlyMessage(answer, call.Room) })
+	}
+	stream := &resumable{session: s, body: answer.Body, events: newEvents(answer.Body, call.Room)}
+	defer func() { _ = stream.body.Close() }()
+	result, err := s.await(ctx, call, func() (*message, error) { return stream.message(ctx) })
+	if err == nil && stream.body == answer.Body { // The connection serves again only if its stream is read to the end.
 		defer time.AfterFunc(streamTimeout, hangUp).Stop()
 		_, _ = io.CopyN(io.Discard, answer.Body, SmallMessage)
 	}
@@ -198,7 +234,7 @@ func (s *Session) exchange(ctx context.Context, request *message, call Call) (js
 }
 
 // await reads a call's messages until its result comes.
-func (s *Session) await(call Call, next func() (*message, error)) (json.RawMessage, error) {
+func (s *Session) await(ctx context.Context, call Call, next func() (*message, error)) (json.RawMessage, error) {
 	for {
 		switch m, err := next(); {
 		case err != nil:
@@ -208,15 +244,21 @@ func (s *Session) await(call Call, next func() (*message, error)) (json.RawMessa
 		case m.Result != nil:
 			return m.Result, nil
 		case m.Method != "" && m.ID != nil:
-			s.reply(m)
+			if err := s.reply(ctx, m); err != nil {
+				return nil, err
+			}
 		case m.Method == "notifications/progress" && call.Progress != nil:
 			call.Progress(m.Params)
 		}
 	}
 }
 
-// reply answers a request of the server. A sandbox may ask nothing of an agent's model or user.
-func (s *Session) reply(request *message) {
+// reply answers a request of the server. A sandbox may ask nothing of an agent's model or user. It fails only if waiting
+// ends before the reply's turn has come.
+func (s *Session) reply(waiting context.Context, request *message) error {
+	if err := s.pace.wait(waiting); err != nil {
+		return err
+	}
 	ctx, cancel := s.briefly()
 	defer cancel()
 	answer := &message{ID: request.ID, Result: json.RawMessage("{}")}
@@ -224,11 +266,12 @@ func (s *Session) reply(request *message) {
 		answer.Result, answer.Error = nil, &jsonrpc.Error{Code: jsonrpc.CodeMethodNotFound, Message: "the gateway passes on tools alone"}
 	}
 	_ = s.send(ctx, answer) // If it is lost, the server's own timeout ends its wait.
+	return nil
 }
 
 // send posts a message whose answer is a status alone.
 func (s *Session) send(ctx context.Context, m *message) error {
-	answer, err := s.post(ctx, m, "")
+	answer, err := s.post(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -239,7 +282,7 @@ func (s *Session) send(ctx context.Context, m *message) error {
 	return nil
 }
 
-func (s *Session) post(ctx context.Context, m *message, tool string) (*http.Response, error) {
+func (s *Session) post(ctx context.Context, m *message) (*http.Response, error) {
 	m.Version = "2.0"
 	body, err := encode(m)
 	if err != nil {
@@ -248,10 +291,8 @@ func (s *Session) post(ctx context.Context, m *message, tool string) (*http.Resp
 	header := http.Header{"Content-Type": {"application/json"}}
 	if s.revision == statelessRevision {
 		header.Set("Mcp-Method", m.Method)
-		if tool != "" {
-			header.Set("Mcp-Name", tool)
-		}
 	}
+	maps.Copy(header, m.header)
 	answer, err := s.roundTrip(ctx, http.MethodPost, header, bytes.NewReader(body))
 	if err == nil && answer.StatusCode == http.StatusNotFound && s.id != "" { // The server was started again, or has let the session expire.
 		s.end(nil)

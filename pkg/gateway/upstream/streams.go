@@ -16,7 +16,6 @@ import (
 type sharedStream struct {
 	waiting sync.Map     // of a request's ID to its *listener
 	large   atomic.Int64 // the size of a large message while it is read
-
 }
 
 // listener is a call that waits for its messages.
@@ -74,7 +73,7 @@ func (s *Session) answerPings() {
 			return // A server need not have such a stream.
 		}
 		defer func() { _ = answer.Body.Close() }()
-		_, _ = s.await(Call{}, newEvents(answer.Body, func(int) error { return errUnasked }).message) // Calls go on without it.
+		_, _ = s.await(s.ctx, Call{}, newEvents(answer.Body, func(int) error { return errUnasked }).message) // Calls go on without it.
 	}()
 	select {
 	case <-asked:
@@ -115,7 +114,9 @@ func (s *Session) deliver(from *events) error {
 		}
 		s.stream.large.Store(0)
 		if m.Method != "" && m.ID != nil {
-			s.reply(m)
+			if err := s.reply(s.ctx, m); err != nil {
+				return err
+			}
 			continue
 		}
 		call := struct{ ProgressToken json.RawMessage }{m.ID}
@@ -137,7 +138,7 @@ func (s *Session) exchangeOnStream(ctx context.Context, request *message, call C
 	if err := s.send(ctx, request); err != nil {
 		return nil, err
 	}
-	return s.await(call, func() (*message, error) {
+	return s.await(ctx, call, func() (*message, error) {
 		select {
 		case m := <-l.messages:
 			return m, nil

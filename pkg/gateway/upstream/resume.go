@@ -1,0 +1,70 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+)
+
+const (
+	// maxResumes is how often in a row a stream is resumed without a new event.
+	maxResumes = 5
+	// maxRetry bounds the pause before that, which the server chooses.
+	maxRetry = 30 * time.Second
+)
+
+// resumable is an event stream that is requested again if it ends early. A server allows that by giving its events IDs, and may then close the
+// connection of a long call on purpose.
+type resumable struct {
+	session *Session
+	body    io.ReadCloser
+	events  *events
+}
+
+func (r *resumable) message(ctx context.Context) (*message, error) {
+	for resumes := 0; ; resumes++ {
+		before := r.events.lastID
+		m, err := r.events.message()
+		if r.events.lastID != before {
+			resumes = 0
+		}
+		if err == nil || !hasEnded(err) || r.events.lastID == "" || resumes == maxResumes || ctx.Err() != nil {
+			return m, err
+		}
+		if failed := r.resume(ctx); failed != nil {
+			// The cause is not wrapped: it may be a NotSentError, but the call has begun.
+			return nil, fmt.Errorf("%w, and the stream cannot be resumed: %s", err, failed.Error())
+		}
+	}
+}
+
+func hasEnded(err error) bool {
+	_, broken := errors.AsType[*net.OpError](err)
+	return broken || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+func (r *resumable) resume(ctx context.Context) error {
+	_ = r.body.Close()
+	select {
+	case <-time.After(min(r.events.retry, maxRetry)):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := r.session.pace.wait(ctx); err != nil {
+		return err
+	}
+	answer, err := r.session.roundTrip(ctx, http.MethodGet, http.Header{"Last-Event-Id": {r.events.lastID}}, nil)
+	if err != nil {
+		return err
+	}
+	r.body = answer.Body
+	if answer.StatusCode != http.StatusOK || !isEventStream(answer) {
+		return statusOf(answer)
+	}
+	r.events.continueWith(answer.Body)
+	return nil
+}
