@@ -23,6 +23,9 @@ type entry struct {
 	began                          time.Time
 	source                         rules.Source
 	connection, method, host, path string
+	webSocket                      bool
+	// forwarded is set once the request has a connection to the host. From then on the host may act on it, however it ends here.
+	forwarded atomic.Bool
 	// status stays 0 for what gets no line, because nothing was sent on or refused.
 	status   int
 	refusal  *rules.Refusal
@@ -62,7 +65,7 @@ func (p *Proxy) record(e *entry) {
 	fields := append(e.subject(), slog.Int("status", e.status), slog.Int64("bytesSent", e.sent.Load()+e.client.sent.Load()),
 		slog.Int64("bytesReceived", e.received+e.client.received.Load()), slog.Int64("milliseconds", time.Since(e.began).Milliseconds()))
 	if e.refusal != nil {
-		fields = append(fields, slog.String("reason", string(e.refusal.Reason)), slog.String("detail", fmt.Sprintf("%.500s", e.refusal.Message)))
+		fields = append(fields, slog.Bool("forwarded", e.forwarded.Load()), slog.String("reason", string(e.refusal.Reason)), slog.String("detail", fmt.Sprintf("%.500s", e.refusal.Message)))
 	}
 	p.Audit.LogAttrs(context.Background(), slog.LevelInfo, "request", fields...)
 }
@@ -82,6 +85,9 @@ func (e *entry) subject() []slog.Attr {
 		if name, value := field[0], field[1]; value != "" {
 			fields = append(fields, slog.String(name, value[:min(len(value), maxPathBytes)]))
 		}
+	}
+	if e.webSocket {
+		fields = append(fields, slog.String("upgrade", "websocket"))
 	}
 	return fields
 }

@@ -23,17 +23,23 @@ type client struct {
 	target rules.Target
 	// open ends when the connection is closed.
 	open   context.Context
-	closed context.CancelFunc
+	closed context.CancelCauseFunc
 
 	unread         []byte // read from Conn already, and to be read again
 	idle           atomic.Pointer[time.Timer]
 	sent, received atomic.Int64 // by the sandbox, since closeWhenIdle
 }
 
+// socketBuffer bounds what the kernel holds for a sandbox that does not read. That counts against the pod's memory too, and grows to 4 MiB by default.
+const socketBuffer = 128 << 10
+
 func newClient(conn net.Conn) *client {
 	from, _ := netip.ParseAddrPort(conn.RemoteAddr().String()) // an invalid one is no sandbox's
 	c := &client{Conn: conn, address: from.Addr().Unmap()}
-	c.open, c.closed = context.WithCancel(context.Background())
+	c.open, c.closed = context.WithCancelCause(context.Background())
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_ = tcp.SetWriteBuffer(socketBuffer) // if that fails, the kernel's default stays
+	}
 	return c
 }
 
@@ -62,11 +68,17 @@ func (c *client) count(total *atomic.Int64, n int) {
 }
 
 func (c *client) Close() error {
-	c.closed()
+	c.closed(nil)
 	if idle := c.idle.Swap(nil); idle != nil {
 		idle.Stop()
 	}
 	return c.Conn.Close()
+}
+
+// closeFor closes the connection, and leaves a cause for the audit lines of what was open on it.
+func (c *client) closeFor(cause error) {
+	c.closed(cause)
+	_ = c.Close()
 }
 
 // closeWhenIdle is for a connection whose requests are not read, so that the HTTP server's timeouts do not apply.

@@ -74,8 +74,8 @@ func (h *hold) check(set *rules.Set) {
 	}
 }
 
-// revocation gives the refusal by which a context of while has ended; nil if it has not, or for another cause.
-func revocation(ctx context.Context) *rules.Refusal {
+// refusalIn returns the refusal, such as a revocation, by which a context has ended. It returns nil if it has not, or for another cause.
+func refusalIn(ctx context.Context) *rules.Refusal {
 	refusal, _ := errors.AsType[*rules.Refusal](context.Cause(ctx))
 	return refusal
 }

@@ -2,9 +2,11 @@ package egress
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -81,4 +83,45 @@ func TestResponse_WithTooLargeHeaders_SaysSo(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestWebSocket_WhereRequestsAreSet_NeedsARuleForIt(t *testing.T) {
+	getOnly, webSocket := []rules.Request{{Methods: []string{"GET"}}}, []rules.Request{{Paths: []string{"/a"}, WebSocket: true}}
+	for name, tt := range map[string]struct {
+		bound, now []rules.Request
+		want       string
+	}{
+		"no requests":          {nil, nil, "101"},
+		"GET only":             {getOnly, getOnly, "403"},
+		"a rule":               {webSocket, webSocket, "101"},
+		"a rule since then":    {getOnly, webSocket, "403"},
+		"a rule no longer":     {webSocket, getOnly, "403"},
+		"a rule for elsewhere": {nil, append(getOnly, rules.Request{Paths: []string{"/b"}, WebSocket: true}), "403"},
+	} {
+		inWorld(t, func(w *world) {
+			w.host = stream
+			w.allow(func(s *rules.Set) { s.Connections[0].BoundRequests, s.Connections[0].Requests = tt.bound, tt.now })
+			conn := w.send("", rawGet(api, upgrade))
+			assert.Equal(w, "HTTP/1.1 "+tt.want, rest(io.LimitReader(conn, 12)), name)
+			require.NoError(w, conn.Close())
+			time.Sleep(2 * time.Second)
+			assert.Contains(w, w.audited(), `"upgrade":"websocket","status":`+tt.want, name)
+			assert.Equal(w, tt.want == "403", strings.Contains(w.audited(), "webSocket: true"), name)
+		})
+	}
+}
+
+func TestAudit_ARequestWithoutAnAnswer_SaysWhetherTheHostGotIt(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.host = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+		impatient := w.client()
+		impatient.Timeout = time.Minute
+		said(impatient.Post("https://"+api+"/pay", "", nil))
+		assert.Regexp(w, `"path":"/pay","status":499.*"forwarded":true,"reason":"Abandoned"`, w.audited())
+
+		w.host = func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+		conn := w.send("", "POST /crash HTTP/1.1\r\nHost: "+api+"\r\n"+upgrade+"\r\n") // the proxy speaks HTTP/1.1 for it
+		assert.Contains(w, rest(conn), "NoResponse: the host did not answer, but may have carried the request out")
+		assert.NotContains(w, w.audited(), "HostUnreachable")
+	})
 }

@@ -77,15 +77,20 @@ func plainName(name string) string {
 	}, name)
 }
 
+// adds reports whether a credential is sent in a header of this name, however it is spelled.
+func (f *headerFilter) adds(name string) bool {
+	for added := range f.added {
+		if plainName(added) == plainName(name) {
+			return true
+		}
+	}
+	return false
+}
+
 func (f *headerFilter) cleanRequest(header http.Header) {
 	maps.DeleteFunc(header, func(name string, _ []string) bool {
 		name = plainName(name)
-		for added := range f.added {
-			if plainName(added) == name {
-				return true
-			}
-		}
-		return slices.ContainsFunc(misleading, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) ||
+		return f.adds(name) || slices.ContainsFunc(misleading, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) ||
 			!f.keepClientCredentials && slices.Contains(clientCredentials, name)
 	})
 	for name, value := range f.added {

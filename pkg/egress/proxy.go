@@ -27,10 +27,8 @@ const (
 	maxMultiplexed, maxStreams = 8, 32
 	maxHeaderBytes             = 64 << 10
 	maxPathBytes               = 8 << 10
-	// window is how much of a body is held in memory for somebody who reads slowly.
-	window           = 512 << 10
-	handshakeTimeout = 10 * time.Second
-	idleTimeout      = 90 * time.Second
+	handshakeTimeout           = 10 * time.Second
+	idleTimeout                = 90 * time.Second
 )
 
 // Config is what a proxy is made of.
@@ -52,6 +50,7 @@ type Proxy struct {
 	Config
 	rules                                     currentRules
 	transports                                transports
+	memory                                    memory
 	connections, multiplexed, requests, dials counter
 	// server reads the requests of all connections: plain ones, and those whose TLS the proxy has ended.
 	server *http.Server
@@ -59,7 +58,7 @@ type Proxy struct {
 
 // New returns a proxy that allows nothing until Update is called.
 func New(cfg Config) *Proxy {
-	p := &Proxy{Config: cfg, rules: currentRules{set: &rules.Set{}, changed: make(chan struct{}), held: map[*hold]struct{}{}}}
+	p := &Proxy{Config: cfg, memory: newMemory(), rules: currentRules{set: &rules.Set{}, changed: make(chan struct{}), held: map[*hold]struct{}{}}}
 	p.server = &http.Server{
 		Handler: http.HandlerFunc(p.serveRequest), ConnContext: withClient, ErrorLog: quiet, DisableGeneralOptionsHandler: true,
 		MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: handshakeTimeout, IdleTimeout: idleTimeout,
@@ -93,13 +92,12 @@ const tlsRecord = 0x16
 
 // serveConnection serves HTTP, or TLS from a program that knows no proxy and has found this one in /etc/hosts.
 func (p *Proxy) serveConnection(c *client) {
-	if !p.connections.take(c.address, maxConnections) {
+	if err := p.admit(c); err != nil {
 		e := p.begin(c, "")
-		c.refuse(e.refused(rules.TooManyRequests.Refuse("a sandbox may have %d connections: close some", maxConnections)))
+		c.refuse(e.refused(err))
 		p.record(e)
 		return
 	}
-	context.AfterFunc(c.open, func() { p.connections.give(c.address) })
 	switch first, err := c.peek(); {
 	case err != nil:
 		_ = c.Close()
@@ -108,6 +106,15 @@ func (p *Proxy) serveConnection(c *client) {
 	default:
 		p.serveHTTP(c)
 	}
+}
+
+// admit counts a new connection until it is closed.
+func (p *Proxy) admit(c *client) error {
+	if !p.connections.take(c.address, maxConnections) {
+		return rules.TooManyRequests.Refuse("a sandbox may have %d connections: close some", maxConnections)
+	}
+	context.AfterFunc(c.open, func() { p.connections.give(c.address) })
+	return p.memory.hold(c, connectionCost)
 }
 
 // serveHTTP hands a connection to the server, which closes it.
@@ -124,12 +131,20 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 	c := clientOf(r.Context())
 	e := p.begin(c, r.Method)
 	e.host, e.path = r.Host, r.URL.EscapedPath()
+	if r.Method != http.MethodConnect || r.ProtoMajor > 1 { // a tunnel outlives this handler
+		defer limitLastWrite(w)
+	}
 	defer p.record(e) // also after the panic by which a broken answer is aborted
 	if err := p.route(w, r, c, e); err != nil {
 		refusal := e.refused(err)
 		w.Header().Set(reasonHeader, string(refusal.Reason))
 		http.Error(w, refusal.Error(), e.status)
 	}
+}
+
+// limitLastWrite bounds the wait for what the server writes after the handler has returned. The server clears the deadline afterwards.
+func limitLastWrite(w http.ResponseWriter) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(idleTimeout)) // it fails only if the connection has ended
 }
 
 // reasonHeader tells the proxy's refusals from a host's.

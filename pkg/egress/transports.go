@@ -45,8 +45,13 @@ func (p *Proxy) dialForRequest(ctx context.Context, address string, onlyPublic b
 	return conn, err
 }
 
-// transports has the connections to hosts, by how they were checked. The zero value is empty.
-type transports struct{ byChecks sync.Map }
+// transports has the connections to hosts, by how they were checked and by their window. The zero value is empty.
+type transports struct{ byKey sync.Map }
+
+type transportKey struct {
+	checks
+	window int
+}
 
 // checks are what a connection to a host must have passed to serve a Connection.
 type checks struct {
@@ -56,8 +61,8 @@ type checks struct {
 
 func checksOf(c *rules.Connection) checks { return checks{c.CABundle, c.AllPublicHosts} }
 
-func (t *transports) with(c checks, dial func(ctx context.Context, address string, onlyPublic bool) (net.Conn, error)) *http.Transport {
-	if known, ok := t.byChecks.Load(c); ok {
+func (t *transports) with(c transportKey, dial func(ctx context.Context, address string, onlyPublic bool) (net.Conn, error)) *http.Transport {
+	if known, ok := t.byKey.Load(c); ok {
 		return known.(*http.Transport)
 	}
 	roots, err := x509.SystemCertPool()
@@ -65,22 +70,22 @@ func (t *transports) with(c checks, dial func(ctx context.Context, address strin
 		roots = x509.NewCertPool()
 	}
 	roots.AppendCertsFromPEM([]byte(c.caBundle))
-	known, _ := t.byChecks.LoadOrStore(c, &http.Transport{
+	known, _ := t.byKey.LoadOrStore(c, &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return dial(ctx, address, c.onlyPublic)
 		},
 		TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true, DisableCompression: true,
 		TLSHandshakeTimeout: handshakeTimeout, IdleConnTimeout: idleTimeout, ExpectContinueTimeout: time.Second,
 		MaxIdleConns: maxConnections, MaxIdleConnsPerHost: maxConnections, MaxResponseHeaderBytes: maxHeaderBytes,
-		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerStream: window, SendPingTimeout: idleTimeout / 2},
+		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerStream: c.window, SendPingTimeout: idleTimeout / 2},
 	})
 	return known.(*http.Transport)
 }
 
 func (t *transports) keepOnly(connections []rules.Connection) {
-	for key, transport := range t.byChecks.Range {
-		if !slices.ContainsFunc(connections, func(c rules.Connection) bool { return checksOf(&c) == key }) {
-			t.byChecks.Delete(key)
+	for key, transport := range t.byKey.Range {
+		if !slices.ContainsFunc(connections, func(c rules.Connection) bool { return checksOf(&c) == key.(transportKey).checks }) {
+			t.byKey.Delete(key)
 			transport.(*http.Transport).CloseIdleConnections()
 		}
 	}

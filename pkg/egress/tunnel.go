@@ -1,6 +1,7 @@
 package egress
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/net/http2"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 )
@@ -99,26 +102,73 @@ func (c *client) readTarget() error {
 
 // inspect ends TLS with a certificate of the proxy's authority, and has the requests read.
 func (p *Proxy) inspect(ctx context.Context, c *client) error {
+	var refused error // why a client that speaks only HTTP/2 is not served
 	conn := tls.Server(c, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		certificate, err := p.Authority.Issue(c.target.Host, time.Now())
 		if err != nil {
 			return nil, err
 		}
-		protocol := "http/1.1"
-		if slices.Contains(hello.SupportedProtos, "h2") && p.multiplexed.take(c.address, maxMultiplexed) {
-			context.AfterFunc(c.open, func() { p.multiplexed.give(c.address) })
-			protocol = "h2"
-		}
+		var protocol string
+		protocol, refused = p.negotiate(c, hello.SupportedProtos)
 		return &tls.Config{Certificates: []tls.Certificate{*certificate}, NextProtos: []string{protocol, "http/1.0"}, SessionTicketsDisabled: true}, nil
 	}})
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = c.Close() // crypto/tls has answered
-		return rules.HandshakeFailed.Refuse("%v: have the program trust the file that SSL_CERT_FILE names", err)
+		return cmp.Or(refused, rules.HandshakeFailed.Refuse("%v: %s", err, handshakeAdvice(err)))
+	}
+	if refused != nil {
+		goAway(conn, refused)
+		return refused
 	}
 	p.serveHTTP(conn)
 	return nil
+}
+
+// negotiate chooses the protocol of a connection. It returns an error too if the client offers only HTTP/2, and cannot have it.
+func (p *Proxy) negotiate(c *client, offered []string) (string, error) {
+	const http1 = "http/1.1"
+	hasChoice := slices.Contains(offered, http1)
+	if !slices.Contains(offered, http2.NextProtoTLS) || hasChoice && !p.memory.offersHTTP2() {
+		return http1, nil
+	}
+	err := p.multiplex(c)
+	if err != nil && hasChoice {
+		return http1, nil
+	}
+	return http2.NextProtoTLS, err
+}
+
+// multiplex counts a connection as one with HTTP/2 until it is closed.
+func (p *Proxy) multiplex(c *client) error {
+	if !p.multiplexed.take(c.address, maxMultiplexed) {
+		return rules.TooManyRequests.Refuse("a sandbox may have %d connections with HTTP/2, and this program offers no HTTP/1.1: "+
+			"reuse connections, or close some", maxMultiplexed)
+	}
+	context.AfterFunc(c.open, func() { p.multiplexed.give(c.address) })
+	return p.memory.hold(c, multiplexedCost)
+}
+
+// goAway tells a client of HTTP/2 why it is not served, which a TLS alert could not, and closes the connection.
+func goAway(conn net.Conn, why error) {
+	_ = conn.SetDeadline(time.Now().Add(time.Second))
+	frames := http2.NewFramer(conn, nil)
+	_ = frames.WriteSettings() // the audit line has the reason too
+	_ = frames.WriteGoAway(0, http2.ErrCodeEnhanceYourCalm, []byte(why.Error()))
+	_, _ = io.Copy(io.Discard, conn) // a close with unread data would reset the connection before the client has read
+	_ = conn.Close()
+}
+
+// handshakeAdvice says what to do about a failed handshake. crypto/tls has no types for these errors.
+func handshakeAdvice(err error) string {
+	switch text := err.Error(); {
+	case strings.Contains(text, "application protocol"):
+		return "only HTTP passes an inspected Connection"
+	case strings.Contains(text, "unsupported versions"), strings.Contains(text, "no cipher suite"):
+		return "the program must support TLS 1.2 or 1.3"
+	}
+	return "have the program trust the file that SSL_CERT_FILE names"
 }
 
 // passThrough copies bytes between a sandbox and its host until the host ends the connection, or ctx ends.
@@ -129,6 +179,7 @@ func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Co
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = host.Close() })
+	e.forwarded.Store(true)
 	c.closeWhenIdle()
 	go func() {
 		_, err := io.Copy(host, c)
@@ -138,6 +189,6 @@ func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Co
 	}()
 	_, _ = io.Copy(c, host) // either side may end a tunnel in any way
 	_ = c.Close()
-	e.status, e.refusal = http.StatusOK, revocation(ctx)
+	e.status, e.refusal = http.StatusOK, refusalIn(ctx)
 	return nil
 }

@@ -51,14 +51,20 @@ type world struct {
 	log     bytes.Buffer
 }
 
-type fromSandbox struct{ net.Conn }
+type fromSandbox struct {
+	net.Conn
+	address netip.Addr
+}
 
-func (fromSandbox) RemoteAddr() net.Addr {
-	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(sandboxIP, 1))
+func (c fromSandbox) RemoteAddr() net.Addr {
+	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(c.address, 1))
 }
 
 // sandboxListener puts a net.Pipe before each connection, because a deadline of bufconn may fire after it was reset.
-type sandboxListener struct{ net.Listener }
+type sandboxListener struct {
+	net.Listener
+	address netip.Addr
+}
 
 func (l sandboxListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
@@ -68,7 +74,7 @@ func (l sandboxListener) Accept() (net.Conn, error) {
 	near, far := net.Pipe()
 	go func() { _, _ = io.Copy(far, conn); _ = far.Close() }()
 	go func() { _, _ = io.Copy(conn, far); _, _ = conn.Close(), far.Close() }()
-	return fromSandbox{near}, nil
+	return fromSandbox{near, l.address}, nil
 }
 
 func inWorld(t *testing.T, test func(*world)) {
@@ -97,13 +103,14 @@ func inWorld(t *testing.T, test func(*world)) {
 			return w.proxy.Dial(ctx, network, "public "+address)
 		}
 		w.allow(func(*rules.Set) {})
-		go func() { _ = host.ServeTLS(sandboxListener{outside}, "", "") }()
-		go func() { _ = w.proxy.Serve(sandboxListener{w.port}) }()
+		go func() { _ = host.ServeTLS(sandboxListener{outside, sandboxIP}, "", "") }()
+		go func() { _ = w.proxy.Serve(sandboxListener{w.port, sandboxIP}) }()
 		defer func() {
 			require.NoError(t, errors.Join(w.port.Close(), host.Close()))
 			time.Sleep(3 * idleTimeout)
 			synctest.Wait()
 			assert.Zero(t, len(w.proxy.rules.held)+len(w.proxy.connections.open)+len(w.proxy.requests.open)+len(w.proxy.dials.open)+len(w.proxy.multiplexed.open), "nothing stays open")
+			assert.Zero(t, w.proxy.memory.Used())
 		}()
 		test(w)
 	})

@@ -79,13 +79,24 @@ func (c *Connection) comparesPaths() bool {
 }
 
 // Allows refuses a request that may not be made. path is encoded as it is sent. How a server reads it matters only where paths are compared.
-func (c *Connection) Allows(method, path string) error {
+func (c *Connection) Allows(method, path string) error { return c.allows(method, path, false) }
+
+// AllowsWebSocket is Allows for a request that opens a WebSocket.
+func (c *Connection) AllowsWebSocket(method, path string) error {
+	if err := c.Allows(method, path); err != nil || c.allows(method, path, true) == nil {
+		return err
+	}
+	return RequestNotAllowed.Refuse("Connection %s does not allow a WebSocket at %.200s: "+
+		"ask for a rule with webSocket: true in its spec.requests, and use a new sandbox then", c.Name, path)
+}
+
+func (c *Connection) allows(method, path string, webSocket bool) error {
 	if c.Passthrough {
 		return MisdirectedRequest.Refuse("Connection %s passes only TLS through: use https", c.Name)
 	}
 	ambiguous := patterns.CheckPath(path)
 	matches := func(r Request) bool {
-		return anyOrEmpty(r.Methods, func(m string) bool { return m == method }) &&
+		return (r.WebSocket || !webSocket) && anyOrEmpty(r.Methods, func(m string) bool { return m == method }) &&
 			anyOrEmpty(r.Paths, func(pattern string) bool { return ambiguous == nil && patterns.MatchesPath(pattern, path) })
 	}
 	switch allowed := patterns.IsMethod(method) && anyOrEmpty(c.BoundRequests, matches) && anyOrEmpty(c.Requests, matches); {

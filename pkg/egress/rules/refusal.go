@@ -19,10 +19,16 @@ const (
 	HostNotTrusted     Reason = "HostNotTrusted"
 	HostUnreachable    Reason = "HostUnreachable"
 	InvalidResponse    Reason = "InvalidResponse"
+	NoResponse         Reason = "NoResponse"
+	Abandoned          Reason = "Abandoned"
+	Preempted          Reason = "Preempted"
 	HandshakeFailed    Reason = "HandshakeFailed"
 	TooManyRequests    Reason = "TooManyRequests"
 	Revoked            Reason = "Revoked"
 )
+
+// statusClientClosedRequest is what nginx logs for a client that has hung up.
+const statusClientClosedRequest = 499
 
 // Status is the HTTP status of a reason.
 func (r Reason) Status() int {
@@ -31,8 +37,12 @@ func (r Reason) Status() int {
 		return http.StatusMisdirectedRequest
 	case AmbiguousPath, HandshakeFailed:
 		return http.StatusBadRequest
-	case CredentialMissing, HostNotTrusted, HostUnreachable, InvalidResponse:
+	case CredentialMissing, HostNotTrusted, HostUnreachable, InvalidResponse, NoResponse:
 		return http.StatusBadGateway
+	case Abandoned:
+		return statusClientClosedRequest
+	case Preempted:
+		return http.StatusServiceUnavailable
 	case TooManyRequests:
 		return http.StatusTooManyRequests
 	default:

@@ -1,0 +1,56 @@
+package egress
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+)
+
+// All sandboxes of a replica share its memory. Each connection and request is charged for the most that a hostile peer can make it hold.
+const (
+	// memoryBudget is below the pod's GOMEMLIMIT of 400MiB.
+	memoryBudget = 384 << 20
+
+	// window is how much of a body is held for somebody who reads slowly. smallWindow replaces it towards hosts when memory is short.
+	window, smallWindow = 512 << 10, 128 << 10
+
+	// connectionCost is for the buffers of TLS and HTTP, and a request's headers.
+	connectionCost = 64<<10 + maxHeaderBytes
+	// multiplexedCost is what HTTP/2 adds to a connection: its window, and the headers of streams that do not count as requests.
+	multiplexedCost = window + maxStreams*maxHeaderBytes
+	// requestCost is for the copy buffer, the response's headers, and a connection to the host. The window is added to it.
+	requestCost = 64<<10 + maxHeaderBytes
+)
+
+var (
+	errNoMemory  = rules.TooManyRequests.Refuse("the egress proxy is full, and this sandbox has its share: close connections, or wait")
+	errPreempted = rules.Preempted.Refuse("the egress proxy is full, and this sandbox had the most open: try again with fewer requests at once")
+)
+
+// memory is the budget of a replica. When it is full, the sandbox that holds most loses its oldest connection or request to one that holds less.
+type memory struct{ *fairshare.Budget[netip.Addr] }
+
+func newMemory() memory { return memory{fairshare.NewBudget[netip.Addr](memoryBudget)} }
+
+// offersHTTP2 reports whether a client that also speaks HTTP/1.1 gets HTTP/2. That ends first, so that idle connections do not slow downloads.
+func (m memory) offersHTTP2() bool { return m.Used() < memoryBudget/4 }
+
+// window returns the window of a new request.
+func (m memory) window() int {
+	if m.Used() < memoryBudget/2 {
+		return window
+	}
+	return smallWindow
+}
+
+// hold charges a client until its connection is closed, which is also what a preemption does.
+func (m memory) hold(c *client, cost int) error {
+	release, ok := m.Take(c.address, cost, func() { c.closeFor(errPreempted) })
+	if !ok {
+		return errNoMemory
+	}
+	context.AfterFunc(c.open, release)
+	return nil
+}
