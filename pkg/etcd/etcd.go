@@ -4,18 +4,22 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/storage"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/clock"
 )
 
 // lockInterval is how often a process that waits for the folder's lock tries to get it.
@@ -30,6 +34,8 @@ type Config struct {
 	Dir string
 	// QuotaBytes is the size of the database at which writes are refused.
 	QuotaBytes int64
+	// Clock times the checks of that size. It may be nil.
+	Clock clock.WithTicker
 }
 
 // Server is a running etcd.
@@ -37,6 +43,8 @@ type Server struct {
 	etcd     *embed.Etcd
 	lock     *fileutil.LockedFile
 	endpoint string
+	// stopChecks returns when no check of the size runs any more.
+	stopChecks func()
 }
 
 // Start starts etcd and waits until it serves. Writes are synced to disk before they are answered.
@@ -56,7 +64,20 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, errors.Join(fmt.Errorf("starting the embedded etcd in %s: %w", dir, err), lock.Close())
 	}
 	klog.FromContext(ctx).Info("Embedded etcd is ready", "dir", dir)
-	return &Server{etcd: server, lock: lock, endpoint: "unix://" + socket(dir)}, nil
+	return &Server{etcd: server, lock: lock, endpoint: "unix://" + socket(dir), stopChecks: startChecks(ctx, server, cfg)}, nil
+}
+
+// startChecks checks the database's size once before the first write, and then regularly.
+func startChecks(ctx context.Context, server *embed.Etcd, cfg Config) (stop func()) {
+	checks := space{etcd: server.Server, quota: cmp.Or(cfg.QuotaBytes, storage.DefaultQuotaBytes)}
+	checks.check(ctx)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	running.Go(func() { checks.run(ctx, cmp.Or[clock.WithTicker](cfg.Clock, clock.RealClock{})) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // createFolder creates the folder and returns its absolute path.
@@ -133,6 +154,7 @@ func (s *Server) Failed() <-chan error { return s.etcd.Err() }
 
 // Stop ends the server and unlocks its folder. Its clients must have stopped.
 func (s *Server) Stop() {
+	s.stopChecks()
 	s.etcd.Close()
 	if err := s.lock.Close(); err != nil {
 		klog.Background().Error(err, "Unlocking the embedded etcd's folder")
