@@ -249,21 +249,6 @@ func (d dir) renameNoReplace(name string, to dir, newName string) error {
 	return d.rename(name, to, newName)
 }
 
-// flush makes one file durable, or with "." the directory's names. Some network file systems have no such call for directories.
-func (d dir) flush(name string) error { return ignore(d.flushBy(unix.Fsync, name), unix.EINVAL) }
-
-// flushVolume makes everything durable. It waits for the disk once, where a flush of each file would wait thousands of times.
-func (d dir) flushVolume() error { return d.flushBy(unix.Syncfs, ".") }
-
-func (d dir) flushBy(syscall func(int) error, name string) error {
-	f, err := d.openFile(name, unix.O_RDONLY)
-	if err != nil {
-		return err
-	}
-	defer release(f)
-	return d.call("flushing", name, func() error { return syscall(int(f.Fd())) })
-}
-
 // lock takes an exclusive lock, which lasts until the file is closed or the process ends.
 func (d dir) lock(name string, flags int) (*os.File, error) {
 	f, err := d.openFile(name, unix.O_RDWR|unix.O_CREAT)

@@ -29,6 +29,8 @@ type manifestHeader struct {
 	Project string `json:"project"`
 	// Revision differs for every manifest that is written.
 	Revision string `json:"revision"`
+	// ProjectExisted is false only for the empty copy of a project that was still to be created. Earlier versions did not write it.
+	ProjectExisted bool `json:"projectExisted,omitempty"`
 }
 
 type manifestEntry struct {
@@ -60,6 +62,11 @@ func (m *manifest) read(d dir, name, project string) error {
 	})
 }
 
+// hadProject reports whether the project existed when the directory was copied from it, or last promoted into it.
+func (m *manifest) hadProject(project string) bool {
+	return m.Project == project && (m.ProjectExisted || len(m.states) > 0)
+}
+
 func (m *manifest) get(p string) state {
 	if s := m.states[p]; s != nil {
 		return *s
@@ -84,8 +91,8 @@ func (m *manifest) encode(lines *json.Encoder) error {
 	return nil
 }
 
-func writeManifest(d dir, name, project string, entries func(*json.Encoder) error) error {
-	return writeLines(d, name, manifestHeader{project, rand.Text()}, entries)
+func writeManifest(d dir, name, project string, projectExists bool, entries func(*json.Encoder) error) error {
+	return writeLines(d, name, manifestHeader{project, rand.Text(), projectExists}, entries)
 }
 
 // writeLines writes a file of JSON lines: a header, and what rest encodes, if there is one.

@@ -66,7 +66,10 @@ func printable(s string) string {
 func quote(p string) string { return strconv.Quote(abbreviate(p, 200)) }
 
 // isGit reports whether a name means .git on any file system, since a project may be shared with macOS or Windows.
-func isGit(name string) bool {
+func isGit(name string) bool { return means(name, ".git") || means(name, "git~1") }
+
+// means reports whether a name stands for another on any file system.
+func means(name, other string) bool {
 	name, _, _ = strings.Cut(name, ":")
 	name = strings.TrimRight(strings.Map(func(r rune) rune {
 		if r > unicode.MaxASCII && unicode.Is(unicode.Cf, r) {
@@ -74,7 +77,7 @@ func isGit(name string) bool {
 		}
 		return r
 	}, name), ". ")
-	return strings.EqualFold(name, ".git") || strings.EqualFold(name, "git~1")
+	return strings.EqualFold(name, other)
 }
 
 // isExcluded reports whether a pattern names p or a directory above it.

@@ -26,6 +26,10 @@ type plan struct {
 	// Skipped lists the first of SkippedCount paths.
 	Skipped      []task.Change `json:"skipped,omitempty"`
 	SkippedCount int32         `json:"skippedCount,omitempty"`
+	// RetriableCount is how many of them a retry could promote.
+	RetriableCount int32 `json:"retriableCount,omitempty"`
+	// ProjectExists is false if the promotion creates the project.
+	ProjectExists bool `json:"projectExists,omitempty"`
 
 	steps []*step // sorted by path, so a directory comes before what it holds
 }
@@ -66,7 +70,7 @@ type planner struct {
 	base    manifest
 	quotas  *quotas
 	steps   map[string]*step
-	skipped map[string]string
+	skipped map[string]error
 }
 
 // makePlan returns the plan, and the manifest that holds after it.
@@ -77,16 +81,21 @@ func (p *promotion) makePlan(ctx context.Context, staged dir, began int64) (*pla
 	}
 	defer project.close()
 	pl := &planner{promotion: p, source: noDir, staged: staged, project: cursor{root: project}, began: began, quotas: newQuotas(p.Limits),
-		base: manifest{states: map[string]*state{}}, steps: map[string]*step{}, skipped: map[string]string{}}
+		base: manifest{states: map[string]*state{}}, steps: map[string]*step{}, skipped: map[string]error{}}
 	defer func() { pl.source.close(); pl.project.close() }()
 	if err := pl.run(ctx); err != nil {
 		return nil, nil, err
 	}
 	made := &plan{Project: p.Project, Number: p.Number, Directory: p.Directory, BaseRevision: pl.base.Revision,
-		SkippedCount: int32(len(pl.skipped)), steps: pl.sortedSteps()}
+		SkippedCount: int32(len(pl.skipped)), ProjectExists: project != noDir, steps: pl.sortedSteps()}
 	made.Digest = made.digest()
 	for _, at := range slices.Sorted(maps.Keys(pl.skipped))[:min(len(pl.skipped), task.MaxChanges)] {
-		made.Skipped = append(made.Skipped, skippedChange(at, pl.skipped[at]))
+		made.Skipped = append(made.Skipped, skippedChange(at, skipNote(pl.skipped[at])))
+	}
+	for _, cause := range pl.skipped {
+		if is(cause, errChanging, unix.EACCES) {
+			made.RetriableCount++
+		}
 	}
 	return made, &pl.base, nil
 }
@@ -99,6 +108,9 @@ func (p *planner) run(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		return err
+	}
+	if p.project.root == noDir && (p.Undo != "" || p.base.hadProject(p.Project)) {
+		return p.projectGone()
 	}
 	if err := p.stageAll(ctx); err != nil {
 		return err

@@ -3,7 +3,9 @@ package files
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"path"
 
 	"golang.org/x/sys/unix"
@@ -11,15 +13,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
-// A project is copied into a draft beside the manifests, and the finished copy takes the place of the empty directory. So prepare never
-// removes a file from a directory that an agent can have seen.
-const (
-	draftFiles    = "files"
-	draftManifest = "manifest" // created after draftFiles and discarded before it: on its own, it says that the files are in place
-	draftLock     = "lock"
-)
-
-func draftOf(name string) string { return "." + name }
+// maxAttempts is how often a copy is begun that another pod's attempt stops.
+const maxAttempts = 3
 
 type preparation struct {
 	task.Prepare
@@ -33,7 +28,7 @@ func prepare(ctx context.Context, v volume, t task.Prepare) result {
 	if t.CopyFrom != "" && (!isWorkDirectory(t.Path) || !isProject(t.CopyFrom) && !isWorkDirectory(t.CopyFrom)) {
 		return failure(invalidTask("%q cannot begin as a copy of %q", t.Path, t.CopyFrom))
 	}
-	p := &preparation{Prepare: t, volume: v, quotas: newQuotas(t.Limits)}
+	p := &preparation{Prepare: t, volume: v}
 	err := p.ensureDirectory(ctx)
 	if err == nil && t.CopyFrom != "" {
 		err = p.copyOnce(ctx)
@@ -75,83 +70,86 @@ func (p *preparation) copyOnce(ctx context.Context) error {
 	if header, err := readManifestHeader(manifests, name); err != nil || header.Project == p.CopyFrom {
 		return err
 	}
-	draft, err := manifests.ensure(draftOf(name))
-	if err != nil {
+	d := draft{manifests: manifests, name: name}
+	if d.dir, err = manifests.ensure(draftOf(name)); err != nil {
 		return volumeNotWritable(err)
 	}
-	defer draft.close()
-	lock, err := draft.lock(draftLock, 0) // The pod that this one replaces may still be copying.
+	defer d.close()
+	lock, err := d.lock(draftLock, 0)
 	if err != nil {
 		return err
 	}
 	defer release(lock)
-	if err := settleDraft(ctx, draft, manifests, name); err != nil {
-		return err
+	for attempts := 1; ; attempts++ {
+		id := "-" + rand.Text()
+		p.quotas, p.skipped = newQuotas(p.Limits), nil
+		err := p.attempt(ctx, d, id)
+		if err := d.settle(context.WithoutCancel(ctx), id); err != nil {
+			return err
+		}
+		if !isMissing(err) || attempts == maxAttempts {
+			return ignore(err, errNotEmpty)
+		}
 	}
-	err = p.copyIfEmpty(ctx, draft, manifests, name)
-	return cmp.Or(err, settleDraft(context.WithoutCancel(ctx), draft, manifests, name))
 }
 
-// settleDraft discards a copy that has not reached its place, and installs the manifest of one that has.
-func settleDraft(ctx context.Context, draft, manifests dir, name string) error {
-	if unfinished, err := draft.has(draftFiles); err != nil {
-		return err
-	} else if !unfinished {
-		return ignore(draft.rename(draftManifest, manifests, name), unix.ENOENT)
-	}
-	if err := draft.unlink(draftManifest); err != nil {
-		return err
-	}
-	return draft.removeAll(ctx, draftFiles)
-}
+var errNotEmpty = errors.New("the directory needs no copy")
 
-func (p *preparation) copyIfEmpty(ctx context.Context, draft, manifests dir, name string) error {
+// attempt copies the project, and places the copy. It fails with ENOENT if another attempt has stopped it.
+func (p *preparation) attempt(ctx context.Context, d draft, id string) error {
 	parent, err := p.volume.open(p.Content, path.Dir(p.Path))
 	if err != nil {
 		return err
 	}
 	defer parent.close()
-	d, err := parent.open(name)
+	from, missing := p.volume.open(p.Content, p.CopyFrom)
+	defer from.close()
+	err = writeManifest(d.dir, draftPartial+id, p.CopyFrom, missing == nil, func(entries *json.Encoder) error {
+		// This attempt can be seen by now. So of two that begin at once, at least one stops the other.
+		if err := d.settleAll(ctx, id); err != nil {
+			return err
+		}
+		if err := p.needsCopy(ctx, d, parent); err != nil {
+			return err
+		}
+		to, err := d.ensure(draftFiles + id)
+		defer to.close()
+		if err != nil || missing != nil {
+			return cmp.Or(err, ignore(missing, unix.ENOENT)) // The first promotion creates the project.
+		}
+		return p.copyTree(ctx, from, to, ".", entries)
+	})
 	if err != nil {
 		return err
 	}
-	defer d.close()
-	if empty, err := d.all(ctx, func(string) bool { return false }); !empty {
-		return ignore(err, unix.EACCES)
-	}
-	if err := manifests.unlink(name); err != nil {
-		return err
-	}
-	if err := p.writeDraft(ctx, draft); err != nil {
+	if err := d.rename(draftPartial+id, d.dir, draftManifest+id); err != nil {
 		return err
 	}
 	// Without the flush, files that a power failure has emptied would be promoted as the agent's work.
-	if err := draft.flushVolume(); err != nil {
+	if err := d.flushAll(); err != nil {
 		return err
 	}
-	if err := parent.rmdir(name); err != nil {
-		return ignore(err, unix.ENOTEMPTY, unix.EEXIST) // Somebody has begun to work in it.
-	}
-	if err := draft.rename(draftFiles, parent, name); err != nil {
-		return err
-	}
-	return parent.flush(".")
+	return d.place(id, parent)
 }
 
-func (p *preparation) writeDraft(ctx context.Context, draft dir) error {
-	to, err := draft.ensure(draftFiles)
+// needsCopy fails with errNotEmpty if the directory has its copy or other files. Otherwise it removes the manifest of another project.
+func (p *preparation) needsCopy(ctx context.Context, d draft, parent dir) error {
+	header, err := readManifestHeader(d.manifests, d.name)
+	if err != nil || header.Project == p.CopyFrom {
+		return cmp.Or(err, errNotEmpty)
+	}
+	work, err := parent.open(d.name)
 	if err != nil {
 		return err
 	}
-	defer to.close()
-	return writeManifest(draft, draftManifest, p.CopyFrom, func(entries *json.Encoder) error {
-		from, err := p.volume.open(p.Content, p.CopyFrom)
-		if err != nil {
-			return ignore(err, unix.ENOENT) // The first promotion creates the project.
-		}
-		defer from.close()
-		return p.copyTree(ctx, from, to, ".", entries)
-	})
+	defer work.close()
+	if empty, err := work.all(ctx, func(string) bool { return false }); !empty {
+		return cmp.Or(ignore(err, unix.EACCES), errNotEmpty)
+	}
+	if header.Project == "" {
+		return nil
+	}
+	return d.manifests.unlink(d.name)
 }
 
 // copyTree copies what is in a directory. What it has to leave out is not in the manifest, and so never counts as removed. entries is

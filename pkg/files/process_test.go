@@ -27,6 +27,11 @@ var fileSystems = map[string]map[uint32]unix.Errno{
 	"no hard links": {unix.SYS_RENAMEAT2: unix.EINVAL, unix.SYS_LINKAT: unix.EPERM},
 }
 
+// gVisor is imitated by calls that succeed without any effect, and by a file system of unknown type.
+const gVisor = "gVisor"
+
+var gVisorCalls = map[uint32]unix.Errno{unix.SYS_FLOCK: 0, unix.SYS_SYNCFS: 0, unix.SYS_FSTATFS: unix.ENOSYS}
+
 var unprivileged = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65532, Gid: 65532, Groups: []uint32{1000}}}
 
 // TestMain is also the process that is traced and killed: `run-task <file system> <command> <volume> <task>`.
@@ -36,6 +41,7 @@ func TestMain(m *testing.M) {
 		_ = os.Chmod(self, 0o755) // The umask of the build may have kept others from running it. Only its owner may, and needs to.
 		os.Exit(m.Run())
 	}
+	fileSystems[gVisor] = gVisorCalls
 	if err := refuseCalls(fileSystems[os.Args[2]]); err != nil {
 		panic(err)
 	}

@@ -174,7 +174,7 @@ func (p *promotion) stageManifest(planned *plan, base *manifest) error {
 	if current, err := p.isBaseCurrent(planned); !current {
 		return cmp.Or(err, p.directoryGone())
 	}
-	return writeManifest(p.home, manifestFile, p.Project, base.encode)
+	return writeManifest(p.home, manifestFile, p.Project, true, base.encode)
 }
 
 // isBaseCurrent reports whether the work directory is still there, with the manifest that the plan was made from.
@@ -264,7 +264,7 @@ func (p *promotion) publish(name string, header any, steps []*step) error {
 	if err != nil {
 		return cmp.Or(err, p.home.unlink(partialFile))
 	}
-	if err := p.home.flushVolume(); err != nil {
+	if err := p.home.flushAll(); err != nil {
 		return err
 	}
 	if err := p.home.rename(partialFile, p.home, name); err != nil {

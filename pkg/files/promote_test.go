@@ -251,3 +251,49 @@ func TestUndo_EditedSinceOrFilesGone_Refused(t *testing.T) {
 	assertRefused(t, f.run(f.next(task.Promote{Undo: "1"})), task.ReasonFilesGone, "no longer")
 	assert.Equal(t, "a=3 a.conflict-3=1 b=3", f.tree(f.project))
 }
+
+func TestPromote_TheProjectWasRenamed_IsRefused_AndWorksOnceItIsBack(t *testing.T) {
+	for name, tt := range map[string]struct{ project, earlier string }{
+		"a project":                     {"put a=1", ""},
+		"an empty one":                  {"", ""},
+		"one that a promotion has made": {"rmdir ../p", "put a=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t).copied(tt.project)
+			if tt.earlier != "" {
+				f.sh(f.work, tt.earlier)
+				f.promote(task.Promote{})
+			}
+			f.sh(f.work, "put new=2")
+			f.sh(f.content, "mv projects/p projects/renamed")
+			for _, how := range []task.Promote{{Preview: true}, {KeepBoth: true}} {
+				assertRefused(t, f.run(f.next(how)), task.ReasonProjectNotFound, `"projects/p" was renamed or removed.*move it back.*"sessions/s"`)
+			}
+			assert.NoDirExists(t, f.project)
+			f.sh(f.content, "mv projects/renamed projects/p")
+			assert.Equal(t, "Added new", f.promote(task.Promote{}))
+		})
+	}
+}
+
+func TestPromote_TheProjectIsRenamedAfterTheCommit_WaitsForIt(t *testing.T) {
+	f := newFixture(t).copied("put a=1")
+	f.sh(f.work, "put new=2")
+	committed := f.killAtCommit()
+	f.sh(f.content, "mv projects/p projects/renamed")
+	answer := f.run(committed).Answer
+	assert.Equal(t, task.ReasonProjectNotFound, answer.Reason)
+	assert.True(t, answer.Again)
+	assert.NoDirExists(t, f.project)
+	f.sh(f.content, "mv projects/renamed projects/p")
+	assert.Equal(t, "Added new", listed(f.run(committed)))
+}
+
+func TestPromote_MoreChangesAndConflictsThanAreListed_SkippedPathsAreAmongThem(t *testing.T) {
+	for _, person := range []string{"", "for i in $(seq 300); do put $i=3; done"} {
+		f := newFixture(t).copied("")
+		f.sh(f.work, "for i in $(seq 300); do put $i=2; done; mkfifo pipe")
+		f.sh(f.project, person)
+		assert.Contains(t, f.promote(task.Promote{KeepBoth: true}), "Skipped pipe")
+	}
+}

@@ -41,12 +41,18 @@ func removeManifest(ctx context.Context, v volume, content, directory string) er
 		return nil
 	}
 	draft := path.Join(manifestsOf(directory), draftOf(path.Base(directory)))
-	for _, p := range []string{path.Join(draft, draftManifest), draft, task.ManifestOf(directory)} {
-		if err := v.removeAll(ctx, content, p); err != nil {
-			return err
-		}
+	d, err := v.open(content, draft)
+	if err == nil {
+		defer d.close()
+		err = removeDraftManifests(ctx, d)
 	}
-	return nil
+	if err != nil && !isAbsent(err) {
+		return err
+	}
+	if err := v.removeAll(ctx, content, draft); err != nil {
+		return err
+	}
+	return v.removeAll(ctx, content, task.ManifestOf(directory))
 }
 
 func (v volume) removeAll(ctx context.Context, content, p string) error {

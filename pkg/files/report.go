@@ -22,7 +22,7 @@ func (p *plan) digest() string {
 
 // report counts and lists the steps: before they are placed as they are planned, and afterwards as they turned out.
 func (p *plan) report() result {
-	r := result{Answer: task.Answer{Digest: p.Digest, Skipped: p.SkippedCount}}
+	r := result{Answer: task.Answer{Digest: p.Digest, Skipped: p.SkippedCount, Retriable: p.RetriableCount}}
 	var conflicts, changes []task.Change
 	for _, s := range p.steps {
 		if s.applied {
@@ -45,8 +45,14 @@ func (p *plan) report() result {
 			list(&changes, &r.Answer.Removed, task.ActionRemoved)
 		}
 	}
-	r.Details.Changes = slices.Concat(conflicts, changes, p.Skipped)
+	r.Details.Changes = byImportance(conflicts, p.Skipped, changes)
 	return r
+}
+
+// byImportance orders a list whose end may be cut off, by count or by size. Neither conflicts nor skipped paths can crowd out the other.
+func byImportance(conflicts, skipped, changes []task.Change) []task.Change {
+	c, s := min(len(conflicts), 16), min(len(skipped), task.MaxChanges/2)
+	return slices.Concat(conflicts[:c], skipped[:s], conflicts[c:], skipped[s:], changes)
 }
 
 func (s *step) note() string {

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"path"
 
@@ -51,6 +52,11 @@ func (p *planner) scan(ctx context.Context) (err error) {
 
 func (p *promotion) directoryGone() error {
 	return refuse(task.ReasonFilesGone, "the directory %s is no longer on the workspace volume: acquire a new sandbox", quote(p.Directory))
+}
+
+func (p *promotion) projectGone() error {
+	return refuse(task.ReasonProjectNotFound, "the project %s was renamed or removed, and the changes alone would not make it whole: "+
+		"move it back, and promote again. The work is in %s on the workspace volume", quote(p.Project), quote(cmp.Or(p.Directory, task.Promotions)))
 }
 
 // walk visits what is in a directory. If that may have moved, no file in it is judged by its times.
@@ -116,19 +122,18 @@ func (s *scanner) findRemoved() {
 
 // skipOn notes that a path is left out, if that is what err means. It returns any other error.
 func (p *planner) skipOn(at string, err error) error {
-	note := skipNote(err)
-	if note == "" {
+	if skipNote(err) == "" {
 		return err
 	}
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.skipped[at] = note
+	p.skipped[at] = err
 	return nil
 }
 
 func (p *planner) isSkipped(at string) bool {
 	for above := range upwards(at) {
-		if p.skipped[above] != "" {
+		if p.skipped[above] != nil {
 			return true
 		}
 	}

@@ -26,7 +26,7 @@ var (
 // skipNote returns the note for an error that leaves out one path, and "" for any other error.
 func skipNote(err error) string {
 	switch {
-	case is(err, errGit, errSpecial, errName, errLink):
+	case is(err, errGit, errRepository, errSpecial, errName, errLink):
 		return err.Error()
 	case is(err, errChanging):
 		return "it kept changing while it was read: stop what writes it, and try again"

@@ -28,7 +28,7 @@ func (p *planner) stageAll(ctx context.Context) error {
 		firstSlot := p.slots
 		p.slots += len(batch)
 		running.Go(func() {
-			w := &stager{planner: p, from: cursor{root: p.source}, to: cursor{root: p.project.root}}
+			w := &stager{planner: p, from: cursor{root: p.source}, to: cursor{root: p.project.root}, heads: map[string]headState{}}
 			defer w.from.close()
 			defer w.to.close()
 			for i := 0; i < len(batch) && ctx.Err() == nil; i++ {
@@ -48,6 +48,7 @@ type stager struct {
 	*planner
 	from, to                    cursor
 	sourceReader, projectReader reader
+	heads                       map[string]headState // by directory of the project
 }
 
 // stage compares one path in the source, the base and the project. If the project has to change, it copies the new content.
@@ -78,6 +79,8 @@ func (w *stager) stage(ctx context.Context, c *candidate, slot int) error {
 	a := n.accessReplacing(now)
 	if c.undoes != nil {
 		a = n.exactAccess()
+	} else if err := w.checkRepository(ctx, c.path, &n); err != nil {
+		return err
 	}
 	s := &step{Path: c.path, Slot: slot, Before: now, After: state{Kind: n.Kind, Mode: a.mode, Size: n.Size, Sum: n.Sum},
 		Conflict: conflictOf(base, now, n.state)}

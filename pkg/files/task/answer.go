@@ -11,6 +11,8 @@ const (
 	ReasonPlanChanged       = "PlanChanged"
 	// ReasonProjectNotWritable says that a link is on the project's path, or that one of its directories may not be written.
 	ReasonProjectNotWritable = "ProjectNotWritable"
+	// ReasonProjectNotFound says that the project existed when the work was copied or last promoted, and no longer does.
+	ReasonProjectNotFound = "ProjectNotFound"
 	// ReasonFilesGone says that the directory to promote, or what an undo needs, is no longer on the volume.
 	ReasonFilesGone = "FilesGone"
 	ReasonAbandoned = "Abandoned"
@@ -54,11 +56,13 @@ type Answer struct {
 	Skipped   int32  `json:"skipped,omitempty"`
 	Conflicts int32  `json:"conflicts,omitempty"`
 	Bytes     int64  `json:"bytes,omitempty"`
+	// Retriable is how many of the skipped paths a retry could promote: those that kept changing, or could not be read.
+	Retriable int32 `json:"retriable,omitempty"`
 }
 
 // Details is what has no room in an Answer. It is the first line of the container's log, as JSON of less than MaxDetails bytes.
 type Details struct {
-	// Changes are those of a promotion, conflicts first.
+	// Changes are those of a promotion, conflicts and skipped paths first.
 	Changes []Change `json:"changes,omitempty"`
 	// Directories are those that Check and Remove leave in Sandboxes, Sessions and Promotions, as many as there is room for.
 	Directories []string `json:"directories,omitempty"`
