@@ -96,13 +96,13 @@ func (f Files) Needed() sets.Set[string] {
 	return needed.Delete("")
 }
 
-// awaitsRetry says whether a version stands for work that would be lost: it preceded the end of a claim, and neither it nor a later one completed.
+// awaitsRetry says whether a version stands for work that would be lost: it belongs to the end of a claim, and neither it nor a later one promoted all.
 func (f Files) awaitsRetry(version *v1alpha1.ProjectVersion) bool {
 	if version.Spec.Due == nil || !Retriable(version) || version.DeletionTimestamp != nil || f.Now.Sub(version.Status.EndedAt.Time) >= retryRetention {
 		return false
 	}
 	return !slices.ContainsFunc(f.Versions, func(later *v1alpha1.ProjectVersion) bool {
-		return later.Spec.Directory == version.Spec.Directory && later.Spec.Number > version.Spec.Number && later.Status.Phase == v1alpha1.PromotionCompleted
+		return later.Spec.Directory == version.Spec.Directory && later.Spec.Number > version.Spec.Number && promotedAll(later)
 	})
 }
 
@@ -116,9 +116,17 @@ func RemovalWait(d Directory, now time.Time) time.Duration {
 }
 
 // NextPromotions gives each project's promotion whose turn it is, the one that has waited longest first. Those of a project run in the order of their
-// numbers, and a preview after those that were asked for before it.
+// numbers, and a preview after those that were asked for before it. One that waits for a pod's end holds up no other.
 func (f Files) NextPromotions() []*v1alpha1.ProjectVersion {
-	waiting := slices.DeleteFunc(slices.Clone(f.Versions), func(v *v1alpha1.ProjectVersion) bool { return v.Status.Phase.Ended() })
+	running := sets.Set[types.UID]{}
+	for _, s := range f.Sandboxes {
+		if !OnlyFilesLeft(s) {
+			running.Insert(s.UID)
+		}
+	}
+	waiting := slices.DeleteFunc(slices.Clone(f.Versions), func(v *v1alpha1.ProjectVersion) bool {
+		return v.Status.Phase.Ended() || v.Spec.AfterSandbox != "" && running.Has(v.Spec.AfterSandbox) && v.DeletionTimestamp == nil
+	})
 	slices.SortFunc(waiting, byQueuedAt)
 	var next []*v1alpha1.ProjectVersion
 	for _, version := range waiting {

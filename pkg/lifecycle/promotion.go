@@ -56,13 +56,30 @@ func BeforeEnd(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omnia
 	return spec, true
 }
 
+// AfterEnd describes the promotion that follows the end of a claim, given the one that has preceded it; false if none does. None is needed if the
+// claim is only suspended, or if the directory is kept for a retry anyway.
+func AfterEnd(before *v1alpha1.ProjectVersion, s *v1alpha1.Sandbox, expiry Expiry) (v1alpha1.ProjectVersionSpec, bool) {
+	spec := *before.Spec.DeepCopy()
+	spec.Cause, spec.AfterSandbox = v1alpha1.CauseFinal, s.UID
+	return spec, expiry.Suspend == nil && !Retriable(before)
+}
+
+// IsFinalFor reports whether a version waits for the end of this claim.
+func IsFinalFor(version *v1alpha1.ProjectVersion, claim *v1alpha1.SandboxClaim) bool {
+	return version.Spec.Cause == v1alpha1.CauseFinal && version.Spec.ClaimRef.UID == claim.UID && version.Status.Reason == v1alpha1.ReasonWaitingForPod
+}
+
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
 // NextVersion builds the ProjectVersion that follows those of its namespace. Its name has its number, so of two that get the same only one is
 // created. A preview has no number, and changes no file.
 func NextVersion(namespace string, spec v1alpha1.ProjectVersionSpec, existing []v1alpha1.ProjectVersion, now time.Time) *v1alpha1.ProjectVersion {
 	version := &v1alpha1.ProjectVersion{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}, Spec: spec}
-	SetProgress(version, Progress{v1alpha1.PromotionWaiting, v1alpha1.ReasonInLine, "it starts as soon as no other promotion of the namespace runs"}, now)
+	waiting := Progress{v1alpha1.PromotionWaiting, v1alpha1.ReasonInLine, "it starts as soon as no other promotion of the namespace runs"}
+	if spec.AfterSandbox != "" {
+		waiting.Reason, waiting.Message = v1alpha1.ReasonWaitingForPod, "it starts once the sandbox's pod has ended. If this lasts, check the pod's node"
+	}
+	SetProgress(version, waiting, now)
 	version.Status.QueuedAt = &metav1.MicroTime{Time: now}
 	prefix := NamePart(notInName.ReplaceAllString(strings.ToLower(path.Base(spec.Project)), "-"), 40) + "-" + NameDigits(8, spec.Project) + "-"
 	if spec.Preview {
@@ -120,7 +137,7 @@ func SetAnswer(version *v1alpha1.ProjectVersion, answer task.Answer, changes []t
 func progressOf(spec *v1alpha1.ProjectVersionSpec, answer task.Answer) Progress {
 	switch answer.Reason {
 	case "":
-	case task.ReasonConflicts, task.ReasonPlanChanged, task.ReasonTooLarge, task.ReasonProjectNotWritable:
+	case task.ReasonConflicts, task.ReasonPlanChanged, task.ReasonTooLarge, task.ReasonProjectNotWritable, task.ReasonProjectNotFound:
 		return Progress{v1alpha1.PromotionRefused, answer.Reason, answer.Message}
 	case task.ReasonVolumeFull, task.ReasonVolumeNotWritable, task.ReasonFilesGone, task.ReasonAbandoned:
 		return Progress{v1alpha1.PromotionFailed, answer.Reason, answer.Message}
@@ -134,7 +151,21 @@ func progressOf(spec *v1alpha1.ProjectVersionSpec, answer task.Answer) Progress 
 	case answer.Conflicts > 0:
 		figures += fmt.Sprintf(": the project's files stay, so look for *.conflict-%d beside them", spec.Number)
 	}
+	if answer.Retriable > 0 && (spec.Cause == v1alpha1.CauseFinal || spec.Cause == v1alpha1.CauseRetry) {
+		return partly(figures, fmt.Sprintf("%d of the skipped paths kept changing or could not be read", answer.Retriable))
+	}
 	return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPromoted, figures}
+}
+
+func partly(figures, why string) Progress {
+	return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPartlyPromoted, figures + "; " + why + ", so the work is kept for kubectl sandbox retry-version"}
+}
+
+// SetPodUnconfirmed notes on a version that has just ended that the pod of its sandbox may still be writing.
+func SetPodUnconfirmed(version *v1alpha1.ProjectVersion, now time.Time) {
+	if version.Status.Reason == v1alpha1.ReasonPromoted {
+		SetProgress(version, partly(version.Status.Message, "the sandbox's pod was removed before its node confirmed that it had stopped"), now)
+	}
 }
 
 // Undoable says whether a version has changed its project.
@@ -143,9 +174,13 @@ func Undoable(version *v1alpha1.ProjectVersion) bool {
 	return !version.Spec.Preview && status.Phase == v1alpha1.PromotionCompleted && status.Added+status.Changed+status.Removed+status.Conflicts > 0
 }
 
-// Retriable says whether a version was to promote a sandbox's work, and has not.
+// Retriable reports whether a version was to promote a sandbox's work, and has not promoted all of it.
 func Retriable(version *v1alpha1.ProjectVersion) bool {
-	return !version.Spec.Preview && version.Spec.Directory != "" && version.Status.Phase.Ended() && version.Status.Phase != v1alpha1.PromotionCompleted
+	return !version.Spec.Preview && version.Spec.Directory != "" && version.Status.Phase.Ended() && !promotedAll(version)
+}
+
+func promotedAll(version *v1alpha1.ProjectVersion) bool {
+	return version.Status.Phase == v1alpha1.PromotionCompleted && version.Status.Reason != v1alpha1.ReasonPartlyPromoted
 }
 
 // NoteSync writes into a claim's status how a promotion of its work has ended.

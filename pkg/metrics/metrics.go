@@ -36,7 +36,7 @@ var (
 	// Promotions counts promotions that have ended. One that could not even be created before the end of a claim counts as Failed.
 	Promotions = metrics.NewCounterVec(&metrics.CounterOpts{
 		Namespace: "sandbox_omnia", Name: "promotions_total",
-		Help:           "Promotions that have ended, by cause and phase. Previews are not counted.",
+		Help:           "Promotions that have ended, by cause and phase, or PartlyPromoted in place of the phase. Previews are not counted.",
 		StabilityLevel: metrics.ALPHA,
 	}, []string{"cause", "phase"})
 )
@@ -51,11 +51,13 @@ func init() {
 		lifecycle.ExpiredPending, lifecycle.ExpiredQueued, lifecycle.ExpiredFailed} {
 		Ended.WithLabelValues(string(cause))
 	}
-	for _, cause := range []v1alpha1.PromotionCause{v1alpha1.CauseAsked, v1alpha1.CauseIdle, v1alpha1.CauseReleased, v1alpha1.CauseUndo, v1alpha1.CauseRetry} {
+	for _, cause := range []v1alpha1.PromotionCause{v1alpha1.CauseAsked, v1alpha1.CauseIdle, v1alpha1.CauseReleased, v1alpha1.CauseFinal,
+		v1alpha1.CauseUndo, v1alpha1.CauseRetry} {
 		for _, phase := range []v1alpha1.PromotionPhase{v1alpha1.PromotionCompleted, v1alpha1.PromotionRefused, v1alpha1.PromotionFailed} {
 			Promotions.WithLabelValues(string(cause), string(phase))
 		}
 	}
+	Promotions.WithLabelValues(string(v1alpha1.CauseFinal), v1alpha1.ReasonPartlyPromoted)
 }
 
 // ObserveBound observes how long a claim took when it is first Bound. before is its earlier status.

@@ -29,7 +29,7 @@ func (v *Versions) Retry() *PromoteREST {
 	return v.actionOn(func(version *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
 		if !lifecycle.Retriable(version) || version.DeletionTimestamp != nil {
 			return v1alpha1.ProjectVersionSpec{}, refuse(v1alpha1.StatusReasonNotRetriable, version.Name,
-				"%s: name a promotion of a sandbox's work that Failed or was Refused; a preview or an undo is simply asked for again", standing(version))
+				"%s: name a promotion of a sandbox's work that Failed, was Refused or is PartlyPromoted; a preview or an undo is simply asked for again", standing(version))
 		}
 		spec := following(version, v1alpha1.CauseRetry)
 		spec.Directory, spec.ClaimRef, spec.RequestedBy = version.Spec.Directory, version.Spec.ClaimRef, version.Spec.RequestedBy

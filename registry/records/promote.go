@@ -30,7 +30,7 @@ import (
 
 const (
 	// maxInLine is how many promotions of a namespace may wait, and maxVersions how many ProjectVersions it may have, before no more can be asked for.
-	// Those that precede the end of a claim are made all the same.
+	// Those that precede or follow the end of a claim are made all the same.
 	maxInLine, maxVersions = 50, 2000
 
 	// auditVersion is the audit annotation that names the ProjectVersion of a request.
@@ -153,7 +153,7 @@ func (v *Versions) listIfRoom(ctx context.Context) ([]v1alpha1.ProjectVersion, e
 	}
 	inLine := 0
 	for i := range all.Items {
-		if !all.Items[i].Status.Phase.Ended() {
+		if version := &all.Items[i]; !version.Status.Phase.Ended() && version.Spec.Cause != v1alpha1.CauseFinal {
 			inLine++
 		}
 	}

@@ -214,7 +214,7 @@ func TestRetryAndUndo_OfOtherVersions_AreRefused(t *testing.T) {
 			_, err := call(r.admin(), r.versions.Undo(), name, asked{}, 0)
 			requireRefused(t, err, 409, "NotUndoable", "name a Completed version that has changed files")
 			_, err = call(r.admin(), r.versions.Retry(), name, asked{}, 0)
-			requireRefused(t, err, 409, "NotRetriable", "name a promotion of a sandbox's work that Failed or was Refused")
+			requireRefused(t, err, 409, "NotRetriable", "name a promotion of a sandbox's work that Failed, was Refused or is PartlyPromoted")
 		})
 	}
 }

@@ -31,7 +31,7 @@ var versionKind = kind[*sandbox.ProjectVersion]{
 	columns: []metav1.TableColumnDefinition{
 		printing.NameColumn,
 		{Name: "Project", Type: "string", Description: "The project's directory."},
-		{Name: "Cause", Type: "string", Description: "Asked, Idle, Released, Undo or Retry; Preview if it only tells what would change."},
+		{Name: "Cause", Type: "string", Description: "Asked, Idle, Released, Final, Undo or Retry; Preview if it only tells what would change."},
 		{Name: "Phase", Type: "string", Description: "Waiting, Running, Completed, Refused or Failed."},
 		{Name: "Reason", Type: "string", Description: "What it waits for, or how it ended."},
 		{Name: "Added", Type: "integer", Description: "How many files are new."},

@@ -110,7 +110,26 @@ func TestPromotion_ReleasedOrIdle_TheWorkIsInTheProjectBeforeTheClaimGoes(t *tes
 	for _, version := range w.versions() {
 		causes = append(causes, version.Spec.Cause)
 	}
-	assert.Equal(t, []v1alpha1.PromotionCause{v1alpha1.CauseReleased, v1alpha1.CauseIdle}, causes)
+	assert.Equal(t, []v1alpha1.PromotionCause{v1alpha1.CauseReleased, v1alpha1.CauseFinal, v1alpha1.CauseIdle, v1alpha1.CauseFinal}, causes)
+}
+
+func TestPromotion_ReleasedWhileAFileIsWritten_TheFileArrivesAfterThePodsEnd(t *testing.T) {
+	t.Parallel()
+	w := newStorageWorld(t, storage{targetPath: project})
+	claim := w.bound("s")
+	sandbox := w.sandboxOf(claim)
+	w.run(claim, "head -c 20971520 /dev/zero > results.csv; (while :; do echo row; done >> results.csv) </dev/null >/dev/null 2>&1 &")
+	w.release(claim)
+	w.Gone(t, sandbox)
+	assert.NoDirExists(t, w.folderOf(claim))
+
+	results, err := os.ReadFile(w.volume.Path(project, "results.csv"))
+	require.NoError(t, err)
+	assert.Greater(t, len(results), 20<<20)
+	versions := w.versions()
+	require.Len(t, versions, 2)
+	assert.Equal(t, v1alpha1.ReasonPromoted, versions[1].Status.Reason)
+	assert.EqualValues(t, len(results), versions[1].Status.Bytes)
 }
 
 // shrink puts an empty file system of a mebibyte in the volume's place, until the test ends.

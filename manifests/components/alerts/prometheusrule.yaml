@@ -258,11 +258,11 @@ spec:
               {{ $labels.persistentvolumeclaim }}, or free space: docs/volumes.md, "A full volume".
         - alert: SandboxWorkNotPromoted
           # Any other promotion has a caller, who is told.
-          expr: sum by (phase) (increase(sandbox_omnia_promotions_total{cause=~"Idle|Released", phase!="Completed"}[1h])) > 0
+          expr: sum by (phase) (increase(sandbox_omnia_promotions_total{cause=~"Idle|Released|Final", phase!="Completed"}[1h])) > 0
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value | humanize }} promotions before the end of a claim ended as {{ $labels.phase }} in the last hour"
+            summary: "{{ $value | humanize }} promotions at the end of a claim ended as {{ $labels.phase }} in the last hour"
             description: >-
               An agent's work is not in its project, and is kept for seven days. This alert ends after an hour, even if nobody
               has retried. kubectl get pver -A -o wide says why: docs/promotion.md, "Retry".
@@ -442,7 +442,8 @@ spec:
             summary: The store's database is {{ $value | humanize1024 }}B large
             description: >-
               At its quota every write is refused, deletions as well. Delete claims and classes that nobody needs, or raise
-              --embedded-etcd-quota-bytes and the volume with it; an etcd cluster's database also needs to be defragmented:
+              --embedded-etcd-quota-bytes and the volume with it. The embedded etcd then recovers by itself; an etcd cluster must be
+              defragmented and its alarm disarmed:
               docs/storage.md, "Embedded or external etcd".
         - alert: SandboxWatchersTerminated
           expr: sum by (resource) (increase(apiserver_terminated_watchers_total{job="sandbox-apiserver", group="sandbox.omnia"}[15m])) > 10

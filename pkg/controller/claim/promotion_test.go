@@ -80,7 +80,16 @@ func TestClaimWithWork_AtItsDeadline_IsPromotedOnceBeforeItEnds(t *testing.T) {
 			assert.Equal(t, &v1alpha1.RequestedBy{Subject: "ada"}, version.Spec.RequestedBy)
 			assert.Equal(t, setup.Named(setuptest.Namespace, "a"), waitingToEnd(t.Context(), version))
 			assert.True(t, w.ended())
-			assert.Len(t, w.Versions(), 1)
+			if tt.ends != v1alpha1.PromotionCompleted {
+				assert.Len(t, w.Versions(), 1, "the directory is kept for a retry anyway")
+				return
+			}
+			require.Len(t, w.Versions(), 2)
+			final := w.Versions()[1]
+			assert.Equal(t, v1alpha1.CauseFinal, final.Spec.Cause)
+			assert.Equal(t, v1alpha1.ReasonWaitingForPod, final.Status.Reason)
+			assert.Equal(t, version.Spec.Directory, final.Spec.Directory)
+			assert.NotEmpty(t, final.Spec.AfterSandbox)
 		})
 	}
 }
@@ -94,6 +103,22 @@ func TestClaimWithWork_UsedDuringItsPromotion_Stays_AndIsPromotedAgain(t *testin
 	w.wait()
 	assert.False(t, w.ended())
 	assert.Len(t, w.Versions(), 2)
+}
+
+func TestClaimWithWork_UsedJustBeforeItsDeletion_ItsFinalPromotionIsWithdrawn(t *testing.T) {
+	w := workingWorld(t)
+	w.wait()
+	require.False(t, w.ended())
+	w.endPromotion(v1alpha1.PromotionCompleted)
+	w.Fails[deleteClaim] = apierrors.NewConflict(v1alpha1.Resource("sandboxclaims"), "a", errors.New("it was used"))
+	for range 2 {
+		_, _, err := w.look()
+		require.NoError(t, err)
+		require.Len(t, w.Versions(), 2)
+	}
+	w.change(func(c *v1alpha1.SandboxClaim) { c.Status.LastUsedAt = at(idle) })
+	require.False(t, w.ended())
+	assert.Len(t, w.Versions(), 1, "so a deletion by hand promotes nothing")
 }
 
 func TestClaimWithWork_ItsPromotionDoesNotEnd_EndsAfterFiveMinutes(t *testing.T) {

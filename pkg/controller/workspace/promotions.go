@@ -109,6 +109,9 @@ func (p promotions) ended(ctx context.Context, pod *corev1.Pod, answer *task.Ans
 func (p *pass) finish(ctx context.Context, before *v1alpha1.ProjectVersion, answer task.Answer, changes []task.Change) error {
 	version := before.DeepCopy()
 	lifecycle.SetAnswer(version, answer, changes, p.files.Now)
+	if p.podUnconfirmed(version.Spec.AfterSandbox) {
+		lifecycle.SetPodUnconfirmed(version, p.files.Now)
+	}
 	if version.Spec.Preview {
 		return p.patch(ctx, before, version)
 	}
@@ -119,10 +122,14 @@ func (p *pass) finish(ctx context.Context, before *v1alpha1.ProjectVersion, answ
 		return err
 	}
 	status := &version.Status
-	metrics.Promotions.WithLabelValues(string(version.Spec.Cause), string(status.Phase)).Inc()
+	result := string(status.Phase)
+	if status.Reason == v1alpha1.ReasonPartlyPromoted {
+		result = status.Reason
+	}
+	metrics.Promotions.WithLabelValues(string(version.Spec.Cause), result).Inc()
 	klog.FromContext(ctx).Info("A promotion has ended", "projectVersion", klog.KObj(version), "phase", status.Phase, "reason", status.Reason)
 	switch {
-	case status.Phase != v1alpha1.PromotionCompleted:
+	case result != string(v1alpha1.PromotionCompleted):
 		p.warn(setup.Ref(version), status.Reason, status.Message)
 	case status.Conflicts > 0:
 		p.warn(setup.Ref(version), v1alpha1.ReasonConflicts, status.Message)

@@ -16,6 +16,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -40,6 +41,8 @@ type Reconciler struct {
 	turnedAway atomic.Pointer[time.Time]
 	// memories has a *memory for each namespace.
 	memories sync.Map
+	// unconfirmed has the UIDs of Sandboxes whose pods were removed while they ran.
+	unconfirmed *expiring.Expiring
 }
 
 var _ reconcile.Reconciler = &Reconciler{}

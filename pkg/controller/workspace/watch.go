@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -38,7 +39,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	if err != nil {
 		return fmt.Errorf("making a client of pods' logs: %w", err)
 	}
-	r := &Reconciler{Clusters: to, log: func(ctx context.Context, pod *corev1.Pod) ([]byte, error) {
+	r := &Reconciler{Clusters: to, unconfirmed: expiring.NewExpiring(), log: func(ctx context.Context, pod *corev1.Pod) ([]byte, error) {
 		options := &corev1.PodLogOptions{Container: strings.TrimPrefix(pod.Name, hostobjects.WorkspacePodName("")), LimitBytes: ptr.To[int64](task.MaxDetails)}
 		return core.Pods(pod.Namespace).GetLogs(pod.Name, options).Timeout(logTimeout).MaxRetries(0).DoRaw(ctx)
 	}}
@@ -56,6 +57,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(watch(host, func(volume *corev1.PersistentVolumeClaim) bool {
 			return volume.Name == lifecycle.VolumeName(volume.Namespace)
 		})).
+		WatchesRawSource(source.Kind(host, &corev1.Pod{}, r.noteRemovedPods())).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("building the controller of workspaces: %w", err)

@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/component-base/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -84,7 +85,7 @@ func editedWorld(t *testing.T) *world {
 }
 
 func (w *world) newLeader() {
-	w.r = &Reconciler{Clusters: w.Clusters, log: func(_ context.Context, pod *corev1.Pod) ([]byte, error) {
+	w.r = &Reconciler{Clusters: w.Clusters, unconfirmed: expiring.NewExpiring(), log: func(_ context.Context, pod *corev1.Pod) ([]byte, error) {
 		return w.logs[pod.UID], w.Fails["read log"]
 	}}
 }
