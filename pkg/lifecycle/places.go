@@ -159,10 +159,11 @@ func (p Places) Decide() Decision {
 		out.Placements = append(out.Placements, placement)
 	}
 	out.Delete = append(out.Delete, free.drop(lacking-room-p.ending()-len(out.Delete))...)
+	roomSoon := max(room+p.ending()+len(out.Delete), 0)
 	if lacking > 0 {
-		room = 0
+		room, roomSoon = 0, 0
 	}
-	out.Pools = p.planPools(free, room)
+	out.Pools = p.planPools(free, room, roomSoon)
 	out.Delete = append(out.Delete, free.free...)
 	out.CreateVolume = p.missingVolume(out)
 	return out

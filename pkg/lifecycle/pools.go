@@ -76,10 +76,14 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 	switch {
 	case runtime == nil:
 		return cannot(v1alpha1.ReasonAgentRuntimeNotFound, "AgentRuntime %s does not exist: create it", owner)
+	case runtime.Invalid != "":
+		return cannot(v1alpha1.ReasonInvalidConfiguration, "%s", runtime.Invalid)
 	case !runtime.SandboxesEnabled():
 		return cannot(v1alpha1.ReasonSandboxesDisabled, "AgentRuntime %s may not have sandboxes: set its spec.sandbox.enabled to true", owner)
 	case registry == nil:
 		return cannot(v1alpha1.ReasonUnknownSandbox, "%s", RegistryMissing(runtime))
+	case registry.Invalid != "":
+		return cannot(v1alpha1.ReasonInvalidConfiguration, "%s", registry.Invalid)
 	}
 	declared, found := registry.Sandbox(pool.Spec.Sandbox)
 	if !found {
@@ -107,7 +111,7 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 func (p Places) DecidePools() Decision {
 	free := newStock(p.Sandboxes, p.Now)
 	maybeUsed := free.remove(p.maybeUsed)
-	pools := p.planPools(free, math.MaxInt32)
+	pools := p.planPools(free, math.MaxInt32, math.MaxInt32)
 	out := Decision{Pools: pools, Delete: append(maybeUsed, free.free...)}
 	out.CreateVolume = p.missingVolume(out)
 	return out
@@ -124,15 +128,17 @@ func (p Places) maybeUsed(s *v1alpha1.Sandbox) bool {
 	return s.CreationTimestamp.Time.Before(p.StoreSince)
 }
 
-// planPools decides about all pools of the runtime. room is how many Sandboxes may be created.
-func (p Places) planPools(free *stock, room int) []PoolPlan {
+// planPools decides about all pools of the runtime. room is how many Sandboxes may be created now, and roomSoon how many once those that are
+// being deleted have gone.
+func (p Places) planPools(free *stock, room, roomSoon int) []PoolPlan {
 	pools := slices.Clone(p.Pools)
 	slices.SortFunc(pools, func(a, b Pool) int {
 		return cmp.Or(a.Object.CreationTimestamp.Compare(b.Object.CreationTimestamp.Time), cmp.Compare(a.Object.Name, b.Object.Name))
 	})
 	oldest := map[string]string{} // the name of each sandbox's oldest pool
-	plans := make([]PoolPlan, 0, len(pools))
-	for _, pool := range pools {
+	held := make([][]*v1alpha1.Sandbox, len(pools))
+	for i := range pools {
+		pool := &pools[i]
 		if pool.Wanted != nil && pool.Wanted.Agent == nil {
 			wanted, verdict := p.complete(pool.Wanted, pool.Bindings)
 			if verdict.Reason == string(v1alpha1.StatusReasonUserNotVerified) {
@@ -147,7 +153,12 @@ func (p Places) planPools(free *stock, room int) []PoolPlan {
 		} else {
 			oldest[sandbox] = pool.Object.Name
 		}
-		plan := p.planPool(pool, free.remove(func(s *v1alpha1.Sandbox) bool { return s.Spec.PoolName == pool.Object.Name }), room)
+		held[i] = free.remove(func(s *v1alpha1.Sandbox) bool { return s.Spec.PoolName == pool.Object.Name })
+	}
+	limits := p.poolLimits(pools, held, roomSoon)
+	plans := make([]PoolPlan, 0, len(pools))
+	for i, pool := range pools {
+		plan := p.planPool(pool, held[i], room, limits[i])
 		if pool.Reason == v1alpha1.ReasonWaitingForStorage {
 			plan.recheckAfter(firstPoolPause) // no event tells when a quota allows the volume
 		}
@@ -165,7 +176,8 @@ type poolStock struct {
 	unwanted        []*v1alpha1.Sandbox // with another spec, and not Ready
 }
 
-func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room int) PoolPlan {
+// planPool gives a pool as many Sandboxes as it wants, up to limit.
+func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room, limit int) PoolPlan {
 	plan := PoolPlan{Pool: pool, Target: pool.target(), Status: *pool.Object.Status.DeepCopy()}
 	has := p.sortStock(pool, free)
 	failures := &plan.Status.Failures
@@ -174,10 +186,11 @@ func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room int) PoolPlan
 	}
 	plan.Delete = has.unwanted
 	usable := append(slices.Clone(has.ready), has.starting...)
-	missing := plan.Target - len(usable)
+	size := min(plan.Target, limit)
+	missing := size - len(usable)
 	if missing <= 0 {
 		plan.Delete = append(plan.Delete, has.failed...)
-		plan.Delete = append(plan.Delete, usable[plan.Target:]...) // the newest
+		plan.Delete = append(plan.Delete, usable[size:]...) // the newest
 	} else {
 		plan.retryFailed(has.failed, p.Now)
 	}
@@ -194,12 +207,13 @@ func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room int) PoolPlan
 	}
 	plan.Create = min(create, max(room, 0))
 	// An outdated Sandbox stays until its successor is Ready, so that a change of the class can be taken back, but not if it takes the successor's place.
-	spare := min(max(plan.Target-len(has.ready)-(create-plan.Create), 0), len(has.outdated))
+	spare := min(max(size-len(has.ready)-(create-plan.Create), 0), len(has.outdated))
 	plan.Delete = append(plan.Delete, has.outdated[spare:]...)
 	for _, s := range has.starting {
 		plan.recheckAfter(s.CreationTimestamp.Add(freeStartTimeout).Sub(p.Now))
 	}
-	plan.report(p, has, len(free), create > plan.Create)
+	has.ready = has.ready[:min(len(has.ready), limit)] // the others are being deleted
+	plan.report(p, has, len(free), create > plan.Create || size < plan.Target)
 	return plan
 }
 
