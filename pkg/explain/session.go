@@ -72,6 +72,7 @@ var sessionRemedies = map[string]string{
 	v1alpha1.ReasonInputInvalid:                "Put at most 64 KiB of text into the ConfigMap.",
 	v1alpha1.ReasonTaskTooLargeForClaim:        "Shorten the task to 4 KiB, or use an Agent whose tier has the mode Direct.",
 	v1alpha1.ReasonTemplateNotBootstrapCapable: "Set spec.bootstrap of {agent} to Wrapper or Image.",
+	v1alpha1.ReasonRestored:                    "Nothing, if you have restored a backup. To run it again, create a copy under another name.",
 	v1alpha1.ReasonForkMismatch:                "Fork a session that has a workspace, and the same Agent, user and scopes.",
 	v1alpha1.ReasonAttestationFailed:           "Check that the server has --attest-url and --broker-url, and that the attestation service trusts the tier's nodes.",
 }

@@ -132,6 +132,9 @@ func (r *REST) beginApply(ctx context.Context, obj runtime.Object, _ *metav1.Cre
 func (r *REST) judge(ctx context.Context, hub *sandbox.AgentSession, version string,
 	decide func(*v1alpha1.AgentSession, agentsession.Governance, agentsession.Facts)) ([]txn.Condition, error) {
 	now := r.config.Clock.Now()
+	if agentsession.IsRestored(versioned(hub)) {
+		decide = agentsession.EndRestored
+	}
 	hub.Generation, hub.Status = 1, sandbox.AgentSessionStatus{QueuedAt: agentsession.Stamp(now)}
 	hub.Namespace, hub.DeletionTimestamp = cmp.Or(hub.Namespace, request.NamespaceValue(ctx)), nil
 	if errs := validation.ValidateAgentSession(hub); len(errs) > 0 { // before any of its names is looked up

@@ -48,9 +48,15 @@ func (strategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
 	return status.ResetFields("status")
 }
 
-// PrepareForCreate sets the finalizer. The status is that of judge, which can fail as this cannot.
+// PrepareForCreate sets the finalizer, and the annotation by which an export is recognized. The status is that of judge, which can fail as this cannot.
 func (strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
-	if s := obj.(*sandbox.AgentSession); !slices.Contains(s.Finalizers, v1alpha1.FinalizerSession) {
+	s := obj.(*sandbox.AgentSession)
+	metav1.SetMetaDataAnnotation(&s.ObjectMeta, v1alpha1.AnnotationCreatedAs, s.Name)
+	addFinalizer(s)
+}
+
+func addFinalizer(s *sandbox.AgentSession) {
+	if !slices.Contains(s.Finalizers, v1alpha1.FinalizerSession) {
 		s.Finalizers = append(s.Finalizers, v1alpha1.FinalizerSession)
 	}
 }
@@ -75,13 +81,16 @@ func warningsOf(s *sandbox.AgentSession) (warnings []string) {
 }
 
 // PrepareForUpdate keeps what the server has set, which kubectl replace would drop.
-func (st strategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
+func (strategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
 	s, before := obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession)
 	if s.Status, s.Spec.User = before.Status, cmp.Or(s.Spec.User, before.Spec.User); s.Spec.Suspend != before.Spec.Suspend {
 		s.Generation++
 	}
 	if before.DeletionTimestamp == nil || owesUsage(before) && !access.IsByServer(ctx) {
-		st.PrepareForCreate(ctx, obj)
+		addFinalizer(s)
+	}
+	if name, marked := before.Annotations[v1alpha1.AnnotationCreatedAs]; marked {
+		metav1.SetMetaDataAnnotation(&s.ObjectMeta, v1alpha1.AnnotationCreatedAs, name)
 	}
 }
 
