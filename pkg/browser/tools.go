@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -15,7 +16,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/chromedp/cdproto/input"
@@ -51,7 +51,7 @@ const (
 type tools struct {
 	*Options
 	tabs     *tabs
-	mu       sync.Mutex
+	turn     chan struct{} // full while an action runs
 	requests stateless.Requests
 }
 
@@ -64,7 +64,7 @@ func (o *Options) serveTools(ctx context.Context) error {
 	if err := signIn(root, o.StateFile); err != nil {
 		return err
 	}
-	t := &tools{Options: o}
+	t := &tools{Options: o, turn: make(chan struct{}, 1)}
 	if t.tabs, err = newTabs(root, false, blank); err != nil {
 		return fmt.Errorf("opening a tab: %w", err)
 	}
@@ -151,20 +151,41 @@ func (t *tools) handler() http.Handler {
 		}
 		r, done := t.requests.Begin(w, r, body)
 		defer done()
-		serveMCP.ServeHTTP(w, r)
+		serveMCP.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r.Context())))
 	})
 	return mux
+}
+
+// requestKey has the context of a call's HTTP request. The SDK's own context ends with that for the newest revision only, and never for a
+// notifications/cancelled.
+type requestKey struct{}
+
+// awaitTurn waits until no other action runs. It fails if the call is cancelled first, so that it does nothing as the signed-in person.
+func (t *tools) awaitTurn(request context.Context) (done func(), err error) {
+	select {
+	case t.turn <- struct{}{}:
+		if request.Err() == nil {
+			return func() { <-t.turn }, nil
+		}
+		<-t.turn
+	case <-request.Done():
+	}
+	return nil, errors.New("the call was cancelled before it did anything")
 }
 
 // acting makes a tool of an action in the tab in front. The tool answers with the page, once that has loaded or shows a dialog.
 func acting[In any](t *tools, act func(tab context.Context, in In) error) mcp.ToolHandlerFor[In, any] {
 	return func(call context.Context, _ *mcp.CallToolRequest, in In) (*mcp.CallToolResult, any, error) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
+		request := call.Value(requestKey{}).(context.Context)
+		done, err := t.awaitTurn(request)
+		if err != nil {
+			return nil, nil, err
+		}
+		defer done()
 		before := t.tabs.current()
 		ctx, cancel := context.WithTimeout(before.ctx, loadTimeout)
 		defer cancel()
-		defer context.AfterFunc(call, cancel)()
+		defer context.AfterFunc(request, cancel)()
 		acted, settled := make(chan error, 1), (<-chan time.Time)(nil)
 		go func() { acted <- act(ctx, in) }() // an action that opens a dialog returns only after the dialog
 		for quiet := false; ; {
@@ -181,6 +202,9 @@ func acting[In any](t *tools, act func(tab context.Context, in In) error) mcp.To
 				quiet = true
 			case <-changed:
 			case <-ctx.Done():
+				if request.Err() != nil {
+					return nil, nil, errors.New("the call was cancelled, and may have acted in part: call read_page")
+				}
 				return t.read(0)
 			}
 		}
@@ -205,6 +229,9 @@ func click(tab context.Context, in clickArgs) error {
 	if err != nil || len(at) != 2 {
 		return errNoElement
 	}
+	if err := tab.Err(); err != nil { // a busy page can hold up the script for seconds
+		return err
+	}
 	return chromedp.Do(tab, chromedp.MouseClickXY(at[0], at[1]))
 }
 
@@ -219,12 +246,14 @@ func fill(tab context.Context, in typeArgs) error {
 	switch {
 	case err != nil:
 		return errNoElement
+	case tab.Err() != nil:
+		return tab.Err()
 	case kind == "no option":
 		return errors.New("the select has no option with this text: give one as read_page lists it")
 	case kind == "field":
 		_, err = chromedp.Call(tab, input.InsertText, input.InsertTextParams{Text: in.Text})
 	}
-	if err != nil || !in.Submit {
+	if err := cmp.Or(err, tab.Err()); err != nil || !in.Submit {
 		return err
 	}
 	return press(tab, keyArgs{"Enter"})

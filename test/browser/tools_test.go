@@ -2,8 +2,12 @@ package browser
 
 import (
 	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
@@ -64,4 +68,48 @@ func TestTools_AnAgentReadsClicksAndTypes(t *testing.T) {
 	} {
 		assert.Regexp(t, step[2], a.call(step[0], step[1]), "%s %s", step[0], step[1])
 	}
+}
+
+func TestTools_ACallIsCancelledWhileItWaits_ItDoesNotClick(t *testing.T) {
+	w := newWorld(t)
+	loading, loaded, clicked := make(chan struct{}), make(chan struct{}), make(chan struct{}, 1)
+	w.forum.Page("/shop", `<a href=/wait>Wait</a> <a href=/pay>Pay</a>`)
+	w.forum.HandleFunc("/wait", func(out http.ResponseWriter, _ *http.Request) {
+		close(loading)
+		<-loaded
+		out.WriteHeader(http.StatusNoContent) // the page stays
+	})
+	w.forum.HandleFunc("/pay", func(http.ResponseWriter, *http.Request) { clicked <- struct{}{} })
+	p := w.ready(w.start())
+	post := func(message string) string {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+p.addr+"/mcp", strings.NewReader(message))
+		require.NoError(t, err)
+		request.Header.Set("Mcp-Session-Id", "agent")
+		answer, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return err.Error()
+		}
+		defer func() { _ = answer.Body.Close() }()
+		text, _ := io.ReadAll(answer.Body)
+		return string(text)
+	}
+	begin := func(id int, tool, arguments string) <-chan string {
+		answered := make(chan string, 1)
+		go func() {
+			answered <- post(fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":"tools/call","params":{"name":%q,"arguments":%s}}`, id, tool, arguments))
+		}()
+		return answered
+	}
+	require.Contains(t, <-begin(1, "navigate", `{"url":"https://forum.example.com/shop"}`), "Pay")
+	first := begin(2, "click", `{"ref":1}`)
+	<-loading
+	second := begin(3, "click", `{"ref":2}`)
+	require.Eventually(t, func() bool { // the cancellation may overtake its call
+		post(`{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":3}}`)
+		return len(second) > 0
+	}, 20*time.Second, 10*time.Millisecond)
+	close(loaded)
+	<-first
+	assert.Contains(t, <-begin(4, "press_key", `{"key":"Escape"}`), "/shop")
+	assert.Empty(t, clicked)
 }
