@@ -39,6 +39,28 @@ class SandboxTest(unittest.TestCase):
         self.command, self.files = self.sandbox.commands.run, self.sandbox.files
         script()
 
+    def test_read_has_a_maximum(self):
+        self.command("truncate -s 1T sparse; printf 12345 > five")
+        self.addCleanup(self.command, "rm sparse five")
+        script()
+        with self.assertRaisesRegex(SandboxError, "more than 268435456 bytes: give a larger max_bytes") as raised:
+            self.files.read("sparse", "bytes")
+        self.assertEqual((raised.exception.reason, len(sent("url"))), ("TooLarge", 1))
+        self.assertEqual(self.files.read("five", max_bytes=5), "12345")
+        lie = {"result": {"structuredContent": {"content": "123", "encoding": "utf-8", "eof": False, "size": 1}}}
+        script(lie, lie, lie)
+        with self.assertRaisesRegex(SandboxError, "more than 5 bytes"):
+            self.files.read("five", max_bytes=5)
+
+    def test_calls_have_a_deadline(self):
+        for action in (lambda: self.sandbox.call("list_files", timeout=0.3), lambda: self.files.read("any", timeout=0.3)):
+            script({"fault": "hang"})
+            with self.assertRaisesRegex(Interrupted, "timed out"):
+                action()
+        script({"fault": "hang"})
+        with patch("omnia_sandboxes._sandbox.SLACK_SECONDS", 0), self.assertRaisesRegex(Interrupted, "timed out"):
+            self.command("true", timeout=0.3)
+
     def test_example(self):
         output = subprocess.check_output([sys.executable], input=(ROOT / "examples/agent/agent.py").read_bytes())
         self.assertEqual(output.decode(), f"{os.uname().sysname}\nAda\nGrace\nstarted\ndone\n")

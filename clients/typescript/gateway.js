@@ -102,13 +102,14 @@ export const mustExist = (url) => `${url}${url.includes("?") ? "&" : "?"}mustExi
  * @property {Record<string, string | undefined>} [headers]
  * @property {(stream: string | undefined, text: string) => unknown} [onProgress]
  * @property {AbortSignal} [signal]
+ * @property {number} [deadline] By performance.now().
  */
 
 /**
  * Sends one MCP request, once, and returns its result.
  * @param {string} url @param {string} method @param {object} params @param {RequestOptions} options
  */
-export async function request(url, method, params, { headers, onProgress, signal }) {
+export async function request(url, method, params, { headers, onProgress, signal, deadline = Infinity }) {
   const _meta = {
     "io.modelcontextprotocol/protocolVersion": protocolVersion,
     "io.modelcontextprotocol/clientCapabilities": {},
@@ -120,15 +121,25 @@ export async function request(url, method, params, { headers, onProgress, signal
     "MCP-Protocol-Version": protocolVersion, "Mcp-Method": method, ...headers,
   });
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params: { ...params, _meta } });
+  if (performance.now() >= deadline) throw interrupted("timed out");
+  const ending = new AbortController();
+  const end = () => ending.abort();
+  const timer = setTimeout(end, Math.min(Math.ceil(deadline - performance.now()), 2 ** 31 - 1));
+  signal?.addEventListener("abort", end);
   try {
-    for await (const message of messages(await send("POST", url, allHeaders, signal, body))) {
+    signal?.throwIfAborted();
+    for await (const message of messages(await send("POST", url, allHeaders, ending.signal, body))) {
       if (message.error) throw rpcError(message.error);
       if (message.result) return message.result;
       if (message.method === "notifications/progress") await onProgress?.(message.params._meta?.stream, message.params.message ?? "");
     }
     throw interrupted("the response ended early");
   } catch (error) {
-    throw signal?.aborted ? signal.reason : error;
+    if (signal?.aborted) throw signal.reason;
+    throw ending.signal.aborted ? interrupted("timed out") : error;
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", end);
   }
 }
 

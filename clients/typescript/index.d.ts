@@ -67,11 +67,12 @@ export class Sandbox {
         Authorization: string;
     };
     /**
-     * Calls any tool, once.
-     * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal}} [options]
+     * Calls any tool, once. It throws Interrupted after timeout seconds, by default a little over an hour.
+     * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal, timeout?: number}} [options]
      */
-    call(tool: string, args?: Record<string, unknown>, { signal }?: {
+    call(tool: string, args?: Record<string, unknown>, { signal, timeout }?: {
         signal?: AbortSignal;
+        timeout?: number;
     }): Promise<ToolResult>;
     /**
      * Returns the sandbox's most recent loss of processes or files, if it had one.
@@ -95,6 +96,11 @@ export class Commands {
     run(cmd: string | readonly string[], { cwd, envs, stdin, timeout, onStdout, onStderr, signal }?: RunOptions): Promise<CommandResult>;
     #private;
 }
+/**
+ * @typedef {object} ReadLimits
+ * @property {number} [maxBytes] The size of the largest file that is read. The default is 256 MiB.
+ * @property {number} [timeout] After how many seconds the read fails. The default is 600.
+ */
 /** The files of a sandbox. Relative paths start in its working folder. */
 export class Files {
     /** @param {string} url */
@@ -102,19 +108,19 @@ export class Files {
     /**
      * Reads a whole file as UTF-8 text.
      * @overload
-     * @param {string} path @param {{format?: "text"}} [options] @returns {Promise<string>}
+     * @param {string} path @param {{format?: "text"} & ReadLimits} [options] @returns {Promise<string>}
      */
-    read(path: string, options?: {
+    read(path: string, options?: ({
         format?: "text";
-    } | undefined): Promise<string>;
+    } & ReadLimits) | undefined): Promise<string>;
     /**
      * Reads a whole file as bytes.
      * @overload
-     * @param {string} path @param {{format: "bytes"}} options @returns {Promise<Uint8Array>}
+     * @param {string} path @param {{format: "bytes"} & ReadLimits} options @returns {Promise<Uint8Array>}
      */
     read(path: string, options: {
         format: "bytes";
-    }): Promise<Uint8Array>;
+    } & ReadLimits): Promise<Uint8Array>;
     /**
      * Replaces a file, and makes missing folders. After an error, a file of more than 1 MiB may be incomplete.
      * @param {string} path @param {string | Uint8Array} data
@@ -231,4 +237,14 @@ export type ToolResult = {
     }[];
     structuredContent?: any;
     _meta?: Record<string, any>;
+};
+export type ReadLimits = {
+    /**
+     * The size of the largest file that is read. The default is 256 MiB.
+     */
+    maxBytes?: number | undefined;
+    /**
+     * After how many seconds the read fails. The default is 600.
+     */
+    timeout?: number | undefined;
 };

@@ -11,6 +11,11 @@ export * from "./errors.js";
 const pieceBytes = 1 << 20;
 const retryDelays = [0.2, 1];
 const maxTimerMs = 2 ** 31 - 1;
+const maxReadBytes = 256 << 20;
+// A call gets this long beyond its own work, for example to wake its sandbox.
+const slackSeconds = 120;
+const maxCommandSeconds = 3600;
+const fileSeconds = 600;
 
 /**
  * @typedef {object} ConnectOptions
@@ -113,11 +118,11 @@ export class Sandbox {
   }
 
   /**
-   * Calls any tool, once.
-   * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal}} [options]
+   * Calls any tool, once. It throws Interrupted after timeout seconds, by default a little over an hour.
+   * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal, timeout?: number}} [options]
    */
-  call(tool, args = {}, { signal } = {}) {
-    return call(this.#url, tool, args, { signal });
+  call(tool, args = {}, { signal, timeout = maxCommandSeconds + slackSeconds } = {}) {
+    return call(this.#url, tool, args, { signal, deadline: after(timeout) });
   }
 
   /**
@@ -125,7 +130,7 @@ export class Sandbox {
    * @returns {Promise<Disruption | undefined>}
    */
   async lastDisruption() {
-    const listed = await retry(() => gateway.request(gateway.mustExist(this.#url), "tools/list", {}, {}));
+    const listed = await retry(() => gateway.request(gateway.mustExist(this.#url), "tools/list", {}, { deadline: after(slackSeconds) }));
     const last = listed._meta?.["sandbox.omnia/disruption"];
     return last && { reason: last.reason, message: last.message, kept: last.kept ?? [], at: new Date(last.at) };
   }
@@ -159,7 +164,8 @@ export class Commands {
     const callbacks = new Map([["stdout", onStdout], ["stderr", onStderr]]);
     /** @type {gateway.RequestOptions["onProgress"]} */
     const onProgress = onStdout || onStderr ? (stream, text) => callbacks.get(stream ?? "")?.(text) : undefined;
-    const { structuredContent: result, _meta } = await call(this.#url, "run_command", args, { onProgress, signal });
+    const deadline = after((timeout || maxCommandSeconds) + slackSeconds);
+    const { structuredContent: result, _meta } = await call(this.#url, "run_command", args, { onProgress, signal, deadline });
     const notice = result.sandbox_notice ?? _meta?.["sandbox.omnia/notice"];
     return {
       stdout: result.stdout, stderr: result.stderr, exitCode: result.exit_code, timedOut: result.timed_out, truncated: result.truncated,
@@ -167,6 +173,12 @@ export class Commands {
     };
   }
 }
+
+/**
+ * @typedef {object} ReadLimits
+ * @property {number} [maxBytes] The size of the largest file that is read. The default is 256 MiB.
+ * @property {number} [timeout] After how many seconds the read fails. The default is 600.
+ */
 
 /** The files of a sandbox. Relative paths start in its working folder. */
 export class Files {
@@ -180,21 +192,25 @@ export class Files {
   /**
    * Reads a whole file as UTF-8 text.
    * @overload
-   * @param {string} path @param {{format?: "text"}} [options] @returns {Promise<string>}
+   * @param {string} path @param {{format?: "text"} & ReadLimits} [options] @returns {Promise<string>}
    */
   /**
    * Reads a whole file as bytes.
    * @overload
-   * @param {string} path @param {{format: "bytes"}} options @returns {Promise<Uint8Array>}
+   * @param {string} path @param {{format: "bytes"} & ReadLimits} options @returns {Promise<Uint8Array>}
    */
-  /** @param {string} path @param {{format?: "text" | "bytes"}} [options] @returns {Promise<string | Uint8Array>} */
-  async read(path, { format } = {}) {
+  /** @param {string} path @param {{format?: "text" | "bytes"} & ReadLimits} [options] @returns {Promise<string | Uint8Array>} */
+  async read(path, { format, maxBytes = maxReadBytes, timeout = fileSeconds } = {}) {
     const pieces = [];
+    const deadline = after(timeout);
     for (let offset = 0; ; ) {
-      const { content, encoding, eof } = await this.#query("read_file", { path, offset, length: pieceBytes });
+      const { content, encoding, eof, size } = await this.#query("read_file", { path, offset, length: pieceBytes }, deadline);
       const piece = Buffer.from(content, encoding);
       pieces.push(piece);
       offset += piece.length;
+      if (offset > maxBytes || size > maxBytes) {
+        throw new SandboxError(`${path} has more than ${maxBytes} bytes: give a larger maxBytes, or read a part with a command`, "TooLarge");
+      }
       if (eof || !piece.length) break;
     }
     const data = Buffer.concat(pieces);
@@ -247,10 +263,13 @@ export class Files {
   }
 
   /** @param {string} tool @param {object} args */
-  async #query(tool, args) {
-    return (await retry(() => call(this.#url, tool, args))).structuredContent;
+  async #query(tool, args, deadline = after(fileSeconds)) {
+    return (await retry(() => call(this.#url, tool, args, { deadline }), deadline)).structuredContent;
   }
 }
+
+/** @param {number} seconds */
+const after = (seconds) => performance.now() + seconds * 1000;
 
 /** @param {string} url @param {Record<string, string | undefined>} headers */
 async function acquire(url, headers, timeout = 180) {
@@ -275,7 +294,7 @@ async function acquire(url, headers, timeout = 180) {
  * @param {string} url @param {string} name @param {object} args @param {gateway.RequestOptions} [options]
  * @returns {Promise<ToolResult>}
  */
-async function call(url, name, args, options) {
+async function call(url, name, args, options = { deadline: after(fileSeconds) }) {
   /** @type {ToolResult & {isError?: boolean}} */
   const result = await gateway.request(gateway.mustExist(url), "tools/call", { name, arguments: args }, { ...options, headers: { "Mcp-Name": name } });
   if (!result.isError) return result;
@@ -283,16 +302,17 @@ async function call(url, name, args, options) {
 }
 
 /**
- * Repeats an action after a temporary error. The action must be safe to run twice.
+ * Repeats an action after a temporary error, until the deadline. The action must be safe to run twice.
  * @template T
  * @param {() => Promise<T>} action
  */
-async function retry(action) {
+async function retry(action, deadline = Infinity) {
   for (const delay of retryDelays) {
     try {
       return await action();
     } catch (error) {
       if (!(error instanceof SandboxError && ["NotReady", "Unreachable", "Interrupted", "TooManyRequests"].includes(error.reason))) throw error;
+      if (performance.now() >= deadline) throw error;
       await sleep(Math.min(error.retryAfter ?? delay, 10) * 1000);
     }
   }

@@ -25,6 +25,25 @@ test("the example runs", () => {
   assert.equal(String(output), `${os.type()}\nAda\nGrace\nstarted\ndone\n`);
 });
 
+test("read has a maximum", async () => {
+  await commands.run("truncate -s 1T sparse; printf 12345 > five");
+  await script();
+  await assert.rejects(files.read("sparse", { format: "bytes" }), { reason: "TooLarge", message: /more than 268435456 bytes: give a larger maxBytes/ });
+  assert.equal((await sent("url")).length, 1);
+  assert.equal(await files.read("five", { maxBytes: 5 }), "12345");
+  const lie = { result: { structuredContent: { content: "123", encoding: "utf-8", eof: false, size: 1 } } };
+  await script(lie, lie);
+  await assert.rejects(files.read("five", { maxBytes: 5 }), { reason: "TooLarge" });
+  await commands.run("rm sparse five");
+});
+
+test("calls have a deadline", async () => {
+  for (const action of [() => sandbox.call("list_files", {}, { timeout: 0.3 }), () => files.read("any", { timeout: 0.3 })]) {
+    await script({ fault: "hang" });
+    await assert.rejects(action(), { name: "Interrupted", message: /timed out/ });
+  }
+});
+
 test("only create may make a sandbox and declare a mount", async () => {
   await script();
   const mount = { mountRole: "r", mountId: "i", replacesSession: "o", delegation: "d" };

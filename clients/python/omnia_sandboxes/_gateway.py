@@ -111,7 +111,9 @@ def _exchange(verb: str, url: str, headers: Mapping[str, str], body: bytes | Non
     headers, parts = {**headers, **auth_headers()}, urlsplit(url)
 
     def timeout(seconds: float) -> float:
-        return max(0.001, min(seconds, deadline - time.monotonic()))
+        if (remaining := deadline - time.monotonic()) <= 0:  # A response that never pauses would meet no timeout of its socket.
+            raise interrupted("timed out")
+        return min(seconds, remaining)
 
     kind = HTTPSConnection if parts.scheme == "https" else HTTPConnection
     with closing(kind(parts.netloc, timeout=timeout(CONNECT_SECONDS))) as connection:

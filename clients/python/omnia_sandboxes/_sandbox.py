@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import math
 import time
 import uuid
 from collections.abc import Callable, Mapping, Sequence
@@ -17,6 +18,11 @@ from ._errors import Interrupted, NotReady, SandboxError, ToolError, error_for
 T = TypeVar("T")
 PIECE_BYTES = 1 << 20
 RETRY_DELAYS = (0.2, 1.0)
+MAX_READ_BYTES = 256 << 20
+# A call gets this long beyond its own work, for example to wake its sandbox.
+SLACK_SECONDS = 120
+MAX_COMMAND_SECONDS = 3600
+FILE_SECONDS = 600
 
 
 @dataclass(frozen=True)
@@ -103,13 +109,13 @@ class Sandbox:
         """Returns the headers that an MCP client must send to mcp_url. They hold the current token, which expires."""
         return _gateway.auth_headers()
 
-    def call(self, tool: str, arguments: Mapping[str, Any] | None = None) -> dict[str, Any]:
-        """Calls any tool, once. Returns MCP's result, with "content" and perhaps "structuredContent"."""
-        return _call(self._url, tool, arguments or {})
+    def call(self, tool: str, arguments: Mapping[str, Any] | None = None, *, timeout: float = MAX_COMMAND_SECONDS + SLACK_SECONDS) -> dict[str, Any]:
+        """Calls any tool, once. Returns MCP's result, with "content" and perhaps "structuredContent", or raises Interrupted after timeout seconds."""
+        return _call(self._url, tool, arguments or {}, _after(timeout))
 
     def last_disruption(self) -> Disruption | None:
         """Returns the sandbox's most recent loss of processes or files, if it had one."""
-        listed = _retry(lambda: _gateway.request(_gateway.must_exist(self._url), "tools/list", {}))
+        listed = _retry(lambda: _gateway.request(_gateway.must_exist(self._url), "tools/list", {}, deadline=_after(SLACK_SECONDS)))
         last = listed.get("_meta", {}).get("sandbox.omnia/disruption")
         return Disruption(last["reason"], last["message"], tuple(last.get("kept", ())), _time(last["at"])) if last else None
 
@@ -147,7 +153,8 @@ class Commands:
         options = {"cwd": cwd, "env": dict(envs or {}), "timeout_seconds": timeout, "stdin": stdin}
         arguments: dict[str, Any] = {"command": cmd} if isinstance(cmd, str) else {"args": list(cmd)}
         arguments.update((name, value) for name, value in options.items() if value)
-        answer = _call(self._url, "run_command", arguments, on_progress if on_stdout or on_stderr else None)
+        deadline = _after((timeout or MAX_COMMAND_SECONDS) + SLACK_SECONDS)
+        answer = _call(self._url, "run_command", arguments, deadline, on_progress if on_stdout or on_stderr else None)
         result = answer["structuredContent"]
         return CommandResult(
             result["stdout"], result["stderr"], result["exit_code"], result["timed_out"], result["truncated"],
@@ -162,15 +169,17 @@ class Files:
         self._url = url
 
     @overload
-    def read(self, path: str, format: Literal["text"] = "text") -> str: ...
+    def read(self, path: str, format: Literal["text"] = "text", *, max_bytes: int = ..., timeout: float = ...) -> str: ...
     @overload
-    def read(self, path: str, format: Literal["bytes"]) -> bytes: ...
-    def read(self, path: str, format: str = "text") -> str | bytes:
-        """Reads a whole file, as UTF-8 text or as bytes."""
-        data = bytearray()
+    def read(self, path: str, format: Literal["bytes"], *, max_bytes: int = ..., timeout: float = ...) -> bytes: ...
+    def read(self, path: str, format: str = "text", *, max_bytes: int = MAX_READ_BYTES, timeout: float = FILE_SECONDS) -> str | bytes:
+        """Reads a whole file of at most max_bytes within timeout seconds, as UTF-8 text or as bytes."""
+        data, deadline = bytearray(), _after(timeout)
         while True:
-            piece = self._query("read_file", path=path, offset=len(data), length=PIECE_BYTES)
+            piece = self._query("read_file", deadline, path=path, offset=len(data), length=PIECE_BYTES)
             data += base64.b64decode(piece["content"]) if piece["encoding"] == "base64" else piece["content"].encode()
+            if max(len(data), piece.get("size", 0)) > max_bytes:
+                raise SandboxError(f"{path} has more than {max_bytes} bytes: give a larger max_bytes, or read a part with a command", "TooLarge")
             if piece["eof"] or not piece["content"]:
                 break
         try:
@@ -183,11 +192,11 @@ class Files:
         content = data.encode() if isinstance(data, str) else data
         for offset in range(0, max(len(content), 1), PIECE_BYTES):
             piece = base64.b64encode(content[offset : offset + PIECE_BYTES]).decode()
-            _call(self._url, "write_file", {"path": path, "content": piece, "encoding": "base64", "append": offset > 0})
+            _call(self._url, "write_file", {"path": path, "content": piece, "encoding": "base64", "append": offset > 0}, _after(FILE_SECONDS))
 
     def list(self, path: str = ".", depth: int = 1) -> list[Entry]:
         """Lists a folder, up to 8 levels deep."""
-        result = self._query("list_files", path=path, depth=depth)
+        result = self._query("list_files", _after(FILE_SECONDS), path=path, depth=depth)
         if result["truncated"]:
             raise SandboxError(f"{path} has too many entries for one list: give a smaller depth, or run find", "TooManyEntries")
         return [
@@ -198,7 +207,7 @@ class Files:
     def exists(self, path: str) -> bool:
         """Says whether a file or folder exists. It follows symbolic links."""
         try:
-            self._query("list_files", path=path)
+            self._query("list_files", _after(FILE_SECONDS), path=path)
         except ToolError as error:
             if str(error).endswith("list_files shows what exists"):  # The tool server's errors have no codes.
                 return False
@@ -207,10 +216,14 @@ class Files:
 
     def remove(self, path: str, recursive: bool = False) -> None:
         """Removes a file or an empty folder. With recursive, it removes a folder and its content."""
-        _call(self._url, "remove_file", {"path": path, "recursive": recursive})
+        _call(self._url, "remove_file", {"path": path, "recursive": recursive}, _after(FILE_SECONDS))
 
-    def _query(self, tool: str, **arguments: object) -> Any:
-        return _retry(lambda: _call(self._url, tool, arguments))["structuredContent"]
+    def _query(self, tool: str, deadline: float, **arguments: object) -> Any:
+        return _retry(lambda: _call(self._url, tool, arguments, deadline), deadline)["structuredContent"]
+
+
+def _after(seconds: float) -> float:
+    return time.monotonic() + seconds
 
 
 def _time(text: str) -> datetime:
@@ -236,23 +249,27 @@ def _acquire(url: str, headers: Mapping[str, str], timeout: float) -> None:
     raise NotReady(f"the sandbox is not ready after {timeout:g} seconds: {status}", "NotReady")
 
 
-def _call(url: str, tool: str, arguments: Mapping[str, Any], on_progress: Callable[[str | None, str], None] | None = None) -> dict[str, Any]:
+def _call(
+    url: str, tool: str, arguments: Mapping[str, Any], deadline: float, on_progress: Callable[[str | None, str], None] | None = None,
+) -> dict[str, Any]:
     """Calls a tool with mustExist, so that a program never continues in a new, empty sandbox."""
     params = {"name": tool, "arguments": dict(arguments)}
-    result = _gateway.request(_gateway.must_exist(url), "tools/call", params, headers={"Mcp-Name": tool}, on_progress=on_progress)
+    result = _gateway.request(_gateway.must_exist(url), "tools/call", params, headers={"Mcp-Name": tool}, on_progress=on_progress, deadline=deadline)
     if result.get("isError"):
         message = "\n".join(part["text"] for part in result.get("content") or [] if "text" in part)
         raise error_for(result.get("_meta", {}).get("sandbox.omnia/reason", "ToolError"), message)
     return result
 
 
-def _retry(action: Callable[[], T]) -> T:
-    """Repeats an action after a temporary error. The action must be safe to run twice."""
+def _retry(action: Callable[[], T], deadline: float = math.inf) -> T:
+    """Repeats an action after a temporary error, until the deadline. The action must be safe to run twice."""
     for delay in RETRY_DELAYS:
         try:
             return action()
         except SandboxError as error:
             if not isinstance(error, (NotReady, Interrupted)) and error.reason != "TooManyRequests":
+                raise
+            if time.monotonic() >= deadline:
                 raise
             time.sleep(min(error.retry_after or delay, 10))
     return action()
