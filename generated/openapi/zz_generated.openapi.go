@@ -3735,7 +3735,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Complete, which is true once the phase is Completed.",
+							Description: "conditions has Complete, which is true once the phase is Completed, and may have PodUnconfirmed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -6492,7 +6492,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Complete, which is true once the phase is Completed.",
+							Description: "conditions has Complete, which is true once the phase is Completed, and may have PodUnconfirmed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

@@ -102,7 +102,8 @@ func (f Files) awaitsRetry(version *v1alpha1.ProjectVersion) bool {
 		return false
 	}
 	return !slices.ContainsFunc(f.Versions, func(later *v1alpha1.ProjectVersion) bool {
-		return later.Spec.Directory == version.Spec.Directory && later.Spec.Number > version.Spec.Number && promotedAll(later)
+		return later.Spec.Directory == version.Spec.Directory && later.Spec.Number > version.Spec.Number && promotedAll(later) &&
+			later.Status.Reason != v1alpha1.ReasonSuperseded
 	})
 }
 
@@ -118,15 +119,7 @@ func RemovalWait(d Directory, now time.Time) time.Duration {
 // NextPromotions gives each project's promotion whose turn it is, the one that has waited longest first. Those of a project run in the order of their
 // numbers, and a preview after those that were asked for before it. One that waits for a pod's end holds up no other.
 func (f Files) NextPromotions() []*v1alpha1.ProjectVersion {
-	running := sets.Set[types.UID]{}
-	for _, s := range f.Sandboxes {
-		if !OnlyFilesLeft(s) {
-			running.Insert(s.UID)
-		}
-	}
-	waiting := slices.DeleteFunc(slices.Clone(f.Versions), func(v *v1alpha1.ProjectVersion) bool {
-		return v.Status.Phase.Ended() || v.Spec.AfterSandbox != "" && running.Has(v.Spec.AfterSandbox) && v.DeletionTimestamp == nil
-	})
+	waiting := slices.DeleteFunc(slices.Clone(f.Versions), func(v *v1alpha1.ProjectVersion) bool { return v.Status.Phase.Ended() || f.waitsForPod(v) })
 	slices.SortFunc(waiting, byQueuedAt)
 	var next []*v1alpha1.ProjectVersion
 	for _, version := range waiting {
@@ -138,6 +131,34 @@ func (f Files) NextPromotions() []*v1alpha1.ProjectVersion {
 		}
 	}
 	return next
+}
+
+// waitsForPod reports whether a version must see the last writes of a pod that has not ended yet. A retry must too, since it lets the directory go.
+func (f Files) waitsForPod(version *v1alpha1.ProjectVersion) bool {
+	spec := &version.Spec
+	if version.DeletionTimestamp != nil || spec.Cause != v1alpha1.CauseFinal && spec.Cause != v1alpha1.CauseRetry {
+		return false
+	}
+	return slices.ContainsFunc(f.Sandboxes, func(s *v1alpha1.Sandbox) bool {
+		if spec.Cause == v1alpha1.CauseFinal {
+			return s.UID == spec.AfterSandbox && !OnlyFilesLeft(s)
+		}
+		return s.DeletionTimestamp != nil && !OnlyFilesLeft(s) && DirectoryOf(s) == spec.Directory
+	})
+}
+
+// Superseded returns how a Final version ends if the session's next claim already works in its directory; false if none does. The version would
+// otherwise promote that claim's unfinished work. What it leaves is promoted with that work.
+func (f Files) Superseded(version *v1alpha1.ProjectVersion) (Progress, bool) {
+	if version.Status.Reason != v1alpha1.ReasonWaitingForPod { // any other may have begun
+		return Progress{}, false
+	}
+	for _, s := range f.Sandboxes {
+		if HoldsWork(s) && s.DeletionTimestamp == nil && DirectoryOf(s) == version.Spec.Directory && s.Spec.Workspace.CopyFrom == version.Spec.Project {
+			return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonSuperseded, "the session goes on, so its next promotion includes these changes"}, true
+		}
+	}
+	return Progress{}, false
 }
 
 func byQueuedAt(a, b *v1alpha1.ProjectVersion) int {

@@ -131,10 +131,11 @@ func SetAnswer(version *v1alpha1.ProjectVersion, answer task.Answer, changes []t
 			status.Changes = append(status.Changes, v1alpha1.ProjectChange(change))
 		}
 	}
-	SetProgress(version, progressOf(&version.Spec, answer), now)
+	SetProgress(version, progressOf(version, answer), now)
 }
 
-func progressOf(spec *v1alpha1.ProjectVersionSpec, answer task.Answer) Progress {
+func progressOf(version *v1alpha1.ProjectVersion, answer task.Answer) Progress {
+	spec := &version.Spec
 	switch answer.Reason {
 	case "":
 	case task.ReasonConflicts, task.ReasonPlanChanged, task.ReasonTooLarge, task.ReasonProjectNotWritable, task.ReasonProjectNotFound:
@@ -151,21 +152,32 @@ func progressOf(spec *v1alpha1.ProjectVersionSpec, answer task.Answer) Progress 
 	case answer.Conflicts > 0:
 		figures += fmt.Sprintf(": the project's files stay, so look for *.conflict-%d beside them", spec.Number)
 	}
-	if answer.Retriable > 0 && (spec.Cause == v1alpha1.CauseFinal || spec.Cause == v1alpha1.CauseRetry) {
+	switch {
+	case answer.Retriable > 0 && (spec.Cause == v1alpha1.CauseFinal || spec.Cause == v1alpha1.CauseRetry):
 		return partly(figures, fmt.Sprintf("%d of the skipped paths kept changing or could not be read", answer.Retriable))
+	case PodUnconfirmed(version):
+		return partly(figures, podUnconfirmedMessage)
 	}
 	return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPromoted, figures}
 }
 
 func partly(figures, why string) Progress {
-	return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPartlyPromoted, figures + "; " + why + ", so the work is kept for kubectl sandbox retry-version"}
+	return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPartlyPromoted, figures + "; " + why + ": fix that, and run kubectl sandbox retry-version"}
 }
 
-// SetPodUnconfirmed notes on a version that has just ended that the pod of its sandbox may still be writing.
+const podUnconfirmedMessage = "the sandbox's pod was removed before its node confirmed that it had stopped"
+
+// SetPodUnconfirmed notes on a Final version that the pod of its sandbox may still be writing.
 func SetPodUnconfirmed(version *v1alpha1.ProjectVersion, now time.Time) {
-	if version.Status.Reason == v1alpha1.ReasonPromoted {
-		SetProgress(version, partly(version.Status.Message, "the sandbox's pod was removed before its node confirmed that it had stopped"), now)
-	}
+	apimeta.SetStatusCondition(&version.Status.Conditions, metav1.Condition{
+		Type: v1alpha1.ConditionPodUnconfirmed, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonPodLost, Message: podUnconfirmedMessage,
+		LastTransitionTime: metav1.Time{Time: now},
+	})
+}
+
+// PodUnconfirmed reports whether that was noted.
+func PodUnconfirmed(version *v1alpha1.ProjectVersion) bool {
+	return apimeta.IsStatusConditionTrue(version.Status.Conditions, v1alpha1.ConditionPodUnconfirmed)
 }
 
 // Undoable says whether a version has changed its project.

@@ -191,7 +191,7 @@ type ProjectVersionStatus struct {
 	// +optional
 	// +listType=atomic
 	Changes []ProjectChange `json:"changes,omitempty"`
-	// conditions has Complete, which is true once the phase is Completed.
+	// conditions has Complete, which is true once the phase is Completed, and may have PodUnconfirmed.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

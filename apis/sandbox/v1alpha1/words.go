@@ -177,7 +177,8 @@ const (
 
 // Condition types of ProjectVersions.
 const (
-	ConditionComplete = "Complete" // true once the phase is Completed.
+	ConditionComplete       = "Complete"       // true once the phase is Completed.
+	ConditionPodUnconfirmed = "PodUnconfirmed" // true on a Final version if its sandbox's pod was removed before its node had confirmed its end.
 )
 
 // Reasons of a ProjectVersion. It also has TooLarge, VolumeFull and VolumeNotWritable.
@@ -189,6 +190,7 @@ const (
 	ReasonPromoting          = "Promoting"          // Running.
 	ReasonPromoted           = "Promoted"           // Completed: the changes are in the project.
 	ReasonPartlyPromoted     = "PartlyPromoted"     // Completed: the work of an ended claim may not be whole in the project, and is kept for a retry.
+	ReasonSuperseded         = "Superseded"         // Completed: a later claim of the session works in the directory, and will promote it.
 	ReasonPreviewed          = "Previewed"          // Completed: the changes are listed, and nothing was written.
 	ReasonConflicts          = "Conflicts"          // Refused: files were changed on both sides.
 	ReasonPlanChanged        = "PlanChanged"        // Refused: the changes are not those of the digest in expect.

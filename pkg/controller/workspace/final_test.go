@@ -7,8 +7,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
@@ -54,6 +56,8 @@ func TestFinal_TheWorkMayNotBeWhole_TheDirectoryStaysForARetry(t *testing.T) {
 	} {
 		w, final, pod := endedWorld(t)
 		cause(w, pod)
+		w.step()
+		w.newLeader()
 		w.EndSandbox("a")
 		assert.Contains(t, w.ends(final, v1alpha1.ReasonPartlyPromoted).Message, why)
 		assert.Contains(t, w.events, "Warning PartlyPromoted")
@@ -65,4 +69,33 @@ func TestFinal_TheWorkMayNotBeWhole_TheDirectoryStaysForARetry(t *testing.T) {
 		assert.Equal(t, edited, w.tree(project))
 		w.goes("a", &v1alpha1.Sandbox{})
 	}
+}
+
+func TestFinal_TheSessionsNextClaimWorksInTheDirectory_LeavesItAlone(t *testing.T) {
+	w := newWorld(t)
+	w.sandbox("next", v1alpha1.MountRoleSession, "sessions/s")
+	setuptest.Update(w.World, "next", &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) { s.Spec.Workspace.CopyFrom = project })
+	w.write("sessions/s", tree{"half": "done"})
+	final := w.sync(beforeEnd, func(spec *v1alpha1.ProjectVersionSpec) {
+		spec.Cause, spec.AfterSandbox, spec.Directory = v1alpha1.CauseFinal, "gone", "sessions/s"
+	})
+	w.ends(final, v1alpha1.ReasonSuperseded)
+	assert.Equal(t, original, w.tree(project))
+}
+
+func TestRetry_ThePodIsStillEnding_WaitsForIt(t *testing.T) {
+	w := editedWorld(t)
+	w.node = w.answering(task.Answer{Reason: task.ReasonVolumeFull})
+	failed := w.sync(beforeEnd)
+	w.ends(failed, v1alpha1.ReasonVolumeFull)
+	w.node = w.healthy
+	setuptest.Update(w.World, "a", &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) { controllerutil.AddFinalizer(s, v1alpha1.FinalizerHost) })
+	w.Delete("a", &v1alpha1.Sandbox{})
+	retry := w.sync(w.following(failed, v1alpha1.CauseRetry))
+	w.runFor(time.Minute)
+
+	w.write("sandboxes/a", tree{"last": "words"})
+	w.EndSandbox("a")
+	w.ends(retry, promoted)
+	assert.Equal(t, "words", w.tree(project)["last"])
 }

@@ -33,6 +33,10 @@ func (p promotions) next(ctx context.Context) (*hostobjects.WorkspaceJob, error)
 		if p.paused(p.command(), version.UID) {
 			continue
 		}
+		if progress, superseded := p.files.Superseded(version); superseded {
+			p.requeueIn(setup.Soon)
+			return nil, p.setProgress(ctx, version, progress)
+		}
 		promote := lifecycle.PromotionTask(version, p.Workspaces.Limits)
 		promote.FinishOnly = promote.FinishOnly || p.attempts[attemptKey{p.command(), version.UID}].deaths.Len() >= maxDeaths
 		// A version that an earlier leader has ended as Failed must not be promoted after all, because the cache lags behind.
@@ -109,9 +113,6 @@ func (p promotions) ended(ctx context.Context, pod *corev1.Pod, answer *task.Ans
 func (p *pass) finish(ctx context.Context, before *v1alpha1.ProjectVersion, answer task.Answer, changes []task.Change) error {
 	version := before.DeepCopy()
 	lifecycle.SetAnswer(version, answer, changes, p.files.Now)
-	if p.podUnconfirmed(version.Spec.AfterSandbox) {
-		lifecycle.SetPodUnconfirmed(version, p.files.Now)
-	}
 	if version.Spec.Preview {
 		return p.patch(ctx, before, version)
 	}

@@ -17,6 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	expiring "k8s.io/apimachinery/pkg/util/cache"
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -76,6 +77,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	p := &pass{Reconciler: r, memory: remembered.(*memory), namespace: request.Name}
 	if err := p.gather(ctx); err != nil {
 		return reconcile.Result{}, err
+	}
+	if wrote, err := p.recordUnconfirmed(ctx); wrote {
+		return reconcile.Result{RequeueAfter: setup.Soon}, utilerrors.FilterOut(err, apierrors.IsConflict)
 	}
 	var errs []error
 	if p.volume == nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
@@ -14,9 +13,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// unconfirmedTTL is how long a Sandbox is remembered whose pod was removed while it ran. Its Final promotion may have to wait in line.
+// unconfirmedTTL is how long a Sandbox is remembered whose pod was removed while it ran. Its claim may end much later.
 const unconfirmedTTL = 24 * time.Hour
 
 // noteRemovedPods remembers the Sandboxes whose pods were removed before their node had reported their end, as by a forced deletion. The
@@ -40,8 +40,15 @@ func (r *Reconciler) noteRemoved(pod *corev1.Pod) {
 	}
 }
 
-// podUnconfirmed reports whether a pod of the Sandbox may still run. A new leader knows only the pods that it has seen go.
-func (r *Reconciler) podUnconfirmed(sandbox types.UID) bool {
-	_, found := r.unconfirmed.Get(sandbox)
-	return found && sandbox != ""
+// recordUnconfirmed writes what this leader has seen to the Final versions, so that the next leader knows it too. It reports whether it wrote.
+func (p *pass) recordUnconfirmed(ctx context.Context) (bool, error) {
+	for _, before := range p.files.Versions {
+		_, unconfirmed := p.unconfirmed.Get(before.Spec.AfterSandbox)
+		if unconfirmed && before.Spec.AfterSandbox != "" && !before.Status.Phase.Ended() && !lifecycle.PodUnconfirmed(before) {
+			version := before.DeepCopy()
+			lifecycle.SetPodUnconfirmed(version, p.files.Now)
+			return true, p.patch(ctx, before, version)
+		}
+	}
+	return false, nil
 }

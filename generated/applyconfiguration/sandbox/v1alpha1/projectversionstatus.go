@@ -42,7 +42,7 @@ type ProjectVersionStatusApplyConfiguration struct {
 	Bytes *int64 `json:"bytes,omitempty"`
 	// changes lists up to 256 paths, conflicts and skipped ones first. It is empty if the log of the promotion's pod could not be read.
 	Changes []ProjectChangeApplyConfiguration `json:"changes,omitempty"`
-	// conditions has Complete, which is true once the phase is Completed.
+	// conditions has Complete, which is true once the phase is Completed, and may have PodUnconfirmed.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 
