@@ -11,8 +11,8 @@ func (d dir) flush(name string) error { return ignore(d.flushBy(unix.Fsync, name
 
 // flushAll makes everything in the directory durable. Where it can, it waits for the disk once, and not for each of thousands of files.
 func (d dir) flushAll() error {
-	if d.canFlushVolume() {
-		return d.flushBy(unix.Syncfs, ".")
+	if err := d.flushBy(unix.Syncfs, "."); err != nil || d.canFlushVolume() {
+		return err
 	}
 	return d.flushEach()
 }

@@ -31,6 +31,8 @@ type manifestHeader struct {
 	Revision string `json:"revision"`
 	// ProjectExisted is false only for the empty copy of a project that was still to be created. Earlier versions did not write it.
 	ProjectExisted bool `json:"projectExisted,omitempty"`
+	// ProjectInode is a hint at which directory the project was; zero if that is not known.
+	ProjectInode uint64 `json:"projectInode,omitempty"`
 }
 
 type manifestEntry struct {
@@ -62,11 +64,6 @@ func (m *manifest) read(d dir, name, project string) error {
 	})
 }
 
-// hadProject reports whether the project existed when the directory was copied from it, or last promoted into it.
-func (m *manifest) hadProject(project string) bool {
-	return m.Project == project && (m.ProjectExisted || len(m.states) > 0)
-}
-
 func (m *manifest) get(p string) state {
 	if s := m.states[p]; s != nil {
 		return *s
@@ -91,8 +88,10 @@ func (m *manifest) encode(lines *json.Encoder) error {
 	return nil
 }
 
-func writeManifest(d dir, name, project string, projectExists bool, entries func(*json.Encoder) error) error {
-	return writeLines(d, name, manifestHeader{project, rand.Text(), projectExists}, entries)
+// newHeader returns the header of a manifest that is written now. directory is the project's, or noDir.
+func newHeader(project string, directory dir) manifestHeader {
+	self, err := directory.self()
+	return manifestHeader{Project: project, Revision: rand.Text(), ProjectExisted: err == nil, ProjectInode: self.Inode}
 }
 
 // writeLines writes a file of JSON lines: a header, and what rest encodes, if there is one.

@@ -24,6 +24,9 @@ type placer struct {
 }
 
 func (p *promotion) place(ctx context.Context, planned *plan, resumed bool) error {
+	if !planned.needsProject() {
+		return nil
+	}
 	project, projectErr := p.openProject(planned)
 	defer project.close()
 	staged, stagedErr := p.home.open(newDir)
@@ -43,18 +46,6 @@ func (p *promotion) place(ctx context.Context, planned *plan, resumed bool) erro
 	}
 	// Conflicts come last, so that they take no name that another step needs.
 	return pl.pass(ctx, slices.All(pl.steps), pl.putBeside)
-}
-
-// openProject creates the project if it is new. One that was renamed since the commit point is waited for, unless the promotion must end now.
-func (p *promotion) openProject(planned *plan) (dir, error) {
-	if !planned.ProjectExists || p.FinishOnly {
-		return p.volume.ensure(p.Content, planned.Project)
-	}
-	project, err := p.volume.open(p.Content, planned.Project)
-	if isMissing(err) {
-		err = p.projectGone()
-	}
-	return project, err
 }
 
 func (p *placer) pass(ctx context.Context, steps iter.Seq2[int, *step], do func(context.Context, *step) error) error {

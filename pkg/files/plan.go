@@ -89,16 +89,14 @@ func (p *promotion) makePlan(ctx context.Context, staged dir, began int64) (*pla
 	made := &plan{Project: p.Project, Number: p.Number, Directory: p.Directory, BaseRevision: pl.base.Revision,
 		SkippedCount: int32(len(pl.skipped)), ProjectExists: project != noDir, steps: pl.sortedSteps()}
 	made.Digest = made.digest()
-	for _, at := range slices.Sorted(maps.Keys(pl.skipped))[:min(len(pl.skipped), task.MaxChanges)] {
-		made.Skipped = append(made.Skipped, skippedChange(at, skipNote(pl.skipped[at])))
-	}
-	for _, cause := range pl.skipped {
-		if is(cause, errChanging, unix.EACCES) {
-			made.RetriableCount++
-		}
-	}
+	made.Skipped, made.RetriableCount = listSkipped(pl.skipped)
+	pl.base.manifestHeader = newHeader(p.Project, project)
+	pl.base.ProjectExisted = made.needsProject()
 	return made, &pl.base, nil
 }
+
+// needsProject is false if the project does not exist and nothing would go into it. An empty one would hide that it was renamed.
+func (p *plan) needsProject() bool { return p.ProjectExists || len(p.steps) > 0 }
 
 func (p *planner) run(ctx context.Context) (err error) {
 	if p.Undo != "" {
@@ -109,7 +107,7 @@ func (p *planner) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if p.project.root == noDir && (p.Undo != "" || p.base.hadProject(p.Project)) {
+	if p.projectHasGone() {
 		return p.projectGone()
 	}
 	if err := p.stageAll(ctx); err != nil {

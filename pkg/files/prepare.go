@@ -104,7 +104,7 @@ func (p *preparation) attempt(ctx context.Context, d draft, id string) error {
 	defer parent.close()
 	from, missing := p.volume.open(p.Content, p.CopyFrom)
 	defer from.close()
-	err = writeManifest(d.dir, draftPartial+id, p.CopyFrom, missing == nil, func(entries *json.Encoder) error {
+	err = writeLines(d.dir, draftPartial+id, newHeader(p.CopyFrom, from), func(entries *json.Encoder) error {
 		// This attempt can be seen by now. So of two that begin at once, at least one stops the other.
 		if err := d.settleAll(ctx, id); err != nil {
 			return err

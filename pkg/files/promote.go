@@ -174,7 +174,7 @@ func (p *promotion) stageManifest(planned *plan, base *manifest) error {
 	if current, err := p.isBaseCurrent(planned); !current {
 		return cmp.Or(err, p.directoryGone())
 	}
-	return writeManifest(p.home, manifestFile, p.Project, true, base.encode)
+	return writeLines(p.home, manifestFile, base.manifestHeader, base.encode)
 }
 
 // isBaseCurrent reports whether the work directory is still there, with the manifest that the plan was made from.

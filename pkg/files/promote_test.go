@@ -276,6 +276,23 @@ func TestPromote_TheProjectWasRenamed_IsRefused_AndWorksOnceItIsBack(t *testing.
 	}
 }
 
+func TestPromote_TheProjectWasRenamed_AndAnotherSandboxComesBetween_IsStillRefused(t *testing.T) {
+	const other = "sessions/other"
+	f := newFixture(t).copied("put a=1")
+	f.sh(f.work, "put new=2")
+	f.sh(f.content, "mv projects/p projects/renamed")
+	require.Zero(t, f.run(task.Prepare{Content: testContent, Path: other, CopyFrom: testProject, Limits: testLimits}))
+	f.promote(task.Promote{Directory: other})
+	assert.NoDirExists(t, f.project, "a promotion of nothing creates no project")
+
+	f.sh(f.content, "put "+other+"/own=3")
+	f.promote(task.Promote{Directory: other})
+	assertRefused(t, f.run(f.next(task.Promote{})), task.ReasonProjectNotFound, "move it back")
+
+	f.sh(f.content, "rm -r projects/p; cp -a projects/renamed projects/p")
+	assert.Equal(t, "Added new", f.promote(task.Promote{}), "a restored copy is the same project")
+}
+
 func TestPromote_TheProjectIsRenamedAfterTheCommit_WaitsForIt(t *testing.T) {
 	f := newFixture(t).copied("put a=1")
 	f.sh(f.work, "put new=2")

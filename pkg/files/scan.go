@@ -1,7 +1,6 @@
 package files
 
 import (
-	"cmp"
 	"context"
 	"path"
 
@@ -52,11 +51,6 @@ func (p *planner) scan(ctx context.Context) (err error) {
 
 func (p *promotion) directoryGone() error {
 	return refuse(task.ReasonFilesGone, "the directory %s is no longer on the workspace volume: acquire a new sandbox", quote(p.Directory))
-}
-
-func (p *promotion) projectGone() error {
-	return refuse(task.ReasonProjectNotFound, "the project %s was renamed or removed, and the changes alone would not make it whole: "+
-		"move it back, and promote again. The work is in %s on the workspace volume", quote(p.Project), quote(cmp.Or(p.Directory, task.Promotions)))
 }
 
 // walk visits what is in a directory. If that may have moved, no file in it is judged by its times.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -38,6 +39,22 @@ func skipNote(err error) string {
 
 func skippedChange(p, note string) task.Change {
 	return task.Change{Path: printable(p), Action: task.ActionSkipped, Note: note}
+}
+
+// listSkipped lists the first of the skipped paths, beginning with those that a retry could promote. It also counts those.
+func listSkipped(causes map[string]error) (listed []task.Change, retriable int32) {
+	var first, rest []string
+	for _, at := range slices.Sorted(maps.Keys(causes)) {
+		if is(causes[at], errChanging, unix.EACCES) {
+			first = append(first, at)
+		} else {
+			rest = append(rest, at)
+		}
+	}
+	for _, at := range slices.Concat(first, rest)[:min(len(causes), task.MaxChanges)] {
+		listed = append(listed, skippedChange(at, skipNote(causes[at])))
+	}
+	return listed, int32(len(first))
 }
 
 // linkCheck finds out where a link would lead, without following it. After a promotion each path on its way can hold what the
