@@ -10,7 +10,7 @@ import (
 )
 
 // poolLimits shares the capacity that claims leave evenly among the pools, if it is too small for all of them. held has the free Sandboxes of
-// each pool, and unused is the capacity beside those. A pool that gets all it asks for has no limit.
+// each pool, and unused is the capacity beside those. There are no limits while capacity is left over.
 func (p Places) poolLimits(pools []Pool, held [][]*v1alpha1.Sandbox, unused int) []int {
 	capacity := unused
 	demands, order := make([]int, len(pools)), make([]int, len(pools))
@@ -30,7 +30,7 @@ func (p Places) poolLimits(pools []Pool, held [][]*v1alpha1.Sandbox, unused int)
 		capacity -= len(wanting)
 	}
 	for i := range limits {
-		if limits[i] == demands[i] {
+		if capacity > 0 || limits[i] == pools[i].target() {
 			limits[i] = math.MaxInt
 		}
 	}

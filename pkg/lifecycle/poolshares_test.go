@@ -21,12 +21,14 @@ func TestTwoPools_TheCapacityIsTooSmallForBoth_ShareIt(t *testing.T) {
 	}{
 		"one has all: it gives one up":               {3, sandboxes{a, b, c}, "+0 -[c] CeilingReached", "+0 -[] CeilingReached"},
 		"that one is ending: nothing else goes":      {3, sandboxes{a, b, free("c", ending)}, "+0 -[] CeilingReached", "+0 -[] CeilingReached"},
-		"it has gone: the other pool gets its share": {3, sandboxes{a, b}, "+0 -[] CeilingReached", "+1 -[] Filling"},
+		"it has gone: the other pool gets its share": {3, sandboxes{a, b}, "+0 -[] CeilingReached", "+1 -[] CeilingReached"},
 		"shared: it stays so":                        {3, sandboxes{a, b, free("x", web)}, "+0 -[] CeilingReached", "+0 -[] CeilingReached"},
 		"shared the other way: it stays so too":      {3, sandboxes{a, free("x", web), free("y", web)}, "+0 -[] CeilingReached", "+0 -[] CeilingReached"},
 		"the other works: it gets half":              {4, sandboxes{a, b, c, free("x", web)}, "+0 -[c] CeilingReached", "+0 -[] CeilingReached"},
 		"the other cannot start: it gets no more":    {4, sandboxes{a, b, c, free("x", web, broken)}, "+0 -[] PoolFull", "+0 -[] BackOff"},
-		"enough for both":                            {6, sandboxes{a, free("x", web)}, "+2 -[] Filling", "+2 -[] Filling"},
+		"its Sandboxes are outdated: one makes way": {4, sandboxes{free("a", outdated), free("b", outdated), free("x", web), free("y", web)},
+			"+0 -[b] CeilingReached", "+0 -[] CeilingReached"},
+		"enough for both": {6, sandboxes{a, free("x", web)}, "+2 -[] Filling", "+2 -[] Filling"},
 	} {
 		second := poolOf(3)
 		second.Object.Name, second.Object.Spec.Sandbox, second.Wanted.Sandbox = "web", "web", "web"
