@@ -65,7 +65,8 @@ func (p *Proxy) record(e *entry) {
 	fields := append(e.subject(), slog.Int("status", e.status), slog.Int64("bytesSent", e.sent.Load()+e.client.sent.Load()),
 		slog.Int64("bytesReceived", e.received+e.client.received.Load()), slog.Int64("milliseconds", time.Since(e.began).Milliseconds()))
 	if e.refusal != nil {
-		fields = append(fields, slog.Bool("forwarded", e.forwarded.Load()), slog.String("reason", string(e.refusal.Reason)), slog.String("detail", fmt.Sprintf("%.500s", e.refusal.Message)))
+		fields = append(fields, slog.Bool("forwarded", e.forwarded.Load()), slog.String("reason", string(e.refusal.Reason)),
+			slog.String("detail", fmt.Sprintf("%.500s", e.refusal.Message)))
 	}
 	p.Audit.LogAttrs(context.Background(), slog.LevelInfo, "request", fields...)
 }

@@ -30,16 +30,11 @@ type client struct {
 	sent, received atomic.Int64 // by the sandbox, since closeWhenIdle
 }
 
-// socketBuffer bounds what the kernel holds for a sandbox that does not read. That counts against the pod's memory too, and grows to 4 MiB by default.
-const socketBuffer = 128 << 10
-
 func newClient(conn net.Conn) *client {
 	from, _ := netip.ParseAddrPort(conn.RemoteAddr().String()) // an invalid one is no sandbox's
 	c := &client{Conn: conn, address: from.Addr().Unmap()}
 	c.open, c.closed = context.WithCancelCause(context.Background())
-	if tcp, ok := conn.(*net.TCPConn); ok {
-		_ = tcp.SetWriteBuffer(socketBuffer) // if that fails, the kernel's default stays
-	}
+	capBuffers(conn)
 	return c
 }
 

@@ -23,6 +23,8 @@ const (
 	maxBatchResponse = 1 << 20
 	// decodedGrowth is how many times its size JSON may take when it is decoded.
 	decodedGrowth = 50
+	// requestSignature begins an Authorization for S3, which is valid for that one transfer only.
+	requestSignature = "AWS4-HMAC-SHA256 "
 )
 
 // isLFS recognizes the API by a media type or by the path. A sandbox chooses the path, and could spell it in a way that only the host understands.
@@ -112,7 +114,7 @@ func (x *exchange) cleanObject(object map[string]any) {
 			if host := hostOf(href); len(x.connection.CredentialsFor(host)) == 0 {
 				delete(object, member)
 				object["error"] = map[string]any{"code": http.StatusForbidden, "message": fmt.Sprintf("the egress proxy does not pass on the "+
-					"credential for this transfer, and the Connection has none for %.100q: add that host to the Connection", host)}
+					"credential for this transfer, and the Connection has none for %.100q: add that host only if it is part of the same git server", host)}
 			}
 		}
 	}
@@ -123,7 +125,8 @@ func (x *exchange) removeCredentials(headers map[string]any) bool {
 	before := len(headers)
 	for name, value := range headers {
 		text := fmt.Sprint(value)
-		if slices.Contains(clientCredentials, plainName(name)) || x.headers.adds(name) || x.headers.redact(text) != text {
+		isCredential := slices.Contains(clientCredentials, plainName(name)) || x.headers.adds(name)
+		if isCredential && !strings.HasPrefix(text, requestSignature) || x.headers.redact(text) != text {
 			delete(headers, name)
 		}
 	}

@@ -51,6 +51,13 @@ func TestLFSBatch_ATransferNeedsACredentialAtAnotherHost_TheObjectSaysSo(t *test
 	})
 }
 
+func TestLFSBatch_ATransferIsSignedForS3_KeepsItsSignature(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.host = lfsServer("https://bucket.example.org/1", "AWS4-HMAC-SHA256 Signature=1")
+		assert.Contains(w, w.batch(batchPath), `"Authorization":"AWS4-HMAC-SHA256 Signature=1"`)
+	})
+}
+
 func TestLFSBatch_TheCredentialIsElsewhereOrHidden_ItDoesNotArrive(t *testing.T) {
 	sends := func(body string) http.HandlerFunc {
 		return func(out http.ResponseWriter, _ *http.Request) { fmt.Fprint(out, body) }

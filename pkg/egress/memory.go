@@ -2,6 +2,7 @@ package egress
 
 import (
 	"context"
+	"net"
 	"net/netip"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
@@ -53,4 +54,12 @@ func (m memory) hold(c *client, cost int) error {
 	}
 	context.AfterFunc(c.open, release)
 	return nil
+}
+
+// capBuffers bounds what the kernel holds for a peer that does not read. That counts against the pod's memory too, and by default grows to
+// megabytes for each socket.
+func capBuffers(conn net.Conn) {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_, _ = tcp.SetReadBuffer(smallWindow), tcp.SetWriteBuffer(smallWindow) // if that fails, the kernel's default stays
+	}
 }

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -19,7 +18,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 )
 
+// endless is a host whose download has no end. The body follows the headers a moment later: httputil.ReverseProxy flushes those in a goroutine,
+// and if that waited for the mutex of a blocked write, the bubble's clock would stop.
 func endless(out http.ResponseWriter, r *http.Request) {
+	_ = http.NewResponseController(out).Flush()
+	time.Sleep(time.Millisecond)
 	for piece := make([]byte, 32<<10); r.URL.Path == "/a"; {
 		if _, err := out.Write(piece); err != nil {
 			return
@@ -45,7 +48,7 @@ func TestUnreadDownloads_OfManySandboxes_StayWithinTheBudget_AndLockOutNobody(t 
 				require.NoError(w, err)
 				defer func() { _ = conn.Close() }()
 				fmt.Fprint(conn, rawGet(api, ""))
-				synctest.Wait()
+				time.Sleep(time.Second)
 				require.LessOrEqual(w, w.proxy.memory.Used(), budget)
 			}
 		}

@@ -131,7 +131,8 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 	c := clientOf(r.Context())
 	e := p.begin(c, r.Method)
 	e.host, e.path = r.Host, r.URL.EscapedPath()
-	if r.Method != http.MethodConnect || r.ProtoMajor > 1 { // a tunnel outlives this handler
+	// A tunnel outlives this handler. With HTTP/2, a deadline would keep a stream in memory that was reset, and multiplexedCost covers the rest.
+	if r.Method != http.MethodConnect && r.ProtoMajor == 1 {
 		defer limitLastWrite(w)
 	}
 	defer p.record(e) // also after the panic by which a broken answer is aborted

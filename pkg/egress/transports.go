@@ -72,7 +72,11 @@ func (t *transports) with(c transportKey, dial func(ctx context.Context, address
 	roots.AppendCertsFromPEM([]byte(c.caBundle))
 	known, _ := t.byKey.LoadOrStore(c, &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return dial(ctx, address, c.onlyPublic)
+			conn, err := dial(ctx, address, c.onlyPublic)
+			if c.window == smallWindow {
+				capBuffers(conn)
+			}
+			return conn, err
 		},
 		TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true, DisableCompression: true,
 		TLSHandshakeTimeout: handshakeTimeout, IdleConnTimeout: idleTimeout, ExpectContinueTimeout: time.Second,

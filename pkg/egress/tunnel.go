@@ -179,6 +179,9 @@ func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Co
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = host.Close() })
+	if p.memory.window() == smallWindow {
+		capBuffers(host)
+	}
 	e.forwarded.Store(true)
 	c.closeWhenIdle()
 	go func() {

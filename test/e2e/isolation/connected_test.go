@@ -43,7 +43,7 @@ func connectedWorld(t *testing.T) *world {
 	w := newWorld(t, map[string]change{"both": framework.Requires("tracker", "files"), "files": framework.Requires("files")})
 	inspected, passed := shared.tracker.Connection(w.namespace), shared.tracker.Connection(w.namespace)
 	inspected.Spec.Hosts = append(inspected.Spec.Hosts, "*"+dynamic)
-	inspected.Spec.Requests = []v1alpha1.RequestRule{{Methods: []string{"GET", "POST"}, Paths: []string{"/public/*"}}}
+	inspected.Spec.Requests = []v1alpha1.RequestRule{{Methods: []string{"GET", "POST"}, Paths: []string{"/public/*"}, WebSocket: true}}
 	passed.Name, passed.Spec.Hosts, passed.Spec.TLS, passed.Spec.Credentials = "files", []string{framework.FilesHost}, v1alpha1.TLSPassthrough, nil
 	w.Create(t, framework.TrackerSecret(w.namespace), inspected, passed)
 	return w
