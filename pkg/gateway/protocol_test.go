@@ -17,32 +17,28 @@ import (
 )
 
 func TestSandboxPingsAndClosesEachConnection_CausesFewAPICalls_AndNoUse(t *testing.T) {
-	replies := make(chan struct{}, 1000)
-	w := newWorld(t, func(s *mcp.Server) http.Handler {
-		next := stateful(s)
-		return http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+	const pings = 1000
+	w, replies := newWorld(t, stateful), make(chan struct{}, pings)
+	w.post("", toolsList)
+	w.with(func() {
+		w.asked = nil
+		w.serves = http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 			out.Header().Set("Connection", "close")
-			body, _ := io.ReadAll(r.Body)
-			switch r.Body = io.NopCloser(strings.NewReader(string(body))); {
-			case r.Method == http.MethodGet:
-				out.Header().Set("Content-Type", "text/event-stream")
-				fmt.Fprint(out, strings.Repeat(`data: {"jsonrpc":"2.0","id":"p","method":"ping"}`+"\n\n", cap(replies)))
-			case strings.Contains(string(body), `"id":"p"`):
+			if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), "tools/call") {
 				replies <- struct{}{}
-			default:
-				next.ServeHTTP(out, r)
+				return
 			}
+			out.Header().Set("Content-Type", "text/event-stream")
+			fmt.Fprint(out, strings.Repeat(`data: {"jsonrpc":"2.0","id":"p","method":"ping"}`+"\n\n", pings))
+			fmt.Fprint(out, `data: {"jsonrpc":"2.0","id":3,"result":{"structuredContent":{"done":true}}}`+"\n\n")
 		})
 	})
-	began := time.Now()
-	assert.Contains(t, w.post("", toolCall("count")), `"Calls":1`)
-	const atOnce = 9 // four each for the session's start and the call, and the first paced one
-	for range atOnce + 1 {
+	assert.Contains(t, w.post("", toolCall("count")), `"done":true`, "the result does not wait for the replies")
+	for range 6 { // four at once, and then two by the clock
 		<-replies
 	}
-	assert.Greater(t, time.Since(began), time.Second, "further replies are paced")
+	assert.Less(t, strings.Count(w.heard(), "touch?dryRun "), 20)
 	assert.NotContains(t, w.heard(), "touch ", "only dry runs")
-	assert.Contains(t, w.heard(), "touch?dryRun ")
 }
 
 func TestNewestRevision_MarkedArguments_AreSentAsHeaders(t *testing.T) {

@@ -3,6 +3,8 @@ package gateway
 import (
 	"context"
 	"crypto/sha256"
+	"sync"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/utils/lru"
@@ -11,49 +13,64 @@ import (
 )
 
 const (
-	// An address may send refusalRate invalid tokens a second, after refusalBurst at once.
-	refusalRate, refusalBurst = 20, 100
+	// reviewsOfAddress is how many tokens of one address are reviewed at once. Further ones wait in line, for at most maxReviewWait.
+	reviewsOfAddress, maxReviewWait = 4, 10 * time.Second
 	// remembered is how many addresses, and how many accepted tokens, are remembered.
 	remembered = 8192
 )
 
-var errTooManyReviews = apierrors.NewTooManyRequests("your address has sent too many new or invalid tokens: check your token, and call again", 1)
+var errTooManyReviews = apierrors.NewTooManyRequests("too many new tokens from your address wait for their review: call again", 1)
 
 // reviews limits the TokenReviews that each address can cause. A token that was accepted before is exempt, so that strangers behind the same
 // address cannot lock its owner out.
 type reviews struct {
 	review   Authenticate
-	open     *fairshare.Limit[string] // by address
-	refusals fairshare.Rates          // by address
+	open     *fairshare.Limit[string] // those that run or wait, by address
 	accepted *lru.Cache               // hashes of tokens
+
+	mu      sync.Mutex
+	running *lru.Cache // of an address to a channel with an element for each review that runs
 }
 
 func newReviews(review Authenticate, maxOpen int) *reviews {
-	return &reviews{
-		review:   review,
-		open:     fairshare.NewWithGuarantee[string](maxOpen, 1),
-		refusals: fairshare.NewRates(remembered),
-		accepted: lru.New(remembered),
-	}
+	return &reviews{review: review, open: fairshare.NewWithGuarantee[string](maxOpen, 1), accepted: lru.New(remembered), running: lru.New(remembered)}
 }
 
 func (r *reviews) authenticate(ctx context.Context, address, token string) (string, error) {
 	hash := sha256.Sum256([]byte(token))
 	if _, known := r.accepted.Get(hash); !known && token != "" {
-		if r.refusals.Exhausted(address) || !r.open.Take(address) {
+		if !r.open.Take(address) {
 			return "", errTooManyReviews
 		}
 		defer r.open.Return(address)
+		running := r.runningFor(address)
+		waiting, cancel := context.WithTimeout(ctx, maxReviewWait)
+		defer cancel()
+		select {
+		case running <- struct{}{}:
+			defer func() { <-running }()
+		case <-waiting.Done():
+			return "", errTooManyReviews
+		}
 		// A review goes on when its caller hangs up, so it must count until it has ended.
 		ctx = context.WithoutCancel(ctx)
 	}
 	name, err := r.review(ctx, token)
-	switch {
-	case err == nil:
+	if err == nil {
 		r.accepted.Add(hash, nil)
-	case apierrors.IsUnauthorized(err) && token != "":
+	} else if apierrors.IsUnauthorized(err) {
 		r.accepted.Remove(hash)
-		r.refusals.Allow(address, refusalRate, refusalBurst)
 	}
 	return name, err
+}
+
+func (r *reviews) runningFor(address string) chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	running, known := r.running.Get(address)
+	if !known {
+		running = make(chan struct{}, reviewsOfAddress)
+		r.running.Add(address, running)
+	}
+	return running.(chan struct{})
 }

@@ -3,9 +3,11 @@ package gateway
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -40,26 +42,29 @@ func TestReviews_CallersHangUp_TheLimitHolds(t *testing.T) {
 	})
 }
 
-func TestReviews_AnAddressSendsInvalidTokens_OnlyThoseAreRefused(t *testing.T) {
+func TestReviews_AnAddressFloods_FewRunAtOnce_AndValidTokensFromThereGetIn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		invalid := 0
+		const latency, flood = 10 * time.Millisecond, 400
 		r := newReviews(func(_ context.Context, token string) (string, error) {
-			if token == goodToken || token == goodToken+"-too" {
+			time.Sleep(latency)
+			if token == goodToken {
 				return token, nil
 			}
-			invalid++
 			return "", apierrors.NewUnauthorized("")
-		}, 4)
-		authenticate := func(address, token string) error {
-			_, err := r.authenticate(t.Context(), address, token)
-			return err
+		}, DefaultMaxCalls)
+		takesDuringAFlood := func() time.Duration {
+			var strangers sync.WaitGroup
+			defer strangers.Wait()
+			for i := range flood {
+				strangers.Go(func() { _, _ = r.authenticate(t.Context(), "shared", fmt.Sprint(i)) })
+			}
+			synctest.Wait()
+			began := time.Now()
+			_, err := r.authenticate(t.Context(), "shared", goodToken)
+			require.NoError(t, err)
+			return time.Since(began)
 		}
-		require.NoError(t, authenticate("shared", goodToken))
-		for i := range 10 * refusalBurst {
-			require.Error(t, authenticate("shared", fmt.Sprint(i)))
-		}
-		assert.Equal(t, refusalBurst, invalid)
-		assert.NoError(t, authenticate("shared", goodToken))
-		assert.NoError(t, authenticate("another", goodToken+"-too"))
+		assert.Equal(t, (flood/reviewsOfAddress+1)*latency, takesDuringAFlood(), "a new token waits in line")
+		assert.Equal(t, latency, takesDuringAFlood(), "a known one does not")
 	})
 }

@@ -13,13 +13,16 @@ const (
 	freePerCall = 4
 	// paceInterval is the time between further ones. Playwright's server pings every three seconds.
 	paceInterval = 2 * time.Second
+	// maxWaiting is how many replies may wait or be under way.
+	maxWaiting = 2 * freePerCall
 )
 
-// pace limits the requests that a sandbox can make the gateway send: replies to its own requests, and resumptions of streams. Each may need a
-// new connection, and so a request to the Kubernetes API.
+// pace limits the requests that a sandbox can make the gateway send: replies to its own requests, resumptions of streams, and further pages of
+// tools. Each may need a new connection, and so a request to the Kubernetes API.
 type pace struct {
 	free    atomic.Int32
 	further *rate.Limiter
+	waiting atomic.Int32
 }
 
 func newPace() *pace { return &pace{further: rate.NewLimiter(rate.Every(paceInterval), 1)} }
@@ -32,4 +35,18 @@ func (p *pace) wait(ctx context.Context) error {
 		return nil
 	}
 	return p.further.Wait(ctx)
+}
+
+// later runs send in the background when its turn has come, unless too many wait already or ctx ends first.
+func (p *pace) later(ctx context.Context, send func()) {
+	if p.waiting.Add(1) > maxWaiting {
+		p.waiting.Add(-1)
+		return
+	}
+	go func() {
+		defer p.waiting.Add(-1)
+		if p.wait(ctx) == nil {
+			send()
+		}
+	}()
 }

@@ -221,11 +221,11 @@ func (s *Session) exchange(ctx context.Context, request *message, call Call) (js
 		s.id = fmt.Sprintf("%.*s", maxName, answer.Header.Get(stateless.SessionHeader))
 	}
 	if !isEventStream(answer) {
-		return s.await(ctx, call, func() (*message, error) { return onlyMessage(answer, call.Room) })
+		return s.await(call, func() (*message, error) { return onlyMessage(answer, call.Room) })
 	}
 	stream := &resumable{session: s, body: answer.Body, events: newEvents(answer.Body, call.Room)}
 	defer func() { _ = stream.body.Close() }()
-	result, err := s.await(ctx, call, func() (*message, error) { return stream.message(ctx) })
+	result, err := s.await(call, func() (*message, error) { return stream.message(ctx) })
 	if err == nil && stream.body == answer.Body { // The connection serves again only if its stream is read to the end.
 		defer time.AfterFunc(streamTimeout, hangUp).Stop()
 		_, _ = io.CopyN(io.Discard, answer.Body, SmallMessage)
@@ -234,7 +234,7 @@ func (s *Session) exchange(ctx context.Context, request *message, call Call) (js
 }
 
 // await reads a call's messages until its result comes.
-func (s *Session) await(ctx context.Context, call Call, next func() (*message, error)) (json.RawMessage, error) {
+func (s *Session) await(call Call, next func() (*message, error)) (json.RawMessage, error) {
 	for {
 		switch m, err := next(); {
 		case err != nil:
@@ -244,29 +244,28 @@ func (s *Session) await(ctx context.Context, call Call, next func() (*message, e
 		case m.Result != nil:
 			return m.Result, nil
 		case m.Method != "" && m.ID != nil:
-			if err := s.reply(ctx, m); err != nil {
-				return nil, err
-			}
+			s.reply(m)
 		case m.Method == "notifications/progress" && call.Progress != nil:
 			call.Progress(m.Params)
 		}
 	}
 }
 
-// reply answers a request of the server. A sandbox may ask nothing of an agent's model or user. It fails only if waiting
-// ends before the reply's turn has come.
-func (s *Session) reply(waiting context.Context, request *message) error {
-	if err := s.pace.wait(waiting); err != nil {
-		return err
+// reply answers a request of the server when its turn has come, and does not hold up the stream meanwhile. It drops the request if too many wait.
+// A sandbox may ask nothing of an agent's model or user.
+func (s *Session) reply(request *message) {
+	if len(request.ID) > maxName {
+		return
 	}
-	ctx, cancel := s.briefly()
-	defer cancel()
 	answer := &message{ID: request.ID, Result: json.RawMessage("{}")}
 	if request.Method != "ping" {
 		answer.Result, answer.Error = nil, &jsonrpc.Error{Code: jsonrpc.CodeMethodNotFound, Message: "the gateway passes on tools alone"}
 	}
-	_ = s.send(ctx, answer) // If it is lost, the server's own timeout ends its wait.
-	return nil
+	s.pace.later(s.ctx, func() {
+		ctx, cancel := s.briefly()
+		defer cancel()
+		_ = s.send(ctx, answer) // If it is lost, the server's own timeout ends its wait.
+	})
 }
 
 // send posts a message whose answer is a status alone.

@@ -73,7 +73,7 @@ func (s *Session) answerPings() {
 			return // A server need not have such a stream.
 		}
 		defer func() { _ = answer.Body.Close() }()
-		_, _ = s.await(s.ctx, Call{}, newEvents(answer.Body, func(int) error { return errUnasked }).message) // Calls go on without it.
+		_, _ = s.await(Call{}, newEvents(answer.Body, func(int) error { return errUnasked }).message) // Calls go on without it.
 	}()
 	select {
 	case <-asked:
@@ -114,9 +114,7 @@ func (s *Session) deliver(from *events) error {
 		}
 		s.stream.large.Store(0)
 		if m.Method != "" && m.ID != nil {
-			if err := s.reply(s.ctx, m); err != nil {
-				return err
-			}
+			s.reply(m)
 			continue
 		}
 		call := struct{ ProgressToken json.RawMessage }{m.ID}
@@ -138,7 +136,7 @@ func (s *Session) exchangeOnStream(ctx context.Context, request *message, call C
 	if err := s.send(ctx, request); err != nil {
 		return nil, err
 	}
-	return s.await(ctx, call, func() (*message, error) {
+	return s.await(call, func() (*message, error) {
 		select {
 		case m := <-l.messages:
 			return m, nil

@@ -34,7 +34,7 @@ func (s *Session) Tool(ctx context.Context, room Room, name string) Tool {
 				return tool
 			}
 		}
-		if page.NextCursor == "" {
+		if page.NextCursor == "" || s.pace.wait(ctx) != nil {
 			break
 		}
 		params["cursor"] = page.NextCursor
