@@ -24,6 +24,8 @@ const (
 	nearQuota = 0.8
 	// worthReclaiming is the share of the file that must be free for that, since a defragmentation stops all requests for a moment.
 	worthReclaiming = 0.1
+	// fits is the share of the quota below which a full database is defragmented, however little that frees.
+	fits = 0.98
 )
 
 // space keeps the database within its quota.
@@ -60,7 +62,8 @@ func (s space) reclaim(ctx context.Context) error {
 		}
 	}
 	db := s.etcd.Backend()
-	if size := float64(db.Size()); size > nearQuota*float64(s.quota) && float64(db.SizeInUse()) < (1-worthReclaiming)*size {
+	size, inUse, quota := float64(db.Size()), float64(db.SizeInUse()), float64(s.quota)
+	if size > nearQuota*quota && inUse < (1-worthReclaiming)*size || full >= 0 && size >= quota && inUse < fits*quota {
 		if err := s.etcd.Defragment(); err != nil {
 			return fmt.Errorf("defragmenting, which needs room on the volume for a second copy: %w", err)
 		}
@@ -70,7 +73,7 @@ func (s space) reclaim(ctx context.Context) error {
 		return nil
 	}
 	if db.Size() >= s.quota {
-		return errors.New("it is full, and refuses writes: delete objects, or raise --embedded-etcd-quota-bytes")
+		return errors.New("it is full, and refuses writes: raise --embedded-etcd-quota-bytes")
 	}
 	disarm := &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE, MemberID: alarms[full].MemberID, Alarm: pb.AlarmType_NOSPACE}
 	if _, err := s.etcd.Alarm(ctx, disarm); err != nil {
