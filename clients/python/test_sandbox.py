@@ -48,7 +48,7 @@ class SandboxTest(unittest.TestCase):
         self.assertEqual((raised.exception.reason, len(sent("url"))), ("TooLarge", 1))
         self.assertEqual(self.files.read("five", max_bytes=5), "12345")
         lie = {"result": {"structuredContent": {"content": "123", "encoding": "utf-8", "eof": False, "size": 1}}}
-        script(lie, lie, lie)
+        script(lie, lie)
         with self.assertRaisesRegex(SandboxError, "more than 5 bytes"):
             self.files.read("five", max_bytes=5)
 

@@ -238,11 +238,7 @@ func click(tab context.Context, in clickArgs) error {
 func fill(tab context.Context, in typeArgs) error {
 	kind, err := evaluate[string](tab, element+`e.focus();
 		if (!(e instanceof HTMLSelectElement)) { e.select ? e.select() : getSelection().selectAllChildren(e); return "field" }
-		const option = [...e.options].find(o => o.text === args.text);
-		if (!option) return "no option";
-		option.selected = true;
-		for (const type of ["input", "change"]) e.dispatchEvent(new Event(type, {bubbles: true}));
-		return "select" }`, in)
+		return [...e.options].some(o => o.text === args.text) ? "select" : "no option" }`, in)
 	switch {
 	case err != nil:
 		return errNoElement
@@ -252,6 +248,10 @@ func fill(tab context.Context, in typeArgs) error {
 		return errors.New("the select has no option with this text: give one as read_page lists it")
 	case kind == "field":
 		_, err = chromedp.Call(tab, input.InsertText, input.InsertTextParams{Text: in.Text})
+	default:
+		_, err = evaluate[bool](tab, element+`[...e.options].find(o => o.text === args.text).selected = true;
+			for (const type of ["input", "change"]) e.dispatchEvent(new Event(type, {bubbles: true}));
+			return true }`, in)
 	}
 	if err := cmp.Or(err, tab.Err()); err != nil || !in.Submit {
 		return err

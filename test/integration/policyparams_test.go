@@ -8,9 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -63,12 +61,14 @@ spec:
 }
 
 const (
-	configMaps  = "{apiVersion: v1, kind: ConfigMap}"
-	deployments = "apiGroups: [apps], resources: [deployments]"
-	everything  = `apiGroups: ["*"], resources: ["*/*"]`
-	newClaims   = "apiGroups: [sandbox.omnia], resources: [sandboxclaims]"
-	denies      = `validations: [{expression: "false"}]`
-	mutates     = `reinvocationPolicy: Never
+	// The server may get a ConfigMap by name for agent sessions, but not list them. It may not read a PodTemplate at all.
+	podTemplates = "{apiVersion: v1, kind: PodTemplate}"
+	configMaps   = "{apiVersion: v1, kind: ConfigMap}"
+	deployments  = "apiGroups: [apps], resources: [deployments]"
+	everything   = `apiGroups: ["*"], resources: ["*/*"], scope: Namespaced`
+	newClaims    = "apiGroups: [sandbox.omnia], resources: [sandboxclaims]"
+	denies       = `validations: [{expression: "false"}]`
+	mutates      = `reinvocationPolicy: Never
   mutations: [{patchType: JSONPatch, jsonPatch: {expression: '[JSONPatch{op: "add", path: "/metadata/annotations", value: {"a": params.data.session}}]'}}]`
 	onlyDeployments = `matchConditions: [{name: kind, expression: "request.kind.kind == 'Deployment'"}]
   `
@@ -93,8 +93,8 @@ func TestPolicies_OfOthers_WithParamsThatWeMayNotRead_ChangeNothing(t *testing.T
 	w.applyUntilEnd(policyWithParams("Validating", "a", configMaps, "name: any", deployments, denies) +
 		policyWithParams("Mutating", "b", "{apiVersion: v1, kind: Secret}", "name: any", deployments, mutates) +
 		policyWithParams("Validating", "c", configMaps, "selector: {}", everything, onlyDeployments+denies) +
-		policyWithParams("Mutating", "d", configMaps, "name: any", everything, onlyDeployments+mutates) +
-		policyWithParams("Validating", "e", configMaps, "name: any", newClaims, "failurePolicy: Ignore\n  "+denies) +
+		policyWithParams("Mutating", "d", podTemplates, "name: any", everything, onlyDeployments+mutates) +
+		policyWithParams("Validating", "e", podTemplates, "name: any", newClaims, "failurePolicy: Ignore\n  "+denies) +
 		policyWithParams("Validating", "last", "{apiVersion: v1, kind: Namespace}", "name: NAMESPACE", newClaims,
 			`validations: [{expression: "object.spec.sessionID != 'probe'", messageExpression: "'seen in ' + params.metadata.name"}]`))
 	w.dryRunRefused("probe", "seen in "+w.namespace)
@@ -111,8 +111,8 @@ func TestPolicy_OnClaims_WithAParamThatWeMayNotRead_NamesTheRole(t *testing.T) {
 	} {
 		t.Run(kind, func(t *testing.T) {
 			w := newWorld(t, onFakeNodes)
-			w.applyUntilEnd("{apiVersion: v1, kind: ConfigMap, metadata: {name: rules}, data: {session: unwelcome}}" +
-				policyWithParams(kind, "a", configMaps, "name: rules", newClaims, rest))
+			w.applyUntilEnd("{apiVersion: v1, kind: ConfigMap, metadata: {name: rules, labels: {rules: claims}}, data: {session: unwelcome}}" +
+				policyWithParams(kind, "a", configMaps, "selector: {matchLabels: {rules: claims}}", newClaims, rest))
 			message := w.refused("s", "the sandbox server may not read configmaps").Error()
 			assert.NotContains(t, message, "expression")
 			w.allReady()

@@ -57,7 +57,8 @@ func TestQuantityOrDuration_Mistyped_EveryKindOfWriteNamesTheFieldAndTheIntent(t
 	} {
 		spec := fmt.Sprintf(`"spec":{"image":"shell","resources":{"limits":{"cpu":"1","memory":%q}}}`, typo)
 		for _, command := range []string{"create", "apply --server-side"} {
-			out, _ := w.apply(t.Context(), `{"apiVersion":"sandbox.omnia/v1alpha1","kind":"SandboxClass","metadata":{"name":"new"},`+spec+`}`, strings.Fields(command)...)
+			class := `{"apiVersion":"sandbox.omnia/v1alpha1","kind":"SandboxClass","metadata":{"name":"new"},` + spec + `}`
+			out, _ := w.apply(t.Context(), class, strings.Fields(command)...)
 			assert.Contains(t, out, want, command)
 		}
 		for kind, patch := range map[string]string{

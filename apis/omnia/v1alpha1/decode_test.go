@@ -11,15 +11,16 @@ import (
 
 func TestAgentRuntimeList_OneIsInvalid_AllAreDecoded(t *testing.T) {
 	for spec, want := range map[string]string{
-		`{"sandbox":{"enabled":true,"idleTimeout":"1d"}}`: `spec.sandbox.idleTimeout: Invalid value: "1d": must be a duration in the units h, m and s: did you mean 24h?`,
-		`{"sandbox":{"idleTimeout":30}}`:                  `spec.sandbox.idleTimeout: Invalid value: "30": needs a unit`,
-		`{"sandbox":{"idleTimeout":{"minutes":5}}}`:       "spec.sandbox.idleTimeout: Invalid value",
-		`{"sandbox":{"enabled":"true"}}`:                  `spec.sandbox.enabled: Invalid value: "true": must be true or false`,
-		`{"sandbox":{"maxConcurrent":99999999999}}`:       "spec.sandbox.maxConcurrent: Invalid value: \"99999999999\": must be a whole number",
-		`{"sandbox":{"connections":[{"role":1}]}}`:        "spec.sandbox.connections[0].role: Invalid value: \"1\": must be a string",
-		`{"sandbox":{"connections":{}}}`:                  "spec.sandbox.connections: Invalid value: \"{}\": must be a list",
-		`{"toolRegistryRef":"tools"}`:                     `spec.toolRegistryRef: Invalid value: "tools": must be an object`,
-		`[]`:                                              "spec: Invalid value",
+		`{"sandbox":{"enabled":true,"idleTimeout":"1d"}}`: `spec.sandbox.idleTimeout: Invalid value: "1d": ` +
+			`must be a duration in the units h, m and s: did you mean 24h?`,
+		`{"sandbox":{"idleTimeout":30}}`:            `spec.sandbox.idleTimeout: Invalid value: "30": needs a unit`,
+		`{"sandbox":{"idleTimeout":{"minutes":5}}}`: "spec.sandbox.idleTimeout: Invalid value",
+		`{"sandbox":{"enabled":"true"}}`:            `spec.sandbox.enabled: Invalid value: "true": must be true or false`,
+		`{"sandbox":{"maxConcurrent":99999999999}}`: "spec.sandbox.maxConcurrent: Invalid value: \"99999999999\": must be a whole number",
+		`{"sandbox":{"connections":[{"role":1}]}}`:  "spec.sandbox.connections[0].role: Invalid value: \"1\": must be a string",
+		`{"sandbox":{"connections":{}}}`:            "spec.sandbox.connections: Invalid value: \"{}\": must be a list",
+		`{"toolRegistryRef":"tools"}`:               `spec.toolRegistryRef: Invalid value: "tools": must be an object`,
+		`[]`:                                        "spec: Invalid value",
 	} {
 		var list AgentRuntimeList
 		require.NoError(t, json.Unmarshal([]byte(`{"items":[{"kind":"AgentRuntime","metadata":{"namespace":"a","name":"bad"},"spec":`+spec+`},
@@ -60,5 +61,6 @@ func TestWorkspace_Invalid_StillOwnsItsNamespace(t *testing.T) {
 	var workspace Workspace
 	require.NoError(t, json.Unmarshal([]byte(`{"metadata":{"name":"w"},"spec":{"namespace":{"name":"a"},"directGrants":[{"expires":"tomorrow"}]}}`), &workspace))
 	assert.Equal(t, "a", workspace.Spec.Namespace.Name)
-	assert.Equal(t, `Workspace w is invalid: spec.directGrants[0].expires: Invalid value: "tomorrow": must be a time such as 2030-01-31T12:00:00Z`, workspace.Invalid)
+	assert.Equal(t, `Workspace w is invalid: spec.directGrants[0].expires: Invalid value: "tomorrow": must be a time such as 2030-01-31T12:00:00Z`,
+		workspace.Invalid)
 }
