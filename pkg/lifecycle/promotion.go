@@ -155,7 +155,7 @@ func progressOf(version *v1alpha1.ProjectVersion, answer task.Answer) Progress {
 	switch {
 	case answer.Retriable > 0 && (spec.Cause == v1alpha1.CauseFinal || spec.Cause == v1alpha1.CauseRetry):
 		return partly(figures, fmt.Sprintf("%d of the skipped paths kept changing or could not be read", answer.Retriable))
-	case PodUnconfirmed(version):
+	case PodUnconfirmed(version.Status.Conditions):
 		return partly(figures, podUnconfirmedMessage)
 	}
 	return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPromoted, figures}
@@ -167,17 +167,17 @@ func partly(figures, why string) Progress {
 
 const podUnconfirmedMessage = "the sandbox's pod was removed before its node confirmed that it had stopped"
 
-// SetPodUnconfirmed notes on a Final version that the pod of its sandbox may still be writing.
-func SetPodUnconfirmed(version *v1alpha1.ProjectVersion, now time.Time) {
-	apimeta.SetStatusCondition(&version.Status.Conditions, metav1.Condition{
+// SetPodUnconfirmed notes on a Sandbox or its Final version that one of its pods may still be writing.
+func SetPodUnconfirmed(conditions *[]metav1.Condition, now time.Time) {
+	apimeta.SetStatusCondition(conditions, metav1.Condition{
 		Type: v1alpha1.ConditionPodUnconfirmed, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonPodLost, Message: podUnconfirmedMessage,
 		LastTransitionTime: metav1.Time{Time: now},
 	})
 }
 
 // PodUnconfirmed reports whether that was noted.
-func PodUnconfirmed(version *v1alpha1.ProjectVersion) bool {
-	return apimeta.IsStatusConditionTrue(version.Status.Conditions, v1alpha1.ConditionPodUnconfirmed)
+func PodUnconfirmed(conditions []metav1.Condition) bool {
+	return apimeta.IsStatusConditionTrue(conditions, v1alpha1.ConditionPodUnconfirmed)
 }
 
 // Undoable says whether a version has changed its project.

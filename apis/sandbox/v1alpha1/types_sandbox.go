@@ -174,7 +174,7 @@ type SandboxStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
-	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them.
+	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them, but not of PodUnconfirmed.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

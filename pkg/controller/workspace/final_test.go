@@ -99,3 +99,16 @@ func TestRetry_ThePodIsStillEnding_WaitsForIt(t *testing.T) {
 	w.ends(retry, promoted)
 	assert.Equal(t, "words", w.tree(project)["last"])
 }
+
+func TestFinal_AnEarlierLeaderSawThePodRemoved_TheDirectoryStays(t *testing.T) {
+	w := editedWorld(t)
+	s := setuptest.Update(w.World, "a", &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) { s.Spec.Workspace.CopyFrom = project })
+	w.r.noteRemoved(lastState(hostobjects.Pod(s, "a"), corev1.PodRunning))
+	w.step()
+	w.newLeader()
+	final := w.sync(beforeEnd, func(spec *v1alpha1.ProjectVersionSpec) { spec.Cause, spec.AfterSandbox = v1alpha1.CauseFinal, s.UID })
+	w.EndSandbox("a")
+	w.ends(final, v1alpha1.ReasonPartlyPromoted)
+	w.runFor(time.Hour)
+	assert.Equal(t, edited, w.tree("sandboxes/a"))
+}
