@@ -12,6 +12,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/generic"
 	"k8s.io/utils/clock"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
@@ -85,6 +86,9 @@ func (o *WorkspaceOptions) validate() []error {
 		if !positive[flag] {
 			errs = append(errs, fmt.Errorf("--%s must be positive", flag))
 		}
+	}
+	if err := units.CheckSize(o.MaxBytes.Quantity, resource.MustParse("1Ki")); err != nil && o.MaxBytes.Sign() > 0 {
+		errs = append(errs, fmt.Errorf("--project-max-bytes is %s, which %w", &o.MaxBytes, err))
 	}
 	return errs
 }

@@ -68,3 +68,9 @@ func TestHandlerChain_TheDelegationToken_ReachesTheVerifierAlone(t *testing.T) {
 	chain.ServeHTTP(httptest.NewRecorder(), r)
 	assert.ErrorContains(t, refused, "is not a signed JWT")
 }
+
+func TestProjectMaxBytes_InThousandthsOfAByte_IsRefused(t *testing.T) {
+	errs := parsed(t, "--project-max-bytes=512m").Workspaces.validate()
+	require.Len(t, errs, 1)
+	assert.Regexp(t, "^--project-max-bytes is 512m, .*did you mean 512Mi", errs[0].Error())
+}
