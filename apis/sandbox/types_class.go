@@ -44,33 +44,41 @@ type ClusterSandboxClassSpec struct {
 }
 
 type SandboxClassSpec struct {
-	Image            string
-	ImagePullPolicy  corev1.PullPolicy
-	Args             []string
-	Env              []EnvVar
-	User             *ClassUser
-	WorkingDir       string
-	Ports            []ClassPort
-	ToolServer       *ToolServer
-	Readiness        *Readiness
-	Filesystem       *Filesystem
-	SuspendIdle      bool
-	Resources        corev1.ResourceRequirements
-	Trusted          bool
-	RuntimeClassName *string
-	NodeSelector     map[string]string
-	Tolerations      []corev1.Toleration
-	Egress           *Egress
-	Mounts           []ClassMount
-	Connections      []ClassConnection
-	View             *View
-	Enrolment        *ClassEnrolment
+	Image             string
+	ImagePullPolicy   corev1.PullPolicy
+	ImagePullSecrets  []corev1.LocalObjectReference
+	Args              []string
+	Env               []EnvVar
+	User              *ClassUser
+	UserNamespace     UserNamespaceMode
+	WorkingDir        string
+	Ports             []ClassPort
+	ToolServer        *ToolServer
+	Readiness         *Readiness
+	Filesystem        *Filesystem
+	SuspendIdle       bool
+	Resources         corev1.ResourceRequirements
+	Trusted           bool
+	RuntimeClassName  *string
+	NodeSelector      map[string]string
+	Tolerations       []corev1.Toleration
+	NodeAffinity      *corev1.NodeAffinity
+	PriorityClassName string
+	PodLabels         map[string]string
+	PodAnnotations    map[string]string
+	Egress            *Egress
+	Mounts            []ClassMount
+	Connections       []ClassConnection
+	View              *View
+	Enrolment         *ClassEnrolment
 }
 
 type EnvVar struct {
 	Name  string
 	Value string
 }
+
+type UserNamespaceMode string
 
 type ClassPort struct {
 	Name string

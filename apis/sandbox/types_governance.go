@@ -24,6 +24,7 @@ type AgentList struct {
 type AgentSpec struct {
 	Image                 string
 	ImagePullPolicy       corev1.PullPolicy
+	ImagePullSecrets      []corev1.LocalObjectReference
 	Command               []string
 	Args                  []string
 	Env                   []EnvVar

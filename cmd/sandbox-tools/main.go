@@ -4,6 +4,7 @@
 // It fetches a sandbox's browser sessions too, and an enrolment's grant.
 // In an agent's pod, `run` fetches the session and is the agent's parent, and `attest` only fetches it.
 // `add-user` gives the sandbox's user a name, and `exec` runs a program with the environment that the commands of `serve` have.
+// `reach` tries a port or the name server from within a sandbox, for kubectl sandbox doctor.
 package main
 
 import (
@@ -26,7 +27,8 @@ const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shel
        sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]
                              [--canary=ADDRESS [--only-report] [--proxy=ADDRESS --ca-fingerprint=BASE64 --bundle=DIR]]
                              [--server=URL [--grant=DIR] [--session=CONNECTION=FILE]...]
-       sandbox-tools probe --canary=ADDRESS --control=ADDRESS
+       sandbox-tools probe --canary=ADDRESS --control=ADDRESS|--resolve=NAME
+       sandbox-tools reach --dial=ADDRESS|--resolve=NAME
        sandbox-tools check|remove|promote --volume=DIR --task=JSON
        sandbox-tools run -- COMMAND [ARG...]
        sandbox-tools attest
@@ -44,6 +46,8 @@ func main() {
 	switch flags.Name() {
 	case task.CommandPrepare, task.CommandCheck, task.CommandRemove, task.CommandPromote, canary.CommandProbe:
 		run = taskCommand(flags)
+	case "reach":
+		run = reachCommand(flags)
 	case "serve":
 		run = serveCommand(flags)
 	case "add-user":

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
@@ -14,7 +15,7 @@ import (
 
 // network is what prepare waits for, and what probe tries.
 type network struct {
-	canary, control            string
+	canary, control, resolve   string
 	proxy, fingerprint, bundle string
 	onlyReport                 bool
 }
@@ -23,6 +24,7 @@ func (n *network) addFlags(flags *flag.FlagSet) {
 	flags.StringVar(&n.canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow")
 	if flags.Name() == canary.CommandProbe {
 		flags.StringVar(&n.control, "control", "", "host:port that it allows")
+		flags.StringVar(&n.resolve, "resolve", "", "name to look up once the canary is out of reach")
 		return
 	}
 	flags.BoolVar(&n.onlyReport, "only-report", false, "succeed even if the canary stays within reach")
@@ -32,6 +34,13 @@ func (n *network) addFlags(flags *flag.FlagSet) {
 }
 
 func (n *network) probe() task.Answer {
+	if n.resolve != "" {
+		_ = canary.Await(canary.At(n.canary), func() error { return nil }) // a policy that is never enforced does not block DNS either
+		if err := canary.Resolve(net.DefaultResolver, n.resolve); err != nil {
+			return task.Answer{Message: err.Error()}
+		}
+		return task.Answer{Finding: canary.Resolved}
+	}
 	return task.Answer{Finding: string(canary.Probe(canary.At(n.canary), canary.At(n.control)))}
 }
 
@@ -65,4 +74,21 @@ func (n *network) finish(trusted []*x509.Certificate, err error) task.Answer {
 		return task.Answer{Reason: task.ReasonFileError, Message: "writing the trusted certificates: " + err.Error()}
 	}
 	return answer
+}
+
+// reachCommand fails unless a port accepts a connection, or the name server answers.
+func reachCommand(flags *flag.FlagSet) func() error {
+	address := flags.String("dial", "", "host:port to connect to")
+	name := flags.String("resolve", "", "name to look up")
+	return func() error {
+		switch {
+		case (*address == "") == (*name == ""):
+			exit(2, usage)
+		case *name != "":
+			return canary.Resolve(net.DefaultResolver, *name)
+		case !canary.At(*address).Reached():
+			return fmt.Errorf("%s accepts no connection", *address)
+		}
+		return nil
+	}
 }

@@ -11,6 +11,8 @@ spec:
   # The AgentRuntime's own ServiceAccount. It needs no Role, and no token for the Kubernetes API.
   serviceAccountName: my-agent-facade
   automountServiceAccountToken: false
+  # Each sandbox has a Service. With variables for thousands of them, no program could start.
+  enableServiceLinks: false
   restartPolicy: Never
   securityContext:
     runAsNonRoot: true

@@ -16,6 +16,8 @@ metadata:
 spec:
   # The AgentRuntime's own ServiceAccount. It needs no Role.
   serviceAccountName: my-agent-facade
+  # Each sandbox has a Service. With variables for thousands of them, no program could start.
+  enableServiceLinks: false
   restartPolicy: Never
   securityContext:
     runAsNonRoot: true

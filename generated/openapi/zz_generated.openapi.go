@@ -1241,6 +1241,24 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 							Enum:        []interface{}{"Always", "IfNotPresent", "Never"},
 						},
 					},
+					"imagePullSecrets": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "imagePullSecrets name Secrets of the Agent's namespace with which the image is pulled (at most 16).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(corev1.LocalObjectReference{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"command": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -1397,7 +1415,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentModel{}.OpenAPIModelName(), v1alpha1.AgentTool{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.TrustTierReference{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName()},
+			v1alpha1.AgentModel{}.OpenAPIModelName(), v1alpha1.AgentTool{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.TrustTierReference{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName()},
 	}
 }
 
@@ -2037,6 +2055,24 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							Enum:        []interface{}{"Always", "IfNotPresent", "Never"},
 						},
 					},
+					"imagePullSecrets": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "imagePullSecrets name Secrets of the sandbox's namespace with which the image is pulled (at most 16).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(corev1.LocalObjectReference{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"args": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -2081,6 +2117,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 						SchemaProps: spec.SchemaProps{
 							Description: "user is who the sandbox's processes run as. Unset means the user ID 65532.",
 							Ref:         ref(v1alpha1.ClassUser{}.OpenAPIModelName()),
+						},
+					},
+					"userNamespace": {
+						SchemaProps: spec.SchemaProps{
+							Description: "userNamespace is Auto, Always or Never: whether the pod gets a user namespace of its own. Unset means the server's --user-namespaces.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"workingDir": {
@@ -2190,6 +2233,49 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							},
 						},
 					},
+					"nodeAffinity": {
+						SchemaProps: spec.SchemaProps{
+							Description: "nodeAffinity restricts or ranks the nodes that a sandbox may run on, as in a pod (at most 8 KiB).",
+							Ref:         ref(corev1.NodeAffinity{}.OpenAPIModelName()),
+						},
+					},
+					"priorityClassName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "priorityClassName names the pod's PriorityClass. It may not begin with system-.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"podLabels": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podLabels are added to the pod (at most 32). Their keys must be among the server's --class-pod-keys.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"podAnnotations": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podAnnotations are added to the pod (at most 32, and 8 KiB). Their keys must be among the server's --class-pod-keys.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 					"egress": {
 						SchemaProps: spec.SchemaProps{
 							Description: "egress is what a sandbox may reach. Unset means nothing, not even DNS.",
@@ -2261,7 +2347,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
+			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
 	}
 }
 
@@ -4928,6 +5014,24 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							Enum:        []interface{}{"Always", "IfNotPresent", "Never"},
 						},
 					},
+					"imagePullSecrets": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "imagePullSecrets name Secrets of the sandbox's namespace with which the image is pulled (at most 16).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(corev1.LocalObjectReference{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"args": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -4972,6 +5076,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 						SchemaProps: spec.SchemaProps{
 							Description: "user is who the sandbox's processes run as. Unset means the user ID 65532.",
 							Ref:         ref(v1alpha1.ClassUser{}.OpenAPIModelName()),
+						},
+					},
+					"userNamespace": {
+						SchemaProps: spec.SchemaProps{
+							Description: "userNamespace is Auto, Always or Never: whether the pod gets a user namespace of its own. Unset means the server's --user-namespaces.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"workingDir": {
@@ -5081,6 +5192,49 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							},
 						},
 					},
+					"nodeAffinity": {
+						SchemaProps: spec.SchemaProps{
+							Description: "nodeAffinity restricts or ranks the nodes that a sandbox may run on, as in a pod (at most 8 KiB).",
+							Ref:         ref(corev1.NodeAffinity{}.OpenAPIModelName()),
+						},
+					},
+					"priorityClassName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "priorityClassName names the pod's PriorityClass. It may not begin with system-.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"podLabels": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podLabels are added to the pod (at most 32). Their keys must be among the server's --class-pod-keys.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"podAnnotations": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podAnnotations are added to the pod (at most 32, and 8 KiB). Their keys must be among the server's --class-pod-keys.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 					"egress": {
 						SchemaProps: spec.SchemaProps{
 							Description: "egress is what a sandbox may reach. Unset means nothing, not even DNS.",
@@ -5146,7 +5300,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
+			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
 	}
 }
 

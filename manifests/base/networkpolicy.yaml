@@ -27,6 +27,8 @@ spec:
     - ports:
         - {port: 443}
         - {port: 6443}
+        - {port: 8443} # minikube
+        - {port: 16443} # MicroK8s
     # The cluster's DNS, which may be an address of the node.
     - ports:
         - {port: 53, protocol: UDP}

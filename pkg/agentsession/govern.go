@@ -132,7 +132,8 @@ func (g Governance) run() *v1alpha1.SessionRun {
 	run := &v1alpha1.SessionRun{
 		TrustTier: g.Tier.Name, Mode: tier.Mode, Bootstrap: agent.Bootstrap, Model: agent.Model, Tools: agent.Tools,
 		Class: v1alpha1.SandboxClassSpec{
-			Image: agent.Image, ImagePullPolicy: agent.ImagePullPolicy, Args: agent.Args, Env: agent.Env, Filesystem: agent.Filesystem,
+			Image: agent.Image, ImagePullPolicy: agent.ImagePullPolicy, ImagePullSecrets: agent.ImagePullSecrets,
+			Args: agent.Args, Env: agent.Env, Filesystem: agent.Filesystem,
 			Resources: agent.Resources, Egress: agent.Egress, RuntimeClassName: tier.RuntimeClassName, NodeSelector: tier.NodeSelector, Tolerations: tier.Tolerations,
 		},
 		Agent: v1alpha1.SandboxAgent{

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -191,4 +192,10 @@ func TestFork_Check(t *testing.T) {
 		tt.change(&fork)
 		assert.Contains(t, fmt.Sprint(fork.Check(s)), tt.want, name)
 	}
+}
+
+func TestAgentsPullSecrets_ReachItsSandbox(t *testing.T) {
+	secrets := []corev1.LocalObjectReference{{Name: "registry"}}
+	_, sandbox := sessiontest.Started("a", func(g *Governance) { g.Agent.Spec.ImagePullSecrets = secrets })
+	assert.Equal(t, secrets, sandbox.Spec.Class.ImagePullSecrets)
 }

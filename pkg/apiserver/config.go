@@ -27,11 +27,13 @@ type Config struct {
 	MaxWaiters int
 	// EnrolmentClass is the ClusterSandboxClass of an enrolment that names none.
 	EnrolmentClass string
-	Workspaces     WorkspaceOptions
-	Etcd           *txn.Client
-	Host           kubernetes.Interface // for the subresource proxy and the pod endpoint
-	Keys           *keystore.Store
-	Sessions       setup.Sessions
+	// ClassPodKeys are the keys of labels and annotations that a class may set.
+	ClassPodKeys []string
+	Workspaces   WorkspaceOptions
+	Etcd         *txn.Client
+	Host         kubernetes.Interface // for the subresource proxy and the pod endpoint
+	Keys         *keystore.Store
+	Sessions     setup.Sessions
 	// IssuerHost is the name at which tools find the keys of session tokens.
 	IssuerHost string
 	// StoreSince is when the store was accepted in place of another; the zero time if it was not.
@@ -63,7 +65,10 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err := recommended.ApplyTo(generic); err != nil {
 		return nil, fmt.Errorf("applying the server's options: %w", err)
 	}
-	generic.AdmissionControl = policyparams.WithPlainMessages(generic.AdmissionControl.(policyparams.Chain))
+	generic.AdmissionControl = webhookAdvice{policyparams.WithPlainMessages(generic.AdmissionControl.(policyparams.Chain))}
+	if err := ignoreWebhooks(generic.SharedInformerFactory, o.IgnoredWebhooks); err != nil {
+		return nil, fmt.Errorf("applying --ignore-webhook: %w", err)
+	}
 	generic.SecureServing.Listener = limitConnections(generic.SecureServing.Listener, maxConnections)
 	var err error
 	if generic.Authorization.Authorizer, err = o.authorizer(); err != nil {
@@ -77,5 +82,8 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	}
 	callerTokens := callertoken.NewReviewer(client.AuthenticationV1().TokenReviews())
 	generic.Authentication.Authenticator = finishReviews(withCallerToken(generic.Authentication.Authenticator, callerTokens))
-	return &Config{Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces}, nil
+	return &Config{
+		Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces,
+		ClassPodKeys: o.Platform.ClassKeys,
+	}, nil
 }

@@ -40,6 +40,7 @@ type EgressOptions struct {
 	PodPort, CanaryPort int
 	PodEndpointCIDRs    []netip.Prefix
 	EnrolmentClass      string
+	AnyUser             bool
 }
 
 func defaultEgressOptions() EgressOptions {
@@ -56,6 +57,7 @@ func (o *EgressOptions) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What becomes of a sandbox that has waited 30 seconds for its NetworkPolicy to be enforced. Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
 	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: Always, Never, or Auto, with which they wait unless a daily probe finds that the cluster enforces it from a pod's start.")
 	fs.Func("insecure-egress-test-hosts", "For tests only: `NAME=ADDRESS` makes egress proxies find a host at this address, and allows the address. Repeat the flag for each host.", o.addTestHost)
+	fs.BoolVar(&o.AnyUser, "egress-any-user", o.AnyUser, "Leave the user ID of egress proxies to the cluster, as OpenShift requires.")
 	fs.StringVar(&o.EnrolmentClass, "enrolment-class", o.EnrolmentClass, "ClusterSandboxClass of the browser in which a person signs in to a Connection, unless the enrolment names a class.")
 	fs.IntVar(&o.PodPort, "pod-endpoint-port", o.PodPort, "Port at which egress proxies ask for their rules, and agents for their sessions. The server's Service must lead its port 8083 there.")
 	fs.Func("pod-endpoint-cidr", "Addresses, as a `CIDR`, at which agents may reach that port besides the server's pods. A server with hostNetwork needs those of its nodes. Repeat the flag for each range.", rules.AppendRange(&o.PodEndpointCIDRs))
@@ -102,7 +104,7 @@ func (o *EgressOptions) validate() []error {
 
 func (o *EgressOptions) forControllers(service string, resolver []hostobjects.DNSPeer) setup.Network {
 	return setup.Network{
-		ProxySettings: hostobjects.ProxySettings{Image: o.Image, Ranges: o.Ranges, TestHosts: o.TestHosts, Resolver: resolver},
+		ProxySettings: hostobjects.ProxySettings{Image: o.Image, Ranges: o.Ranges, TestHosts: o.TestHosts, Resolver: resolver, AnyUser: o.AnyUser},
 		ServiceName:   service, PodPort: int32(o.PodPort), OnlyReport: o.Isolation == isolationReport, Await: lifecycle.AwaitMode(o.Await),
 		PodEndpointCIDRs: o.PodEndpointCIDRs,
 	}

@@ -51,6 +51,8 @@ type Options struct {
 	Workspaces             WorkspaceOptions
 	Egress                 EgressOptions
 	Sessions               SessionOptions
+	Platform               PlatformOptions
+	IgnoredWebhooks        []string
 	MaxWaiters             int
 	Namespace              string
 	ServiceName            string
@@ -65,6 +67,8 @@ type Options struct {
 
 	// etcdServers is the flag --etcd-servers. It tells an empty value from a missing flag.
 	etcdServers *pflag.Flag
+	// dnsPeerFlag tells the default of --dns-peer from the same value given as a flag.
+	dnsPeerFlag *pflag.Flag
 }
 
 // A watch cache would keep snapshots of itself to answer lists of earlier revisions, for which only clients ask that list in pages. They would take
@@ -86,7 +90,8 @@ func NewOptions() *Options {
 		Sessions:               defaultSessionOptions(),
 		Namespace:              ownNamespace(),
 		ServiceName:            "sandbox-apiserver",
-		DNSPeers:               []string{"kube-system/k8s-app=kube-dns"}, // right for most clusters
+		DNSPeers:               []string{hostobjects.KubeDNS},
+		Platform:               defaultPlatformOptions(),
 		ToolsImage:             "sandbox.omnia/sandbox-tools:" + version.Version,
 		HostQPS:                200,
 		HostBurst:              400,
@@ -119,13 +124,21 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	own.StringVar(&o.Namespace, "namespace", o.Namespace, "Namespace that the server runs in. It holds the Lease for leader election, the server's Service and the Secret of its serving certificate.")
 	own.StringVar(&o.ServiceName, "service-name", o.ServiceName, "Name of the server's Service, by which pods reach it. With --serving-cert-secret, the serving certificate is issued for it.")
 	own.StringVar(&o.ServingCertSecret, "serving-cert-secret", o.ServingCertSecret, "Secret in --namespace, created empty, in which the server stores a CA and a serving certificate. The server issues and renews both, writes the certificate to --cert-dir and updates the APIService's caBundle. If unset, set --tls-cert-file and --tls-private-key-file, and the caBundle, for example by cert-manager.")
-	own.StringArrayVar(&o.DNSPeers, "dns-peer", o.DNSPeers, "DNS server that egress proxies and the sandboxes of a class with egress.dns may reach: NAMESPACE/LABEL-SELECTOR or CIDR, with @PORT if it is not 53. Examples: openshift-dns/dns.operator.openshift.io/daemonset-dns=default@5353, or 169.254.20.10/32 for a resolver on each node. Repeat the flag for each server. A cluster IP does not work.")
+	own.StringArrayVar(&o.DNSPeers, "dns-peer", o.DNSPeers,
+		"DNS server that egress proxies and the sandboxes of a class with egress.dns may reach: NAMESPACE/LABEL-SELECTOR for pods, or a CIDR for a resolver "+
+			"on each node, with @PORT if it is not 53. Repeat the flag for each server. Without the flag, the pods of NodeLocal DNS and of OpenShift's DNS, "+
+			"and the name servers of the server's own pod, are allowed too.")
+	o.dnsPeerFlag = own.Lookup("dns-peer")
+	own.StringArrayVar(&o.IgnoredWebhooks, "ignore-webhook", o.IgnoredWebhooks,
+		"Name of an admission webhook that is not called for this server's kinds, such as one that only the control plane can reach. "+
+			"Repeat the flag for each webhook.")
 	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "Image sandbox-tools, which gives sandboxes their tool server, and prepares, removes and promotes the files of workspaces. Nodes must be able to pull it for pods of every namespace.")
 	own.Float32Var(&o.HostQPS, "kube-api-qps", o.HostQPS, "Requests a second that the controllers may make to the host cluster.")
 	own.IntVar(&o.HostBurst, "kube-api-burst", o.HostBurst, "Requests that the controllers may make to the host cluster at once.")
 	o.Election.AddFlags(own)
 	o.Workspaces.addFlags(sets.FlagSet("workspaces"))
 	o.Egress.addFlags(sets.FlagSet("egress"))
+	o.Platform.addFlags(sets.FlagSet("pods"))
 	o.Sessions.addFlags(sets.FlagSet("agent sessions"))
 
 	o.Generic.Etcd.AddFlags(sets.FlagSet("etcd"))
@@ -162,18 +175,6 @@ func (o *Options) validateServingCert() []error {
 		errs = append(errs, errors.New("--service-name is empty: name the Service that the serving certificate is for"))
 	}
 	return errs
-}
-
-func (o *Options) dnsPeers() ([]hostobjects.DNSPeer, error) {
-	var out []hostobjects.DNSPeer
-	for _, text := range o.DNSPeers {
-		peer, err := hostobjects.ParseDNSPeer(text)
-		if err != nil {
-			return nil, fmt.Errorf("reading --dns-peer: %w", err)
-		}
-		out = append(out, peer)
-	}
-	return out, nil
 }
 
 // Complete derives the options that are not set. The host cluster authenticates and authorizes requests, and is reached by --kubeconfig.
@@ -240,5 +241,5 @@ func (o *Options) Validate() error {
 	}
 	return utilerrors.NewAggregate(slices.Concat(errs, o.Election.Validate(), o.validateServingCert(), o.Generic.SecureServing.Validate(),
 		o.Generic.Authentication.Validate(), o.Generic.Authorization.Validate(), o.Generic.Audit.Validate(), o.Generic.Features.Validate(),
-		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate(), o.Egress.validate(), o.Sessions.validate()))
+		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate(), o.Egress.validate(), o.Sessions.validate(), o.Platform.validate()))
 }

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -52,6 +53,15 @@ func TestValidate(t *testing.T) {
 		"an unknown isolation":      {[]string{"--egress-isolation=Off"}, "write Require or Report"},
 		"an unknown wait":           {[]string{"--await-network-policy=auto"}, "write Auto, Always or Never"},
 		"one port for both":         {[]string{"--canary-port=8083"}, "give two ports"},
+
+		"settings for pods: valid":  {[]string{"--pod-label=team=a", "--pod-annotation=note=a=b, c", "--class-pod-keys=team,example.com/*"}, ""},
+		"a Secret with a namespace": {[]string{"--image-pull-secret=ops/registry"}, "without its namespace"},
+		"an invalid label":          {[]string{"--pod-label=team=a b"}, "--pod-label: Invalid value"},
+		"one of the agent's labels": {[]string{"--pod-label=app.kubernetes.io/instance=a"}, "reserved for the server"},
+		"our own domain":            {[]string{"--class-pod-keys=sandbox.omnia/*"}, "reserved for the server"},
+		"every key":                 {[]string{"--class-pod-keys=*"}, "write a key such as"},
+		"a long annotation":         {[]string{"--pod-annotation=note=" + strings.Repeat("a", 2048)}, "shorten them to 2048"},
+		"an unknown user namespace": {[]string{"--user-namespaces=false"}, "write Auto, Always or Never"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

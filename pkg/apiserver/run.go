@@ -109,7 +109,8 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	}
 	host := rest.CopyConfig(config.Generic.ClientConfig)
 	host.QPS, host.Burst = o.HostQPS, o.HostBurst
-	resolver, err := o.dnsPeers()
+	nameServers := o.nameServers()
+	resolver, err := o.dnsPeers(nameServers...)
 	if err != nil {
 		return err
 	}
@@ -117,8 +118,9 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 		Host: host, Loopback: config.Generic.LoopbackClientConfig, Namespace: o.Namespace, Election: o.Election,
 		Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
 		Workspaces: o.Workspaces.forControllers(), Network: o.Egress.forControllers(o.ServiceName, resolver), Keys: config.Keys.Ring, Sessions: config.Sessions,
-		MigrateClaim: server.claims.Migrate,
+		MigrateClaim: server.claims.Migrate, Platform: o.Platform.Platform,
 	}
+	controllers.Network.HasDNS = len(nameServers) > 0
 	traces.applyToControllers(&controllers)
 	ports, err := o.Egress.listen(o.Generic.SecureServing.BindAddress)
 	if err != nil {

@@ -82,11 +82,11 @@ func (c *Config) New() (*Server, error) {
 
 // addResources builds the registries of sandboxes, and installs them beside these resources.
 func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig, resources map[string]rest.Storage) (*sandboxclaim.Storage, error) {
-	classes, err := sandboxclass.NewNamespacedREST(Scheme, completed.RESTOptionsGetter)
+	classes, err := sandboxclass.NewNamespacedREST(Scheme, completed.RESTOptionsGetter, c.ClassPodKeys...)
 	if err != nil {
 		return nil, err
 	}
-	clusterClasses, err := sandboxclass.NewClusterREST(Scheme, completed.RESTOptionsGetter)
+	clusterClasses, err := sandboxclass.NewClusterREST(Scheme, completed.RESTOptionsGetter, c.ClassPodKeys...)
 	if err != nil {
 		return nil, err
 	}

@@ -42,12 +42,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/enforcement"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/issuer"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/places"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/probes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sweeper"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/toolregistry"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/workspace"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/leadership"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
@@ -74,6 +76,7 @@ type Config struct {
 	Namespace string
 	Election  leadership.Election
 	Network   setup.Network
+	Platform  hostobjects.Platform
 	Sessions  setup.Sessions
 	// Keys gives the server's own keys.
 	Keys func() keys.Ring
@@ -150,7 +153,7 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 		Events:  setup.Events{Recorder: manager.GetEventRecorder("sandbox-apiserver")},
 		Clock:   cfg.Clock, NewQueue: queueOn(cfg.Clock), Confirm: cfg.Confirm, StoreSince: cfg.StoreSince, Spans: spans.By(cfg.Traces),
 		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage, Workspaces: cfg.Workspaces, Network: cfg.Network, Keys: cfg.Keys, Sessions: cfg.Sessions,
-		MigrateClaim: cfg.MigrateClaim,
+		MigrateClaim: cfg.MigrateClaim, Platform: cfg.Platform,
 	}
 	if to.Uncached, err = kubernetes.NewForConfigAndClient(manager.GetConfig(), manager.GetHTTPClient()); err != nil {
 		return fmt.Errorf("making a client of the host cluster: %w", err)
@@ -193,7 +196,12 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 	if err != nil {
 		return err
 	}
-	if err := sandboxes.Add(ctx, to, egress, prober.Finding); err != nil {
+	runner := probes.Runner{Clusters: to}
+	dns, users := &probes.DNS{Runner: runner}, probes.NewUserNamespaces(runner)
+	if err := errors.Join(to.Manager.Add(dns), to.Manager.Add(users)); err != nil {
+		return err
+	}
+	if err := sandboxes.Add(ctx, to, egress, sandboxes.Findings{Enforcement: prober.Finding, DNSFailure: dns.Failure, VerifyNodes: users.Verify}); err != nil {
 		return err
 	}
 	if err := claim.Add(to); err != nil {

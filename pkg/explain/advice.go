@@ -23,7 +23,8 @@ var remedies = map[string]string{
 	v1alpha1.ReasonNameTaken:        "Delete the object that is named above.",
 	v1alpha1.ReasonPodRefused:       "Change the quota or the policy that is named above: the pod is tried again by itself. Or correct {class}. {replace}",
 	v1alpha1.ReasonUnschedulable:    "Add a node that fits, or change the resources, nodeSelector or tolerations of {class}. {replace}",
-	v1alpha1.ReasonImagePullBackOff: "Check the image's name, and that the nodes may pull it. If it is wrong in {class}, correct it there. {replace}",
+	v1alpha1.ReasonImagePullBackOff: "Check the image's name, and that the nodes may pull it. If it is wrong in {class}, correct it there. " +
+		"A private image needs imagePullSecrets. {replace}",
 	v1alpha1.ReasonCrashLoopBackOff: "Read what it printed: kubectl sandbox logs {claim}\n" +
 		"Correct the image, args or memory limit of {class}. An image that runs no server needs toolServer: {}. {replace}",
 	v1alpha1.ReasonPodNotReady: "If this lasts, read what it prints: kubectl sandbox logs {claim}\n" +
@@ -69,7 +70,8 @@ func (f Facts) advice() string {
 		advice = "{class} exists by now."
 	}
 	if s := f.Sandbox; s != nil && s.Spec.ToolsImage != "" && strings.Contains(f.summary(), s.Spec.ToolsImage) {
-		advice = "The nodes lack the server's own image " + s.Spec.ToolsImage + ": load it on them, or install the server with images that they can pull."
+		advice = "The nodes lack the server's own image " + s.Spec.ToolsImage + ": load it on them, or install the server with images that they can pull. " +
+			"A pull secret of the server must exist in this namespace too."
 	}
 	switch {
 	case claim.Status.Phase != v1alpha1.PhaseFailed:

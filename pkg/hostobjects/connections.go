@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/publicsuffix"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -119,4 +120,21 @@ func directHosts(s *v1alpha1.Sandbox, podName string) []string {
 // toProxy is the rule of a sandbox's NetworkPolicy that lets it reach its egress proxy.
 func toProxy(proxy string) networkingv1.NetworkPolicyEgressRule {
 	return networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{{PodSelector: selectorOf(proxy)}}, Ports: tcpPorts(rules.ProxyPort)}
+}
+
+// ToProxyAddress returns the rule for the ports 443 and 80 of a proxy's Service, which share the proxy's target port. It returns none while the Service
+// has no address.
+func ToProxyAddress(clusterIP string) []networkingv1.NetworkPolicyEgressRule {
+	return toClusterIP(clusterIP, tcpPorts(443, 80))
+}
+
+// WithoutProxyAddress returns a sandbox's rules without the one of ToProxyAddress.
+func WithoutProxyAddress(egress []networkingv1.NetworkPolicyEgressRule) []networkingv1.NetworkPolicyEgressRule {
+	return slices.DeleteFunc(slices.Clone(egress), func(rule networkingv1.NetworkPolicyEgressRule) bool {
+		if len(rule.To) != 1 || rule.To[0].IPBlock == nil {
+			return false
+		}
+		address, _, _ := strings.Cut(rule.To[0].IPBlock.CIDR, "/")
+		return equality.Semantic.DeepEqual([]networkingv1.NetworkPolicyEgressRule{rule}, ToProxyAddress(address))
+	})
 }

@@ -23,9 +23,35 @@ type DNSPeer struct {
 	port int32
 }
 
+// KubeDNS is the resolver of most clusters.
+const KubeDNS = "kube-system/k8s-app=kube-dns"
+
+// DefaultDNSPeers returns the resolvers of the known platforms, and the name servers of a pod's resolv.conf. A cache on each node answers at such an
+// address without being a pod that a policy could select.
+func DefaultDNSPeers(nameServers []netip.Addr) []string {
+	out := []string{KubeDNS, "kube-system/k8s-app=node-local-dns", "openshift-dns/dns.operator.openshift.io/daemonset-dns=default@5353"}
+	for _, address := range nameServers {
+		out = append(out, netip.PrefixFrom(address, address.BitLen()).String())
+	}
+	return out
+}
+
+// NameServers returns the name servers of a resolv.conf, except for those on the loopback interface.
+func NameServers(resolvConf string) []netip.Addr {
+	var out []netip.Addr
+	for line := range strings.Lines(resolvConf) {
+		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "nameserver" {
+			if address, err := netip.ParseAddr(fields[1]); err == nil && !address.IsLoopback() {
+				out = append(out, address.WithZone(""))
+			}
+		}
+	}
+	return out
+}
+
 // ParseDNSPeer reads NAMESPACE/LABEL-SELECTOR[@PORT] or CIDR[@PORT], for example kube-system/k8s-app=kube-dns,
-// openshift-dns/dns.operator.openshift.io/daemonset-dns=default@5353, or 169.254.20.10/32 for a resolver on the node itself. A
-// cluster IP does not work: kube-proxy has replaced it by a pod's address when the NetworkPolicy is applied.
+// openshift-dns/dns.operator.openshift.io/daemonset-dns=default@5353, or 169.254.20.10/32 for a resolver on the node itself.
+// Pods behind a Service must be named by their labels, because most network plugins see a packet after kube-proxy has replaced the cluster IP.
 func ParseDNSPeer(text string) (DNSPeer, error) {
 	who, port, err := cutPort(text)
 	if err != nil {

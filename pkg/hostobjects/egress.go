@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -63,6 +64,7 @@ func Egress(s *v1alpha1.Sandbox, services map[types.NamespacedName]*corev1.Servi
 			if len(ports) > 0 { // a rule without ports would allow all
 				rules = append(rules, networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{podsOf(s, service)}, Ports: ports})
 			}
+			rules = append(rules, toClusterIP(service.Spec.ClusterIP, secondPorts(service, wanted, all))...)
 		}
 	}
 	if ptr.Deref(s.Spec.Class.Egress, v1alpha1.Egress{}).DNS {
@@ -119,9 +121,34 @@ func targetPorts(service *corev1.Service, wanted []int32, all bool) (ports []net
 	for _, t := range slices.Compact(targets) {
 		ports = append(ports, networkingv1.NetworkPolicyPort{Protocol: ptr.To(t.protocol), Port: ptr.To(t.port)})
 	}
-	return ports, slices.DeleteFunc(wanted, func(port int32) bool {
+	return ports, slices.DeleteFunc(slices.Clone(wanted), func(port int32) bool {
 		return slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port })
 	})
+}
+
+// secondPorts returns the wanted ports of a Service whose target port an earlier port of it has too.
+func secondPorts(service *corev1.Service, wanted []int32, all bool) []networkingv1.NetworkPolicyPort {
+	var out []networkingv1.NetworkPolicyPort
+	for i, port := range service.Spec.Ports {
+		sameTarget := func(other corev1.ServicePort) bool {
+			return other.TargetPort == port.TargetPort && other.Protocol == port.Protocol
+		}
+		if (all || slices.Contains(wanted, port.Port)) && slices.ContainsFunc(service.Spec.Ports[:i], sameTarget) {
+			out = append(out, networkingv1.NetworkPolicyPort{Protocol: ptr.To(cmp.Or(port.Protocol, corev1.ProtocolTCP)), Port: ptr.To(intstr.FromInt32(port.Port))})
+		}
+	}
+	return out
+}
+
+// toClusterIP returns a rule for these ports of a Service's own address, or none if there is no address or no port. Amazon's network plugin sees a packet
+// before kube-proxy does. From a rule that selects pods it derives one for their Service, but only with the first port for each target port.
+func toClusterIP(clusterIP string, ports []networkingv1.NetworkPolicyPort) []networkingv1.NetworkPolicyEgressRule {
+	address, err := netip.ParseAddr(clusterIP)
+	if err != nil || len(ports) == 0 {
+		return nil
+	}
+	block := &networkingv1.IPBlock{CIDR: netip.PrefixFrom(address, address.BitLen()).String()}
+	return []networkingv1.NetworkPolicyEgressRule{{To: []networkingv1.NetworkPolicyPeer{{IPBlock: block}}, Ports: ports}}
 }
 
 // podsOf selects the pods of a Service.

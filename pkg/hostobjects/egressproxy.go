@@ -42,6 +42,8 @@ type ProxySettings struct {
 	// TestHosts have these addresses, whatever DNS says.
 	TestHosts []corev1.HostAlias
 	Resolver  []DNSPeer
+	// AnyUser leaves the pods' user ID to the cluster, or else to the image.
+	AnyUser bool
 }
 
 // Proxy is what the objects of an egress proxy are built from.
@@ -50,8 +52,9 @@ type Proxy struct {
 	Namespace metav1.Object
 	Egress    *v1alpha1.SandboxEgress
 	// Secrets are those that its Connections name now.
-	Secrets []rules.Secret
-	Server  PodEndpoint
+	Secrets  []rules.Secret
+	Server   PodEndpoint
+	Platform Platform
 }
 
 // ProxyOf is the name of the egress proxy that an object belongs to; empty if it belongs to none.
@@ -76,14 +79,15 @@ func (p *Proxy) meta() metav1.ObjectMeta {
 
 // Deployment runs two replicas, on different nodes where that is possible.
 func (p *Proxy) Deployment() *appsv1.Deployment {
-	pod := p.podSpec()
+	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: p.labels()}, Spec: p.podSpec()}
+	p.Platform.Adapt(&template.ObjectMeta, &template.Spec)
+	template.Annotations[annotationBuilt] = lifecycle.NameDigits(nameDigits, asJSON(template))
+	template.Annotations[annotationServerCA] = p.Server.CA
 	out := &appsv1.Deployment{ObjectMeta: p.meta(), Spec: appsv1.DeploymentSpec{
 		Replicas: ptr.To[int32](2), RevisionHistoryLimit: ptr.To[int32](0), Selector: selectorOf(p.Egress.Proxy),
 		// With the default of none, a change would never reach the pods of a namespace whose quota is full.
 		Strategy: appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxUnavailable: ptr.To(intstr.FromInt32(1))}},
-		Template: corev1.PodTemplateSpec{Spec: pod, ObjectMeta: metav1.ObjectMeta{Labels: p.labels(), Annotations: map[string]string{
-			annotationServerCA: p.Server.CA, annotationBuilt: lifecycle.NameDigits(nameDigits, asJSON(pod)),
-		}}},
+		Template: template,
 	}}
 	var uids []string
 	for _, bound := range p.Egress.Connections {
@@ -120,6 +124,9 @@ func (p *Proxy) podSpec() corev1.PodSpec {
 			ReadinessProbe: everySecond(corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(rules.CanaryPort)}}),
 		}},
 	}
+	if p.AnyUser {
+		pod.SecurityContext.RunAsUser, pod.SecurityContext.RunAsGroup, pod.SecurityContext.FSGroup = nil, nil, nil
+	}
 	return *pod.DeepCopy() // a response is decoded into it
 }
 
@@ -151,7 +158,8 @@ func (p *Proxy) NetworkPolicy() *networkingv1.NetworkPolicy {
 		{From: []networkingv1.NetworkPolicyPeer{{PodSelector: sandboxes}}, Ports: tcpPorts(rules.ProxyPort)},
 		{Ports: tcpPorts(rules.CanaryPort)},
 	}
-	out.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{p.Server.rule()}
+	// Amazon's network plugin denies an exception of one rule to all others, unless they name a smaller range.
+	out.Spec.Egress = append([]networkingv1.NetworkPolicyEgressRule{p.Server.rule()}, toClusterIP(p.Server.IP, tcpPorts(PodEndpointPort))...)
 	for _, block := range p.addresses() { // a rule for each, because some plugins apply one block's exceptions to the others of its rule
 		out.Spec.Egress = append(out.Spec.Egress, networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{{IPBlock: block}}, Ports: tcpPorts(ports...)})
 	}

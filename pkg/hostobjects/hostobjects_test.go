@@ -75,6 +75,9 @@ func everything() v1alpha1.SandboxClassSpec {
 	}}
 	class.RuntimeClassName = ptr.To("gvisor")
 	class.NodeSelector = map[string]string{"pool": "agents"}
+	class.NodeAffinity = inPools("agents")
+	class.PriorityClassName = "batch"
+	class.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "registry"}}
 	class.Tolerations = []corev1.Toleration{{Key: "agents", Operator: corev1.TolerationOpExists}}
 	class.Egress = &v1alpha1.Egress{DNS: true, AllowedServices: []v1alpha1.AllowedService{
 		{Name: "mirror", Namespace: "artifacts", Ports: []int32{443}}, {Name: "queue"},

@@ -1,12 +1,15 @@
 package hostobjects
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
 	k8slabels "k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -19,16 +22,28 @@ var mappedKernel = version.MustParseGeneric("6.3")
 
 // Node is what is known of a node to decide about user namespaces.
 type Node struct {
+	Name   string
 	Labels map[string]string
+	Ready  bool
+	// System names the node's operating system, kernel and container runtime. Nodes with the same are expected to behave alike.
+	System string
 	// UserNamespaces is true if the node's default runtime handler supports user namespaces.
 	UserNamespaces bool
 	// Handlers are the names of the other handlers that support them.
 	Handlers []string
+	// Failure is why a pod with a user namespace has not started on this kind of node, although the node reports support.
+	Failure string
 }
 
 // NodeOf returns what is needed of a Node.
 func NodeOf(node *corev1.Node) Node {
-	out, info := Node{Labels: node.Labels}, node.Status.NodeInfo
+	info := node.Status.NodeInfo
+	out := Node{
+		Name: node.Name, Labels: node.Labels, System: fmt.Sprintf("%s, Linux %s, %s", info.OSImage, info.KernelVersion, info.ContainerRuntimeVersion),
+		Ready: slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+		}),
+	}
 	kernel, err := version.ParseGeneric(info.KernelVersion)
 	nested := ptr.Deref(info.RunningInUserNamespace, false) // such a node may not have enough user IDs for its pods
 	if err != nil || !kernel.AtLeast(mappedKernel) || nested {
@@ -52,51 +67,72 @@ func MayHaveUserNamespace(class *v1alpha1.SandboxClassSpec) bool {
 	return class.RuntimeClassName == nil && (class.Filesystem == nil || class.Filesystem.Workspace == nil)
 }
 
-// AllHaveUserNamespaces says whether there are nodes with these labels, and all of them can run a pod in a user namespace of its own. On one that
-// cannot, the pod would never start. Nodes with taints count, because a taint may be removed before the pod is scheduled.
-func AllHaveUserNamespaces(nodes []Node, nodeSelector map[string]string) bool {
-	selected, found := k8slabels.SelectorFromSet(nodeSelector), false
-	for _, node := range nodes {
-		if selected.Matches(k8slabels.Set(node.Labels)) {
-			if !node.UserNamespaces {
-				return false
-			}
-			found = true
-		}
-	}
-	return found
-}
-
-// maxAvoided is how many nodes a pod's affinity names. On one beyond these, the pod would not start, and its claim would quote the kubelet.
-const maxAvoided = 500
-
-// ScheduleAsRoot keeps a pod that runs as root off the nodes that cannot give it a user namespace. It returns an obstacle if that leaves
-// none. With no known nodes there is none, because an autoscaler may add one. runtimeClass is the pod's, or nil.
-func ScheduleAsRoot(pod *corev1.Pod, nodes []Node, runtimeClass *nodev1.RuntimeClass) lifecycle.Obstacle {
-	selector, ofRuntimeClass := k8slabels.SelectorFromSet(pod.Spec.NodeSelector), k8slabels.Everything()
+// NodesFor returns the nodes that a pod may be scheduled to. Nodes with taints count, because a taint may be removed before the pod is scheduled.
+// runtimeClass is the pod's, or nil.
+func NodesFor(pod *corev1.Pod, nodes []Node, runtimeClass *nodev1.RuntimeClass) []Node {
+	required, ofRuntimeClass := nodeaffinity.GetRequiredNodeAffinity(pod), k8slabels.Everything()
 	if runtimeClass != nil && runtimeClass.Scheduling != nil {
 		ofRuntimeClass = k8slabels.SelectorFromSet(runtimeClass.Scheduling.NodeSelector)
 	}
-	var able int
-	var unable []string
+	var out []Node
+	candidate := &corev1.Node{}
 	for _, node := range nodes {
-		switch labels := k8slabels.Set(node.Labels); {
-		case !selector.Matches(labels) || !ofRuntimeClass.Matches(labels):
-		case runtimeClass == nil && node.UserNamespaces, runtimeClass != nil && slices.Contains(node.Handlers, runtimeClass.Handler):
-			able++
-		default:
-			unable = append(unable, labels[corev1.LabelHostname])
+		candidate.Name, candidate.Labels = node.Name, node.Labels
+		if matches, _ := required.Match(candidate); matches && ofRuntimeClass.Matches(k8slabels.Set(node.Labels)) { // the class's affinity was validated
+			out = append(out, node)
+		}
+	}
+	return out
+}
+
+// AllHaveUserNamespaces reports whether there are nodes, and all of them can run a pod in a user namespace of its own. On one that cannot, the pod
+// would never start.
+func AllHaveUserNamespaces(nodes []Node) bool {
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(node Node) bool { return !node.UserNamespaces })
+}
+
+// maxNamed is how many nodes a pod's affinity names. On an unsuitable node beyond these, the pod would not start, and its claim would quote the kubelet.
+const maxNamed = 500
+
+// ScheduleAsRoot keeps a pod that runs as root off those of its nodes that cannot give it a user namespace. It returns an obstacle if that leaves
+// none. With no known nodes there is none, because an autoscaler may add one. runtimeClass is the pod's, or nil.
+func ScheduleAsRoot(pod *corev1.Pod, nodes []Node, runtimeClass *nodev1.RuntimeClass) lifecycle.Obstacle {
+	var unable []Node
+	var failure string
+	for _, node := range nodes {
+		supported := node.UserNamespaces
+		if runtimeClass != nil {
+			supported = slices.Contains(node.Handlers, runtimeClass.Handler)
+		}
+		if !supported || node.Failure != "" {
+			unable = append(unable, node)
+			failure = cmp.Or(failure, node.Failure)
 		}
 	}
 	switch {
 	case len(unable) == 0:
-	case able == 0:
-		return lifecycle.NoUserNamespace(ptr.Deref(pod.Spec.RuntimeClassName, ""))
+	case len(unable) < len(nodes):
+		requireNodes(&pod.Spec, corev1.NodeSelectorOpNotIn, unable)
+	case failure != "":
+		return lifecycle.UserNamespaceFails(failure)
 	default:
-		avoid := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpNotIn, Values: unable[:min(len(unable), maxAvoided)]}
-		pod.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{
-			NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{avoid}}},
-		}}}
+		return lifecycle.NoUserNamespace(ptr.Deref(pod.Spec.RuntimeClassName, ""))
 	}
 	return lifecycle.Obstacle{}
+}
+
+// requireNodes narrows a pod's node affinity to these nodes, or to all others.
+func requireNodes(pod *corev1.PodSpec, operator corev1.NodeSelectorOperator, nodes []Node) {
+	requirement := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: operator}
+	for _, node := range nodes[:min(len(nodes), maxNamed)] {
+		requirement.Values = append(requirement.Values, node.Labels[corev1.LabelHostname])
+	}
+	pod.Affinity = cmp.Or(pod.Affinity, &corev1.Affinity{})
+	pod.Affinity.NodeAffinity = cmp.Or(pod.Affinity.NodeAffinity, &corev1.NodeAffinity{})
+	required := &pod.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	*required = cmp.Or(*required, &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{}}})
+	for i := range (*required).NodeSelectorTerms { // any one of the terms admits a node
+		term := &(*required).NodeSelectorTerms[i]
+		term.MatchExpressions = append(term.MatchExpressions, requirement)
+	}
 }

@@ -77,7 +77,37 @@ func TestAllHaveUserNamespaces(t *testing.T) {
 		"there are none, or they are not known: no": {nil, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			assert.Equal(t, tt.want, AllHaveUserNamespaces(tt.nodes, tt.selector))
+			pod := &corev1.Pod{Spec: corev1.PodSpec{NodeSelector: tt.selector}}
+			assert.Equal(t, tt.want, AllHaveUserNamespaces(NodesFor(pod, tt.nodes, nil)))
 		})
 	}
+}
+
+func inPools(pools ...string) *corev1.NodeAffinity {
+	required := &corev1.NodeSelector{}
+	for _, pool := range pools {
+		required.NodeSelectorTerms = append(required.NodeSelectorTerms, corev1.NodeSelectorTerm{
+			MatchExpressions: []corev1.NodeSelectorRequirement{{Key: "pool", Operator: corev1.NodeSelectorOpIn, Values: []string{pool}}},
+		})
+	}
+	return &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: required}
+}
+
+func TestScheduleAsRoot_NarrowsEachTermOfTheClassesAffinity(t *testing.T) {
+	node := func(pool string, can bool) Node {
+		return Node{Labels: map[string]string{"pool": pool, corev1.LabelHostname: pool}, UserNamespaces: can}
+	}
+	nodes, class := []Node{node("a", true), node("b", false), node("c", true)}, plain()
+	class.NodeAffinity = inPools("a", "b")
+	pod := newPod(boxOf(class))
+	assert.False(t, ScheduleAsRoot(pod, NodesFor(pod, nodes, nil), nil).Exists())
+	assert.Equal(t, nodes[:1], NodesFor(pod, nodes, nil))
+	assert.Equal(t, inPools("a", "b"), class.NodeAffinity, "the class is shared")
+}
+
+func TestPod_OnADisk_KeepsTheClassesAffinity(t *testing.T) {
+	pod := newPod(boxOf(everything()))
+	attachVolume(pod, v1alpha1.WorkspaceVolume{ClaimName: "disk"})
+	assert.Equal(t, everything().NodeAffinity, pod.Spec.Affinity.NodeAffinity)
+	assert.NotNil(t, pod.Spec.Affinity.PodAffinity)
 }

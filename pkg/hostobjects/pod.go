@@ -45,7 +45,13 @@ var apiServerVariables = []string{
 }
 
 // SafeToEvict is the annotation that says whether the cluster autoscaler may evict a sandbox. It may while nobody uses the sandbox.
-const SafeToEvict = "cluster-autoscaler.kubernetes.io/safe-to-evict"
+const SafeToEvict = v1alpha1.AnnotationSafeToEvict
+
+// Protect keeps the cluster autoscaler and Karpenter from evicting a pod. Karpenter warns of the value "false", so a free sandbox lacks its annotation.
+func Protect(pod *corev1.Pod) {
+	pod.Annotations[SafeToEvict] = "false"
+	pod.Annotations[v1alpha1.AnnotationDoNotDisrupt] = "true"
+}
 
 // Pod is the Sandbox's pod of this name. It meets the restricted Pod Security Standard, whatever the class says; as root, from the
 // standard's version 1.35.
@@ -66,7 +72,10 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Workspace != nil {
 		mountWorkspace(pod, s)
 	}
-	pod.Annotations = map[string]string{SafeToEvict: strconv.FormatBool(s.Spec.ClaimRef == nil)}
+	pod.Annotations = map[string]string{SafeToEvict: "true"}
+	if s.Spec.ClaimRef != nil {
+		Protect(pod)
+	}
 	if s.Spec.Class.ToolServer != nil {
 		pod.Annotations[v1alpha1.AnnotationExec] = "true"
 	}
@@ -100,6 +109,8 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 		RuntimeClassName:              class.RuntimeClassName,
 		NodeSelector:                  maps.Clone(class.NodeSelector),
 		Tolerations:                   slices.Clone(class.Tolerations),
+		PriorityClassName:             class.PriorityClassName,
+		ImagePullSecrets:              slices.Clone(class.ImagePullSecrets),
 		SecurityContext:               restrictedAs(class.UID()),
 		Volumes:                       volumes,
 		Containers: []corev1.Container{{
@@ -115,6 +126,12 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 			VolumeMounts:    mounts,
 			SecurityContext: unprivileged(class.Filesystem != nil && class.Filesystem.ReadOnlyRoot),
 		}},
+	}
+	if class.NodeAffinity != nil {
+		pod.Affinity = &corev1.Affinity{NodeAffinity: class.NodeAffinity.DeepCopy()}
+	}
+	if class.RuntimeClassName != nil { // GKE Sandbox refuses a pod with any sysctl
+		pod.SecurityContext.Sysctls = nil
 	}
 	if class.RunsAsRoot() { // whatever the nodes report: where there is no user namespace, the pod must not start
 		pod.HostUsers = ptr.To(false)

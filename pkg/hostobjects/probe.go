@@ -4,28 +4,64 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 )
 
-// ProbeName names the pod that finds out when the cluster enforces a new pod's NetworkPolicy, and its own policy. Both are in the server's namespace.
-const ProbeName = "sandbox-policy-probe"
+// The names of the probes. The admission policy lets the server create these alone in its own namespace. They differ before the last dash, because
+// Amazon's network plugin gives all pods that do not the same rules.
+const (
+	ProbeName              = "sandbox-policy-probe"
+	DNSProbeName           = "sandbox-dns-probe"
+	UserNamespaceProbeName = "sandbox-userns-probe"
+)
 
-func probeMeta(namespace string) metav1.ObjectMeta {
-	return metav1.ObjectMeta{Namespace: namespace, Name: ProbeName, Labels: map[string]string{v1alpha1.LabelSandboxUID: ProbeName}}
+// Probe is a short-lived pod in the server's namespace that finds something out about the cluster, and its NetworkPolicy.
+type Probe struct {
+	Policy *networkingv1.NetworkPolicy
+	Pod    *corev1.Pod
 }
 
-// ProbePolicy allows the pod endpoint, and not the canary beside it.
-func ProbePolicy(namespace string, server PodEndpoint) *networkingv1.NetworkPolicy {
-	out := denyAll(probeMeta(namespace))
-	out.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{server.rule()}
+func newProbe(namespace, name, image string, args ...string) Probe {
+	meta := metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{v1alpha1.LabelSandboxUID: name}}
+	container := toolsContainer(canary.CommandProbe, image, workspacePodResources)
+	container.Args = args
+	return Probe{Policy: denyAll(*meta.DeepCopy()), Pod: &corev1.Pod{ObjectMeta: meta, Spec: runOnce(container)}}
+}
+
+// Own makes the policy, which must exist, the controller of the pod. Amazon documents that a pod without an owner gets no policy, and kubectl drain
+// stops at one.
+func (p Probe) Own() {
+	p.Pod.OwnerReferences = []metav1.OwnerReference{{
+		APIVersion: networkingv1.SchemeGroupVersion.String(), Kind: "NetworkPolicy", Name: p.Policy.Name, UID: p.Policy.UID, Controller: ptr.To(true),
+	}}
+}
+
+// PolicyProbe finds out when the cluster enforces a new pod's NetworkPolicy. The policy allows the pod endpoint, and not the canary beside it. The
+// pod tries both from its first instruction.
+func PolicyProbe(namespace, image string, server PodEndpoint) Probe {
+	out := newProbe(namespace, ProbeName, image,
+		canary.CommandProbe, "--canary="+hostPort(server.IP, ServerCanaryPort), "--control="+hostPort(server.IP, PodEndpointPort))
+	out.Policy.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{server.rule()}
 	return out
 }
 
-// ProbePod tries both from its first instruction.
-func ProbePod(namespace, image string, server PodEndpoint) *corev1.Pod {
-	container := toolsContainer(canary.CommandProbe, image, workspacePodResources)
-	container.Args = append(container.Args, "--canary="+hostPort(server.IP, ServerCanaryPort), "--control="+hostPort(server.IP, PodEndpointPort))
-	return &corev1.Pod{ObjectMeta: probeMeta(namespace), Spec: runOnce(container)}
+// DNSProbe finds out whether a pod that may reach only the resolver gets an answer from its name server.
+func DNSProbe(namespace, image string, server PodEndpoint, resolver []DNSPeer) Probe {
+	out := newProbe(namespace, DNSProbeName, image, canary.CommandProbe, "--canary="+hostPort(server.IP, ServerCanaryPort), "--resolve="+canary.ClusterName)
+	for _, peer := range resolver {
+		out.Policy.Spec.Egress = append(out.Policy.Spec.Egress, peer.rule())
+	}
+	return out
+}
+
+// UserNamespaceProbe only starts a process on one of these nodes, in a user namespace of its own or, as a control, without one.
+func UserNamespaceProbe(namespace, image string, nodes []Node, hostUsers bool) Probe {
+	out := newProbe(namespace, UserNamespaceProbeName, image, "--version")
+	out.Pod.Spec.HostUsers = &hostUsers
+	out.Pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} // the nodes may be set aside for sandboxes
+	requireNodes(&out.Pod.Spec, corev1.NodeSelectorOpIn, nodes)
+	return out
 }

@@ -48,9 +48,10 @@ func attachVolume(pod *corev1.Pod, volume v1alpha1.WorkspaceVolume) {
 		return
 	}
 	// On a second node, a pod would wait for the disk for ever.
-	pod.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
+	pod.Spec.Affinity = cmp.Or(pod.Spec.Affinity, &corev1.Affinity{})
+	pod.Spec.Affinity.PodAffinity = &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
 		LabelSelector: &metav1.LabelSelector{MatchLabels: onVolume}, TopologyKey: corev1.LabelHostname,
-	}}}}
+	}}}
 }
 
 func taskFlags(of any) []string {

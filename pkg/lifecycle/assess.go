@@ -58,6 +58,14 @@ func NoUserNamespace(runtimeClass string) Obstacle {
 	return Obstacle{v1alpha1.ReasonNoUserNamespace, "the class runs as root, which needs a user namespace, and " + lack + ", or drop the class's user"}
 }
 
+// UserNamespaceFails means that no node can run a pod as root, for this reason.
+func UserNamespaceFails(why string) Obstacle {
+	return Obstacle{v1alpha1.ReasonNoUserNamespace, "the class runs as root, which needs a user namespace: enable those, or drop the class's user. " + why}
+}
+
+// ProbingNodes means that the pod is created once a probe has found out whether its nodes can give it a user namespace.
+func ProbingNodes() Obstacle { return Obstacle{v1alpha1.ReasonCreating, CreatingMessage} }
+
 // OfRoot adds the cause to a refusal of a pod that runs as root, if Pod Security's own words would mislead.
 func (o Obstacle) OfRoot() Obstacle {
 	if strings.Contains(o.message, "violates PodSecurity") && strings.Contains(o.message, "runAsUser=0") {
@@ -74,13 +82,14 @@ func PodLost(pod PodObserved) Obstacle {
 
 // Observed is what was seen of a Sandbox's objects. The zero value means that none exists yet.
 type Observed struct {
-	Obstacle  Obstacle // the first that was found
-	Pod       PodObserved
-	Starting  bool // the sandbox is new, so its status does not say yet that its pod is not ready
-	HoldsWork bool // what HoldsWork says of the Sandbox
-	Routed    bool // the pod is ready, and its EndpointSlice exists
-	Widenings []Widening
-	Exit      *v1alpha1.SandboxExit // how a pod that runs once has ended; nil if it has not
+	Obstacle      Obstacle // the first that was found
+	Pod           PodObserved
+	Starting      bool // the sandbox is new, so its status does not say yet that its pod is not ready
+	HoldsWork     bool // what HoldsWork says of the Sandbox
+	Routed        bool // the pod is ready, and its EndpointSlice exists
+	Widenings     []Widening
+	VolumeFailure string                // why the workspace volume is not provisioned; empty if it is, or nobody has said why
+	Exit          *v1alpha1.SandboxExit // how a pod that runs once has ended; nil if it has not
 }
 
 // PodObserved is what was seen of a pod. The zero value means that there is none.
@@ -162,6 +171,8 @@ func assessObjects(seen Observed) Assessment {
 		return sandboxPending(pod.PrepareReason, notIsolated(fmt.Sprintf("pod %s is held back: %s", pod.Name, pod.PrepareFailure), seen.Widenings))
 	case pod.PrepareFailure != "":
 		return notPrepared(pod)
+	case seen.VolumeFailure != "":
+		return sandboxPending(v1alpha1.ReasonWaitingForStorage, seen.VolumeFailure)
 	case strings.Contains(pod.Unschedulable, "unbound immediate PersistentVolumeClaims"):
 		return sandboxPending(v1alpha1.ReasonWaitingForStorage, "the workspace volume is not provisioned yet: if this lasts, kubectl describe pvc says why")
 	case pod.Unschedulable != "":

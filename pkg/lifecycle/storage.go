@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -72,4 +73,25 @@ func StorageOf(in StorageFacts) Storage {
 // AwaitedStorage is a volume that claims wait for, for this reason.
 func AwaitedStorage(format string, args ...any) Storage {
 	return Storage{Verdict: pending(v1alpha1.ReasonWaitingForStorage, fmt.Sprintf(format, args...))}
+}
+
+// A VolumeFailure begins with Unprovisioned. Unless the volume is shared, RepairStorage follows the provisioner's own words.
+const (
+	Unprovisioned = "the workspace volume cannot be provisioned"
+	RepairStorage = "Repair the StorageClass"
+)
+
+// VolumeFailure explains why a workspace volume is not provisioned, by its Events. It returns "" if they have no warning.
+func VolumeFailure(volume *corev1.PersistentVolumeClaim, events []corev1.Event) string {
+	warning := LastWarning(events)
+	if warning == "" {
+		return ""
+	}
+	remedy := RepairStorage + ", or name another in the Workspace's spec.storage.storageClass and"
+	if slices.Contains(volume.Spec.AccessModes, corev1.ReadWriteMany) {
+		remedy = "It asks for ReadWriteMany, which local and block storage refuse. In the Workspace's spec.storage, set accessModes to [ReadWriteOnce] " +
+			"or name a storageClass for shared files. Then"
+	}
+	return fmt.Sprintf("%s: %s. %s delete PersistentVolumeClaim %s and this claim",
+		Unprovisioned, strings.TrimSuffix(Clip(warning, 400), "."), remedy, volume.Name)
 }

@@ -32,16 +32,16 @@ var (
 
 func (r *REST) ShortNames() []string { return []string{r.kind.shortName} }
 
-func NewNamespacedREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*REST, error) {
-	return newREST(scheme, getter, namespacedKind)
+func NewNamespacedREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, podKeys ...string) (*REST, error) {
+	return newREST(scheme, getter, namespacedKind, podKeys)
 }
 
-func NewClusterREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*REST, error) {
-	return newREST(scheme, getter, clusterKind)
+func NewClusterREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, podKeys ...string) (*REST, error) {
+	return newREST(scheme, getter, clusterKind, podKeys)
 }
 
-func newREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, kind kind) (*REST, error) {
-	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, NameGenerator: names.SimpleNameGenerator, kind: kind}
+func newREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, kind kind, podKeys []string) (*REST, error) {
+	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, NameGenerator: names.SimpleNameGenerator, kind: kind, podKeys: podKeys}
 	store := &genericregistry.Store{
 		NewFunc:                   kind.newObject,
 		NewListFunc:               kind.newList,

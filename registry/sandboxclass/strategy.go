@@ -9,6 +9,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/storage/names"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 )
 
@@ -16,6 +17,8 @@ type strategy struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
 	names.NameGenerator
 	kind kind
+	// podKeys is the server's --class-pod-keys.
+	podKeys []string
 }
 
 var (
@@ -36,6 +39,7 @@ func (strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
 func (s strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList {
 	meta, spec := parts(obj)
 	errs := validation.ValidateSandboxClass(meta, &spec.SandboxClassSpec, s.kind.namespaced)
+	errs = append(errs, s.validatePodKeys(spec)...)
 	return append(errs, validation.ValidateNamespaceSelector(spec.NamespaceSelector, nil)...)
 }
 
@@ -49,11 +53,16 @@ func (strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	}
 }
 
-func (strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
+func (s strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
 	meta, spec := parts(obj)
 	oldMeta, oldSpec := parts(old)
 	errs := validation.ValidateSandboxClassUpdate(meta, oldMeta, &spec.SandboxClassSpec, &oldSpec.SandboxClassSpec)
+	errs = append(errs, validation.NewErrors(s.validatePodKeys(oldSpec), s.validatePodKeys(spec))...)
 	return append(errs, validation.ValidateNamespaceSelector(spec.NamespaceSelector, oldSpec.NamespaceSelector)...)
+}
+
+func (s strategy) validatePodKeys(spec *sandbox.ClusterSandboxClassSpec) field.ErrorList {
+	return validation.ValidatePodKeys(spec.PodLabels, spec.PodAnnotations, s.podKeys)
 }
 
 func (strategy) WarningsOnCreate(context.Context, runtime.Object) []string { return nil }

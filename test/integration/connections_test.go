@@ -126,9 +126,10 @@ func TestServersOwnAccount_WritesOnlyProxiesTheProbeAndItsKeys(t *testing.T) {
 	p := &hostobjects.Proxy{Namespace: &metav1.ObjectMeta{Name: w.namespace, UID: "uid"}, Egress: &v1alpha1.SandboxEgress{Proxy: "egress-aaaaaaaaaaaaa"},
 		ProxySettings: hostobjects.ProxySettings{Image: framework.EgressImage}, Server: hostobjects.PodEndpoint{TargetPort: 8083}}
 	probe := func() *corev1.Pod {
-		return hostobjects.ProbePod(framework.SystemNamespace, framework.ToolsImage, p.Server)
+		return hostobjects.PolicyProbe(framework.SystemNamespace, framework.ToolsImage, p.Server).Pod
 	}
-	for _, built := range []client.Object{p.Deployment(), p.Service(""), p.NetworkPolicy(), p.Budget(), probe()} {
+	dns := hostobjects.DNSProbe(framework.SystemNamespace, framework.ToolsImage, p.Server, nil)
+	for _, built := range []client.Object{p.Deployment(), p.Service(""), p.NetworkPolicy(), p.Budget(), probe(), dns.Pod, dns.Policy} {
 		require.NoError(t, client.IgnoreAlreadyExists(server.Create(t.Context(), built)), "as the server builds it")
 	}
 	running := func(change func(*corev1.PodSpec)) client.Object {

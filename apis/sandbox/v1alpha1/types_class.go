@@ -86,6 +86,12 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:opaqueType
 	ImagePullPolicy corev1.PullPolicy `json:"imagePullPolicy,omitempty"`
+	// imagePullSecrets name Secrets of the sandbox's namespace with which the image is pulled (at most 16).
+	// +optional
+	// +listType=atomic
+	// +k8s:maxItems=16
+	// +k8s:eachVal=+k8s:opaqueType
+	ImagePullSecrets []corev1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
 	// args are the image's arguments (at most 64, each at most 4096 characters).
 	// +optional
 	// +listType=atomic
@@ -106,6 +112,10 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:optional
 	User *ClassUser `json:"user,omitempty"`
+	// userNamespace is Auto, Always or Never: whether the pod gets a user namespace of its own. Unset means the server's --user-namespaces.
+	// +optional
+	// +k8s:optional
+	UserNamespace UserNamespaceMode `json:"userNamespace,omitempty"`
 	// workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with
 	// toolServer the workspace, else the first scratch volume, else /tmp.
 	// +optional
@@ -157,6 +167,21 @@ type SandboxClassSpec struct {
 	// +k8s:maxItems=64
 	// +k8s:eachVal=+k8s:opaqueType
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
+	// nodeAffinity restricts or ranks the nodes that a sandbox may run on, as in a pod (at most 8 KiB).
+	// +optional
+	// +k8s:opaqueType
+	NodeAffinity *corev1.NodeAffinity `json:"nodeAffinity,omitempty"`
+	// priorityClassName names the pod's PriorityClass. It may not begin with system-.
+	// +optional
+	PriorityClassName string `json:"priorityClassName,omitempty"`
+	// podLabels are added to the pod (at most 32, and 4 KiB). Their keys must be among the server's --class-pod-keys.
+	// +optional
+	// +k8s:maxProperties=32
+	PodLabels map[string]string `json:"podLabels,omitempty"`
+	// podAnnotations are added to the pod (at most 32, and 8 KiB). Their keys must be among the server's --class-pod-keys.
+	// +optional
+	// +k8s:maxProperties=32
+	PodAnnotations map[string]string `json:"podAnnotations,omitempty"`
 	// egress is what a sandbox may reach. Unset means nothing, not even DNS.
 	// +optional
 	// +k8s:optional
@@ -215,6 +240,20 @@ const (
 	DefaultUID int64 = 65532
 	// RootUser is the name of the user with the ID 0.
 	RootUser = "root"
+)
+
+// UserNamespaceMode determines whether a pod gets a user namespace of its own.
+// +k8s:enum
+type UserNamespaceMode string
+
+const (
+	// UserNamespaceAuto gives it one if a probe pod with one has started on each kind of node that it may run on. A pod with a workspace or a
+	// RuntimeClass gets none, unless it runs as root.
+	UserNamespaceAuto UserNamespaceMode = "Auto"
+	// UserNamespaceAlways gives it one. On a node that cannot provide it, the pod does not start.
+	UserNamespaceAlways UserNamespaceMode = "Always"
+	// UserNamespaceNever gives it none, so it cannot run as root.
+	UserNamespaceNever UserNamespaceMode = "Never"
 )
 
 // ClassPort is a port that the sandbox serves.

@@ -251,4 +251,7 @@ var (
 const (
 	NetworkConfigMap  = "sandbox-network"
 	NetworkSummaryKey = "summary"
+	// DNSFailureKey and UserNamespaceFailureKey hold why the probe of that name has failed. They are empty unless it has.
+	DNSFailureKey           = "dnsFailure"
+	UserNamespaceFailureKey = "userNamespaceFailure"
 )

@@ -44,6 +44,12 @@ type AgentSpec struct {
 	// +optional
 	// +k8s:opaqueType
 	ImagePullPolicy corev1.PullPolicy `json:"imagePullPolicy,omitempty"`
+	// imagePullSecrets name Secrets of the Agent's namespace with which the image is pulled (at most 16).
+	// +optional
+	// +listType=atomic
+	// +k8s:maxItems=16
+	// +k8s:eachVal=+k8s:opaqueType
+	ImagePullSecrets []corev1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
 	// command replaces the image's entrypoint (at most 64 words).
 	// +optional
 	// +listType=atomic

@@ -71,6 +71,7 @@ const (
 	ReasonServicePortNotFound   = "ServicePortNotFound"   // an allowed Service does not have the port, or has no ports at all.
 	ReasonServiceOnHostNetwork  = "ServiceOnHostNetwork"  // an allowed Service leads to pods with hostNetwork, which no NetworkPolicy selects.
 	ReasonNoDNSPeers            = "NoDNSPeers"            // the class allows DNS, but the server was started without --dns-peer.
+	ReasonDNSUnreachable        = "DNSUnreachable"        // a pod that may reach only the server's --dns-peer gets no answer from its name server.
 	ReasonEgressProxyMoved      = "EgressProxyMoved"      // the Service of its egress proxy was deleted, and another has taken its address.
 )
 
@@ -111,7 +112,7 @@ const (
 	ReasonImagePullBackOff      = "ImagePullBackOff"      // the image cannot be pulled.
 	ReasonCrashLoopBackOff      = "CrashLoopBackOff"      // the container ends again and again.
 	ReasonPodRefused            = "PodRefused"            // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
-	ReasonWaitingForStorage     = "WaitingForStorage"     // the workspace volume does not exist yet, or has no StorageClass.
+	ReasonWaitingForStorage     = "WaitingForStorage"     // the workspace volume does not exist yet, has no StorageClass, or cannot be provisioned.
 	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy of its Connections does not run yet, or does not answer it.
 	ReasonEgressNotIsolated     = "EgressNotIsolated"     // its NetworkPolicy is not enforced, so its program is not started.
 	ReasonSuspended             = "Suspended"             // the sandbox was idle, and has no pod until it is acquired again.
@@ -178,7 +179,7 @@ const (
 // Condition types of ProjectVersions.
 const (
 	ConditionComplete       = "Complete"       // true once the phase is Completed.
-	ConditionPodUnconfirmed = "PodUnconfirmed" // true on a Final version if its sandbox's pod was removed before its node had confirmed its end.
+	ConditionPodUnconfirmed = "PodUnconfirmed" // true on a Sandbox and its Final version if a pod of it was removed before its node had confirmed its end.
 )
 
 // Reasons of a ProjectVersion. It also has TooLarge, VolumeFull and VolumeNotWritable.

@@ -594,6 +594,35 @@ func Validate_AgentSpec(
 
 	// field AgentSpec.ImagePullPolicy has no validation
 
+	{ // field AgentSpec.ImagePullSecrets
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []v1.LocalObjectReference,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 16).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AgentSpec) []v1.LocalObjectReference {
+				return oldObj.ImagePullSecrets
+			})
+		errs = append(errs, fn(fldPath.Child("imagePullSecrets"), obj.ImagePullSecrets, oldVal, oldObj != nil)...)
+	}
+
 	{ // field AgentSpec.Command
 		fn := func(
 			fldPath *field.Path,
@@ -3055,6 +3084,35 @@ func Validate_SandboxClassSpec(
 
 	// field SandboxClassSpec.ImagePullPolicy has no validation
 
+	{ // field SandboxClassSpec.ImagePullSecrets
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []v1.LocalObjectReference,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 16).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) []v1.LocalObjectReference {
+				return oldObj.ImagePullSecrets
+			})
+		errs = append(errs, fn(fldPath.Child("imagePullSecrets"), obj.ImagePullSecrets, oldVal, oldObj != nil)...)
+	}
+
 	{ // field SandboxClassSpec.Args
 		fn := func(
 			fldPath *field.Path,
@@ -3157,6 +3215,36 @@ func Validate_SandboxClassSpec(
 				return oldObj.User
 			})
 		errs = append(errs, fn(fldPath.Child("user"), obj.User, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SandboxClassSpec.UserNamespace
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *UserNamespaceMode,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalValue(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_UserNamespaceMode(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) *UserNamespaceMode {
+				return &oldObj.UserNamespace
+			})
+		errs = append(errs, fn(fldPath.Child("userNamespace"), &obj.UserNamespace, oldVal, oldObj != nil)...)
 	}
 
 	{ // field SandboxClassSpec.WorkingDir
@@ -3396,6 +3484,67 @@ func Validate_SandboxClassSpec(
 				return oldObj.Tolerations
 			})
 		errs = append(errs, fn(fldPath.Child("tolerations"), obj.Tolerations, oldVal, oldObj != nil)...)
+	}
+
+	// field SandboxClassSpec.NodeAffinity has no validation
+	// field SandboxClassSpec.PriorityClassName has no validation
+
+	{ // field SandboxClassSpec.PodLabels
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj map[string]string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxProperties(ctx, op, fldPath, obj, oldObj, 32).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) map[string]string {
+				return oldObj.PodLabels
+			})
+		errs = append(errs, fn(fldPath.Child("podLabels"), obj.PodLabels, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SandboxClassSpec.PodAnnotations
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj map[string]string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxProperties(ctx, op, fldPath, obj, oldObj, 32).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) map[string]string {
+				return oldObj.PodAnnotations
+			})
+		errs = append(errs, fn(fldPath.Child("podAnnotations"), obj.PodAnnotations, oldVal, oldObj != nil)...)
 	}
 
 	{ // field SandboxClassSpec.Egress
@@ -4699,6 +4848,21 @@ func Validate_TrustTierSpec(
 	}
 
 	// field TrustTierSpec.Attestation has no validation
+	return errs
+}
+
+var symbolsForUserNamespaceMode = sets.New(UserNamespaceAlways, UserNamespaceAuto, UserNamespaceNever)
+
+// Validate_UserNamespaceMode validates an instance of UserNamespaceMode according
+// to declarative validation rules in the API schema.
+func Validate_UserNamespaceMode(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *UserNamespaceMode) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForUserNamespaceMode, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
 	return errs
 }
 

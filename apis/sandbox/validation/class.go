@@ -82,12 +82,14 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	errs := validateImage(spec, at)
 	errs = append(errs, validateEnv(spec.Env, at.Child("env"))...)
 	errs = append(errs, validateUser(spec, at.Child("user"))...)
+	errs = append(errs, validateUserNamespace(spec, at.Child("userNamespace"))...)
 	errs = append(errs, ValidateWorkingDir(spec.WorkingDir, at.Child("workingDir"))...)
 	errs = append(errs, validatePorts(spec.Ports, at.Child("ports"))...)
 	errs = append(errs, validateReadiness(spec, at.Child("readiness"))...)
 	errs = append(errs, validateFilesystem(spec.Filesystem, at.Child("filesystem"))...)
 	errs = append(errs, validateResources(spec, at.Child("resources"))...)
 	errs = append(errs, validatePlacement(spec, at)...)
+	errs = append(errs, validatePodMetadata(spec, at)...)
 	errs = append(errs, validateClassMounts(spec, at.Child("mounts"))...)
 	errs = append(errs, validateClassConnections(spec, at.Child("connections"))...)
 	if spec.ToolServer != nil {
@@ -121,6 +123,9 @@ func validateImage(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLi
 	policies := []corev1.PullPolicy{corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever}
 	if !slices.Contains(policies, spec.ImagePullPolicy) {
 		errs = append(errs, field.NotSupported(at.Child("imagePullPolicy"), spec.ImagePullPolicy, policies))
+	}
+	for i, secret := range spec.ImagePullSecrets {
+		errs = append(errs, invalid(at.Child("imagePullSecrets").Index(i).Child("name"), secret.Name, utilvalidation.IsDNS1123Subdomain(secret.Name))...)
 	}
 	return errs
 }

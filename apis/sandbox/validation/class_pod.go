@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -145,40 +144,4 @@ func isContainerResource(name corev1.ResourceName) bool {
 		return false
 	}
 	return len(utilvalidation.IsQualifiedName(string(name))) == 0
-}
-
-func validatePlacement(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
-	errs := sorted(metav1validation.ValidateLabels(spec.NodeSelector, at.Child("nodeSelector")))
-	for i, t := range spec.Tolerations {
-		errs = append(errs, validateToleration(t, at.Child("tolerations").Index(i))...)
-	}
-	return errs
-}
-
-func validateToleration(t corev1.Toleration, at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	switch t.Operator {
-	case "", corev1.TolerationOpEqual:
-		if t.Key == "" {
-			errs = append(errs, field.Invalid(at.Child("operator"), t.Operator, "must be Exists when key is empty, which tolerates every taint"))
-		}
-		errs = append(errs, invalid(at.Child("value"), t.Value, utilvalidation.IsValidLabelValue(t.Value))...)
-	case corev1.TolerationOpExists:
-		if t.Value != "" {
-			errs = append(errs, field.Invalid(at.Child("value"), t.Value, "must be empty when operator is Exists: drop it"))
-		}
-	default:
-		errs = append(errs, field.NotSupported(at.Child("operator"), t.Operator, []corev1.TolerationOperator{corev1.TolerationOpEqual, corev1.TolerationOpExists}))
-	}
-	if t.Key != "" {
-		errs = append(errs, invalid(at.Child("key"), t.Key, utilvalidation.IsQualifiedName(t.Key))...)
-	}
-	effects := []corev1.TaintEffect{corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute}
-	if t.Effect != "" && !slices.Contains(effects, t.Effect) {
-		errs = append(errs, field.NotSupported(at.Child("effect"), t.Effect, effects))
-	}
-	if t.TolerationSeconds != nil && t.Effect != corev1.TaintEffectNoExecute {
-		errs = append(errs, field.Invalid(at.Child("effect"), t.Effect, "must be NoExecute when tolerationSeconds is set"))
-	}
-	return errs
 }

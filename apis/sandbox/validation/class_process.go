@@ -49,6 +49,14 @@ func validateUser(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLis
 	return field.ErrorList{err}
 }
 
+func validateUserNamespace(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
+	class := &v1alpha1.SandboxClassSpec{User: (*v1alpha1.ClassUser)(spec.User)}
+	if class.RunsAsRoot() && v1alpha1.UserNamespaceMode(spec.UserNamespace) == v1alpha1.UserNamespaceNever {
+		return field.ErrorList{field.Invalid(at, spec.UserNamespace, "root runs only in a user namespace: drop userNamespace, or the class's user")}
+	}
+	return nil
+}
+
 // ValidateWorkingDir checks a class's workingDir, which may be empty.
 func ValidateWorkingDir(dir string, at *field.Path) field.ErrorList {
 	switch {

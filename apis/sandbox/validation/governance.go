@@ -36,7 +36,9 @@ func ValidateAgent(agent *sandbox.Agent) field.ErrorList {
 	if len(encoded(spec)) > MaxAgentSpec {
 		return field.ErrorList{field.Forbidden(at, "may have 32 KiB: put long texts into the image, or into a session's input")}
 	}
-	class := &sandbox.SandboxClassSpec{Image: spec.Image, ImagePullPolicy: spec.ImagePullPolicy, Resources: spec.Resources, Trusted: true}
+	class := &sandbox.SandboxClassSpec{
+		Image: spec.Image, ImagePullPolicy: spec.ImagePullPolicy, ImagePullSecrets: spec.ImagePullSecrets, Resources: spec.Resources, Trusted: true,
+	}
 	errs := slices.Concat(validateImage(class, at), validateAgentEnv(spec.Env, at.Child("env")), validateResources(class, at.Child("resources")),
 		validateFilesystem(spec.Filesystem, at.Child("filesystem")), validateAgentVolumes(spec.Filesystem, at.Child("filesystem")),
 		validateLabel(spec.TrustTierRef.Name, "name the TrustTier that says how the agent is isolated", at.Child("trustTierRef", "name")),

@@ -29,13 +29,14 @@ spec:
       expression: "variables.written == 'deployments' ? dyn(object).spec.template.spec : dyn(object).spec"
     - name: name
       expression: variables.before.metadata.name
-    - name: itself # the label that the pods of a proxy and of the probe have
+    - name: itself # the label that the pods of a proxy and of a probe have
       expression: "{'sandbox.omnia/uid': variables.name}"
     - name: proxy
       expression: variables.name.matches('^egress-[a-z2-7]{13}$')
     - name: probe # without the label by which it would pass for a replica of the server
       expression: >-
-        request.namespace == 'sandbox-system' && variables.name == 'sandbox-policy-probe' && variables.written in ['pods', 'networkpolicies']
+        request.namespace == 'sandbox-system' && variables.written in ['pods', 'networkpolicies']
+        && variables.name in ['sandbox-policy-probe', 'sandbox-dns-probe', 'sandbox-userns-probe']
         && !dyn(object).metadata.?labels[?'app.kubernetes.io/name'].hasValue()
     - name: containers
       expression: variables.spec.containers + variables.spec.?initContainers.orValue([])

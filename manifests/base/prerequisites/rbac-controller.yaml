@@ -59,7 +59,7 @@ rules:
   - apiGroups: ["", events.k8s.io]
     resources: [events]
     verbs: [create, patch]
-  # A claim whose pod never becomes ready quotes the pod's last warning.
+  # A claim whose pod never becomes ready quotes the last warning of the pod or of its volume.
   - apiGroups: [""]
     resources: [events]
     verbs: [list]

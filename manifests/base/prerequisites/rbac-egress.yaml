@@ -46,7 +46,7 @@ rules:
     resources: [secrets]
     resourceNames: [sandbox-keys]
     verbs: [get, update]
-  # When the cluster was found to enforce NetworkPolicy, and how to reach the issuer of session tokens.
+  # What the server's probes have found, and how to reach the issuer of session tokens.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [sandbox-network, sandbox-issuer]
@@ -68,7 +68,7 @@ subjects:
     name: sandbox-apiserver
     namespace: sandbox-system
 ---
-# kubectl sandbox version shows that finding to everybody, and anybody may check a session token.
+# kubectl sandbox version and doctor show those findings to everybody, and anybody may check a session token.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

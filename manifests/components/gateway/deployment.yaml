@@ -21,8 +21,14 @@ spec:
         # The NetworkPolicy of each sandbox admits the pods of this namespace that have this name.
         app.kubernetes.io/name: sandbox-gateway
         app.kubernetes.io/part-of: omnia-sandboxes
+        # A service mesh would hide callers' addresses and ports from NetworkPolicies.
+        sidecar.istio.io/inject: "false"
+        istio.io/dataplane-mode: none
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       serviceAccountName: sandbox-gateway
+      enableServiceLinks: false
       # The preStop hook takes 5 s, and running calls get 30 s.
       terminationGracePeriodSeconds: 40
       securityContext:

@@ -11,11 +11,16 @@ spec:
       labels:
         app.kubernetes.io/name: sandbox-apiserver
         app.kubernetes.io/part-of: omnia-sandboxes
+        # A service mesh would hide callers' addresses and ports from NetworkPolicies.
+        sidecar.istio.io/inject: "false"
+        istio.io/dataplane-mode: none
       annotations:
+        linkerd.io/inject: disabled
         sandbox.omnia/tools-image: sandbox-tools
         sandbox.omnia/egress-image: sandbox-egress
     spec:
       serviceAccountName: sandbox-apiserver
+      enableServiceLinks: false
       # While the server is away no namespace can be deleted, in the whole cluster: it goes before what needs it.
       priorityClassName: system-cluster-critical
       # The shutdown delay, 5 s for watches to end, and plenty to spare for what is being answered.

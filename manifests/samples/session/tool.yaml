@@ -22,6 +22,7 @@ spec:
       securityContext:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault}
+      enableServiceLinks: false
       containers:
         - name: tool
           image: sandbox.omnia/sample-session:dev

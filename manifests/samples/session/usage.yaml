@@ -59,6 +59,7 @@ spec:
         runAsNonRoot: true
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
+      enableServiceLinks: false
       containers:
         - name: receiver
           image: sandbox.omnia/sample-session:dev

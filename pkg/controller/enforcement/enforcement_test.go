@@ -2,7 +2,6 @@ package enforcement
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -11,26 +10,19 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/probes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// withoutGrace lets a deleted pod go at once.
-type withoutGrace struct{ client.Client }
-
-func (c withoutGrace) Delete(ctx context.Context, object client.Object, opts ...client.DeleteOption) error {
-	return errors.Join(c.Patch(ctx, object, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))), c.Client.Delete(ctx, object, opts...))
-}
-
 // lead starts a leader whose probes answer one after the other, and then no longer start. It gives what is published after each pause.
 func lead(w *setuptest.World, mode lifecycle.AwaitMode, answers ...canary.Enforcement) (p *Prober, after func(time.Duration) string) {
-	p = &Prober{Clusters: w.Clusters, serves: func(string) canary.Port { return func(context.Context) bool { return true } }}
-	p.Network.Await, p.Host.Client = mode, withoutGrace{p.Host.Client}
+	p = &Prober{Runner: probes.Runner{Clusters: w.WithoutGrace()}, serves: func(string) canary.Port { return func(context.Context) bool { return true } }}
+	p.Network.Await = mode
 	w.Before["create Pod"] = func(pod client.Object) {
 		if len(answers) > 0 {
 			exit := &corev1.ContainerStateTerminated{Message: fmt.Sprintf(`{"finding":%q}`, answers[0])}
@@ -51,17 +43,17 @@ func TestAuto_SandboxesWait_UnlessThreeProbesFindNoGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, good := setuptest.New(t, setuptest.ServerService()), canary.Immediate
 		_, after := lead(w, lifecycle.AwaitAuto, good, canary.Unknown, good, good, canary.Late, good, good, good, canary.NotEnforced, good, good, good)
-		assert.Regexp(t, "^true It is not known", after(firstPause/2))
-		assert.Regexp(t, "^true .* only some time after", after(firstPause*3/2))
-		assert.Regexp(t, "^true .* only some time after", after(interval), "a quiet day proves nothing")
-		assert.Regexp(t, "^true .* does not enforce", after(interval))
+		assert.Regexp(t, "^true It is not known", after(probes.FirstPause/2))
+		assert.Regexp(t, "^true .* only some time after", after(probes.FirstPause*3/2))
+		assert.Regexp(t, "^true .* only some time after", after(probes.Interval), "a quiet day proves nothing")
+		assert.Regexp(t, "^true .* does not enforce", after(probes.Interval))
 		assert.Regexp(t, "^false .* from a pod's start", after(time.Minute))
 		var pods corev1.PodList
 		require.NoError(t, w.Host.List(t.Context(), &pods))
 		assert.Empty(t, pods.Items)
 
 		_, after = lead(w, lifecycle.AwaitAuto)
-		assert.Regexp(t, "^false", after(podTimeout+time.Minute), "the next leader goes by that while its probes do not start")
+		assert.Regexp(t, "^false", after(probes.PodTimeout+time.Minute), "the next leader goes by that while its probes do not start")
 	})
 }
 

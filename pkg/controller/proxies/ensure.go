@@ -33,7 +33,7 @@ func kinds() []client.Object {
 // ensure creates or repairs the objects of the proxy that these Sandboxes have, the NetworkPolicy first.
 func (r *Reconciler) ensure(ctx context.Context, users []*v1alpha1.Sandbox) (err error) {
 	s := users[0]
-	p := &hostobjects.Proxy{ProxySettings: r.Network.ProxySettings, Egress: s.Spec.Egress}
+	p := &hostobjects.Proxy{ProxySettings: r.Network.ProxySettings, Egress: s.Spec.Egress, Platform: r.Platform}
 	if p.Namespace, err = r.ReadNamespace(ctx, s.Namespace); err != nil || p.Namespace.GetDeletionTimestamp() != nil {
 		return err
 	}

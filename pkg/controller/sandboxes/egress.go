@@ -11,9 +11,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -63,8 +65,28 @@ func (r *Reconciler) egressOf(ctx context.Context, by client.Reader, s *v1alpha1
 	if s.CallsServer() {
 		rules = append(rules, hostobjects.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs))
 	}
+	if s.Spec.Egress != nil {
+		address, err := r.proxies.Address(ctx, s)
+		if err != nil {
+			return nil, fmt.Errorf("reading the address of the egress proxy: %w", err)
+		}
+		rules = append(rules, hostobjects.ToProxyAddress(address)...)
+	}
 	out.rules, out.faults = rules, append(faults, out.faults...)
+	if s.Spec.Egress != nil || ptr.Deref(s.Spec.Class.Egress, v1alpha1.Egress{}).DNS {
+		out.noteDNS(r.found.DNSFailure())
+	}
 	return out, nil
+}
+
+// noteDNS adds the finding of the DNS probe, for a sandbox that looks names up, or whose proxy does.
+func (e *egress) noteDNS(failure string, known bool) {
+	if failure != "" {
+		e.faults = append(e.faults, lifecycle.EgressFault{Reason: v1alpha1.ReasonDNSUnreachable, Message: failure})
+	}
+	if failure != "" || !known {
+		e.requeueAfter = setup.Soonest(e.requeueAfter, setup.Recheck)
+	}
 }
 
 func allowsEgress(s *v1alpha1.Sandbox) bool {

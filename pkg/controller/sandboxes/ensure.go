@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
@@ -55,7 +56,9 @@ func (r *Reconciler) policyPart(w *work) *part {
 		outdated: func() bool {
 			updated := built.DeepCopy()
 			updated.Spec.Egress = live.Spec.Egress
-			return allowsEgress(w.sandbox) && hostobjects.SameNetworkPolicy(updated, live)
+			proxyMoved := w.sandbox.Spec.Egress != nil &&
+				equality.Semantic.DeepEqual(hostobjects.WithoutProxyAddress(built.Spec.Egress), hostobjects.WithoutProxyAddress(live.Spec.Egress))
+			return (allowsEgress(w.sandbox) || proxyMoved) && hostobjects.SameNetworkPolicy(updated, live)
 		},
 	}
 }
@@ -186,7 +189,7 @@ func (r *Reconciler) restore(ctx context.Context, s *v1alpha1.Sandbox, p *part) 
 	case p.live.GetResourceVersion() == before.GetResourceVersion(): // a webhook reverts the change each time
 	case !outdated:
 		r.recordRepaired(s, p.kind, p.live, "was modified and has been restored")
-	case p.kind == "NetworkPolicy": // an EndpointSlice changes too often for Events
+	case p.kind == "NetworkPolicy" && allowsEgress(s): // an EndpointSlice changes too often for Events
 		r.Events.Tell(setup.Event{
 			Regarding: setup.BoundClaimRef(s), Type: corev1.EventTypeNormal, Reason: reasonEgressUpdated, Action: setup.ActionRepair,
 			Note: fmt.Sprintf("NetworkPolicy %s was updated, because a Service that the class allows has changed", p.built.GetName()),

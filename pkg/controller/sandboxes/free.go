@@ -19,7 +19,7 @@ import (
 // many claims come at once, the cluster has more urgent things to do.
 const protectAfter = 5 * time.Second
 
-// protect tells the cluster autoscaler not to evict the pod, once a claim has the Sandbox. The pod of a session also gets its deadline.
+// protect tells autoscalers not to evict the pod, once a claim has the Sandbox. The pod of a session also gets its deadline.
 func (r *Reconciler) protect(ctx context.Context, w *work, pod *corev1.Pod) error {
 	if w.sandbox.Spec.ClaimRef == nil || pod.Annotations[hostobjects.SafeToEvict] != "true" {
 		return nil
@@ -29,7 +29,7 @@ func (r *Reconciler) protect(ctx context.Context, w *work, pod *corev1.Pod) erro
 		return nil
 	}
 	before := pod.DeepCopy()
-	pod.Annotations[hostobjects.SafeToEvict] = "false"
+	hostobjects.Protect(pod)
 	hostobjects.SetDeadline(pod, w.sandbox, pod.CreationTimestamp.Time)
 	if err := r.Host.Patch(ctx, pod, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("protecting pod %s/%s from eviction: %w", pod.Namespace, pod.Name, err)

@@ -47,7 +47,9 @@ func TestSandboxOfAPool_ItsClaimDoesNotNameItYet_IsLookedAtAgain(t *testing.T) {
 func TestFreeSandbox_MayBeEvicted_UntilAClaimHasIt(t *testing.T) {
 	w := readyWorld(t, free)
 	evictable := func() string { return w.pod("-0", func(*corev1.Pod) {}).Annotations[hostobjects.SafeToEvict] }
+	forKarpenter := func() string { return w.pod("-0", func(*corev1.Pod) {}).Annotations["karpenter.sh/do-not-disrupt"] }
 	assert.Equal(t, "true", evictable())
+	assert.Empty(t, forKarpenter())
 	setuptest.Update(w.World, w.name, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) {
 		s.Spec.ClaimRef = setuptest.Sandbox(setuptest.Claim("a")).Spec.ClaimRef
 	})
@@ -61,5 +63,6 @@ func TestFreeSandbox_MayBeEvicted_UntilAClaimHasIt(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, []string{"patch Pod"}, did)
 	assert.Equal(t, "false", evictable())
+	assert.Equal(t, "true", forKarpenter())
 	w.settle()
 }

@@ -58,7 +58,7 @@ func (r *Reconciler) widenings(ctx context.Context, s *v1alpha1.Sandbox, own *ne
 func (r *Reconciler) podLabels(ctx context.Context, s *v1alpha1.Sandbox) (map[string]string, error) {
 	var pods corev1.PodList
 	err := r.listOf(ctx, client.ObjectKeyFromObject(s), &pods)
-	out := map[string]string{}
+	out := r.Platform.ExtraLabels(&s.Spec.Class) // there may be no pod yet
 	for i := range pods.Items {
 		maps.Copy(out, pods.Items[i].Labels)
 	}

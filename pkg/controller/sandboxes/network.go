@@ -36,7 +36,7 @@ func (r *Reconciler) connect(ctx context.Context, w *work, pod *corev1.Pod) (obs
 }
 
 func (r *Reconciler) awaitsPolicy(s *v1alpha1.Sandbox) bool {
-	return s.Spec.Egress != nil || r.Network.Await.Awaits(r.enforcement())
+	return s.Spec.Egress != nil || r.Network.Await.Awaits(r.found.Enforcement())
 }
 
 // knownToBeOpen gives an obstacle where the pod's own wait could miss that it is not isolated: its canary may be away, and another policy may open other ports.
@@ -48,7 +48,7 @@ func (r *Reconciler) knownToBeOpen(ctx context.Context, w *work) (_ lifecycle.Ob
 	if s := w.sandbox; s.Spec.Egress != nil {
 		others, err = r.widenings(ctx, s, &hostobjects.NetworkPolicy(s, r.ServerNamespace, w.egress.rules).Spec)
 	}
-	return lifecycle.KnownToBeOpen(r.enforcement(), others), err
+	return lifecycle.KnownToBeOpen(r.found.Enforcement(), others), err
 }
 
 // waitsInVain says whether a pod that nobody uses was created for another proxy's address, or with flags of the server that have changed since.

@@ -8,11 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -34,6 +36,9 @@ func TestConnections_ThePodWaitsForTheProxy_WhichKnowsItsAddressWhileItRuns(t *t
 	w.settle()
 	assert.Equal(t, []string{"10.1.0.1"}, w.status().PodIPs, "before it is ready")
 	assert.Equal(t, pod.Spec.HostAliases[0].IP, w.status().EgressAddress)
+	policy := &networkingv1.NetworkPolicy{}
+	require.True(t, w.Read(w.name, policy))
+	assert.Subset(t, policy.Spec.Egress, hostobjects.ToProxyAddress(w.status().EgressAddress))
 
 	setuptest.Update(w.World, proxy, &corev1.Service{}, func(s *corev1.Service) { s.Spec.ClusterIP = "10.0.0.200" })
 	w.settle()
@@ -47,7 +52,7 @@ func TestConnections_ThePodWaitsForTheProxy_WhichKnowsItsAddressWhileItRuns(t *t
 func TestAwaitingThePolicy_WhatPrepareSays_IsReported(t *testing.T) {
 	w := newWorld(t)
 	found := canary.NotEnforced
-	w.r.enforcement, w.r.Network.Await = func() canary.Enforcement { return found }, lifecycle.AwaitAuto
+	w.r.found.Enforcement, w.r.Network.Await = func() canary.Enforcement { return found }, lifecycle.AwaitAuto
 	w.settle()
 	assert.Equal(t, v1alpha1.ReasonEgressNotIsolated, w.ready().Reason)
 	w.assertExist(false, false, true, true)

@@ -1,8 +1,10 @@
 package sandboxes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -24,6 +27,8 @@ const (
 	nodesTimeout = 3 * time.Second
 	// nodesPerPage bounds the memory that a list takes, because each Node names all images that it has.
 	nodesPerPage = 200
+	// probeRecheck is the delay of a requeue while the nodes are probed.
+	probeRecheck = 250 * time.Millisecond
 )
 
 // knownNodes are the host cluster's nodes as they were last listed; none if that failed.
@@ -33,13 +38,18 @@ type knownNodes struct {
 	expires time.Time
 }
 
-// separateUsers gives a new pod a user namespace of its own if its nodes support that. For one that runs as root, it is an obstacle if not.
-func (r *Reconciler) separateUsers(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) (lifecycle.Obstacle, error) {
-	class := &s.Spec.Class
-	if !class.RunsAsRoot() {
-		if hostobjects.MayHaveUserNamespace(class) && hostobjects.AllHaveUserNamespaces(r.listedNodes(ctx), class.NodeSelector) {
-			pod.Spec.HostUsers = ptr.To(false)
-		}
+// separateUsers gives a new pod a user namespace of its own if its class, the server's flag or else its nodes allow that. For a pod that runs as root,
+// it is an obstacle if they do not.
+func (r *Reconciler) separateUsers(ctx context.Context, w *work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
+	class := &w.sandbox.Spec.Class
+	mode, isRoot := cmp.Or(class.UserNamespace, r.Platform.UserNamespaces), class.RunsAsRoot()
+	switch {
+	case mode == v1alpha1.UserNamespaceNever && isRoot:
+		return lifecycle.UserNamespaceFails("The server runs with --user-namespaces=Never, which the class's userNamespace can override"), nil
+	case mode == v1alpha1.UserNamespaceNever, !isRoot && class.UserNamespace != v1alpha1.UserNamespaceAlways && !hostobjects.MayHaveUserNamespace(class):
+		return lifecycle.Obstacle{}, nil
+	case mode == v1alpha1.UserNamespaceAlways:
+		pod.Spec.HostUsers = ptr.To(false)
 		return lifecycle.Obstacle{}, nil
 	}
 	var runtimeClass *nodev1.RuntimeClass
@@ -49,7 +59,25 @@ func (r *Reconciler) separateUsers(ctx context.Context, s *v1alpha1.Sandbox, pod
 			return lifecycle.Obstacle{}, client.IgnoreNotFound(err) // without it the API server refuses the pod, and says why
 		}
 	}
-	return hostobjects.ScheduleAsRoot(pod, r.listedNodes(ctx), runtimeClass), nil
+	reported := hostobjects.NodesFor(pod, r.listedNodes(ctx), runtimeClass)
+	if !isRoot && !hostobjects.AllHaveUserNamespaces(reported) {
+		return lifecycle.Obstacle{}, nil
+	}
+	verified := slices.Clone(reported)
+	if !r.found.VerifyNodes(verified) {
+		w.requeueAfter = setup.Soonest(w.requeueAfter, probeRecheck)
+		return lifecycle.ProbingNodes(), nil
+	}
+	if isRoot {
+		for i := range reported { // a node that the probe could not judge is worth a try
+			reported[i].Failure = verified[i].Failure
+		}
+		return hostobjects.ScheduleAsRoot(pod, reported, runtimeClass), nil
+	}
+	if hostobjects.AllHaveUserNamespaces(verified) {
+		pod.Spec.HostUsers = ptr.To(false)
+	}
+	return lifecycle.Obstacle{}, nil
 }
 
 func (r *Reconciler) listedNodes(ctx context.Context) []hostobjects.Node {

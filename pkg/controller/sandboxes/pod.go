@@ -74,8 +74,11 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 	if obstacle, err := r.introduce(ctx, w, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
 	}
-	if obstacle, err := r.separateUsers(ctx, w.sandbox, pod); err != nil || obstacle.Exists() {
+	if obstacle, err := r.separateUsers(ctx, w, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
+	}
+	if obstacle := r.Platform.AdaptSandbox(pod, &w.sandbox.Spec.Class); obstacle.Exists() {
+		return nil, obstacle, nil
 	}
 	existing := &corev1.Pod{}
 	created, obstacle, err := r.createOrRead(ctx, "Pod", pod, existing)

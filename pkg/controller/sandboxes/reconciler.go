@@ -33,12 +33,21 @@ import (
 // errChanged says that an object has changed since it was read, so the Sandbox must be reconciled again.
 var errChanged = errors.New("changed since it was read")
 
+// Findings are what probes have found out about the cluster.
+type Findings struct {
+	// Enforcement returns when the cluster enforces the NetworkPolicy of a new pod.
+	Enforcement func() canary.Enforcement
+	// DNSFailure returns why names do not resolve, and whether that is known yet.
+	DNSFailure func() (string, bool)
+	// VerifyNodes corrects what nodes report about user namespaces. It returns false while a probe has yet to tell.
+	VerifyNodes func([]hostobjects.Node) bool
+}
+
 // Reconciler reconciles Sandboxes.
 type Reconciler struct {
 	setup.Clusters
 	proxies *proxies.Reconciler
-	// enforcement says when the cluster enforces the NetworkPolicy of a new pod.
-	enforcement func() canary.Enforcement
+	found   Findings
 	// replacements delays the next pod of a Sandbox that loses one pod after another.
 	replacements *flowcontrol.Backoff
 	// hostNetworked remembers for hostNetworkTTL which allowed Services have pods with hostNetwork.
@@ -149,6 +158,7 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 			return seen, err
 		}
 		s.Status.NodeName = pod.Spec.NodeName
+		seen.VolumeFailure = r.volumeFailure(ctx, w, pod)
 	}
 	err = errors.Join(r.reportAddresses(ctx, w, pod), r.reportIsolation(ctx, w, policy, &seen))
 	return seen, err

@@ -21,7 +21,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
@@ -47,8 +46,8 @@ const (
 )
 
 // Add adds the controller to the manager.
-func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, enforcement func() canary.Enforcement) error {
-	r := &Reconciler{Clusters: to, proxies: egress, enforcement: enforcement, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
+func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, found Findings) error {
+	r := &Reconciler{Clusters: to, proxies: egress, found: found, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
 		hostNetworked: expiring.NewExpiringWithClock(to.Clock), lastStates: expiring.NewExpiringWithClock(to.Clock)}
 	r.replacements.Clock = to.Clock
 	if err := addIndexes(ctx, to); err != nil {
@@ -276,8 +275,8 @@ func targetsChanged() predicate.TypedPredicate[*corev1.Service] {
 		CreateFunc: func(e event.TypedCreateEvent[*corev1.Service]) bool { return !e.IsInInitialList },
 		UpdateFunc: func(e event.TypedUpdateEvent[*corev1.Service]) bool {
 			before, after := e.ObjectOld, e.ObjectNew
-			return before.Spec.Type != after.Spec.Type || !equality.Semantic.DeepEqual(before.Spec.Selector, after.Spec.Selector) ||
-				!equality.Semantic.DeepEqual(before.Spec.Ports, after.Spec.Ports)
+			return before.Spec.Type != after.Spec.Type || before.Spec.ClusterIP != after.Spec.ClusterIP ||
+				!equality.Semantic.DeepEqual(before.Spec.Selector, after.Spec.Selector) || !equality.Semantic.DeepEqual(before.Spec.Ports, after.Spec.Ports)
 		},
 	}
 }

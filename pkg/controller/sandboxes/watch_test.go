@@ -120,7 +120,7 @@ func TestClaimEnds(t *testing.T) {
 func TestTargetsChanged(t *testing.T) {
 	events[*corev1.Service]{
 		"its status":   {func(*corev1.Service) {}, false},
-		"its address":  {func(s *corev1.Service) { s.Spec.ClusterIP = "10.0.0.9" }, false},
+		"its address":  {func(s *corev1.Service) { s.Spec.ClusterIP = "10.0.0.9" }, true},
 		"its selector": {func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "other"} }, true},
 		"its ports":    {func(s *corev1.Service) { s.Spec.Ports[0].TargetPort = intstr.FromString("tls") }, true},
 		"its type":     {func(s *corev1.Service) { s.Spec.Type = corev1.ServiceTypeExternalName }, true},

@@ -19,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
 
 const (
@@ -45,7 +46,12 @@ func newWorld(t *testing.T, change ...func(*v1alpha1.Sandbox)) *world {
 	require.NoError(t, addIndexes(t.Context(), w.Clusters))
 	w.r = &Reconciler{Clusters: w.Clusters, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
 		lastStates: expiring.NewExpiring(), hostNetworked: expiring.NewExpiringWithClock(w.Now)}
-	w.r.proxies, w.r.enforcement = &proxies.Reconciler{Clusters: w.Clusters}, func() canary.Enforcement { return canary.Unknown }
+	w.r.proxies = &proxies.Reconciler{Clusters: w.Clusters}
+	w.r.found = Findings{
+		Enforcement: func() canary.Enforcement { return canary.Unknown },
+		DNSFailure:  func() (string, bool) { return "", true },
+		VerifyNodes: func([]hostobjects.Node) bool { return true },
+	}
 	w.r.replacements.Clock = w.Now
 	return w
 }

@@ -30,6 +30,8 @@ type Network struct {
 	// OnlyReport lets a sandbox start whose NetworkPolicy is not enforced.
 	OnlyReport bool
 	Await      lifecycle.AwaitMode
+	// HasDNS is true if the server runs in a pod that has a name server.
+	HasDNS bool
 }
 
 // ServerIP reads the address at which pods reach the server. It is empty, and there is an obstacle, if the server's Service does not lead them there.

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
@@ -67,6 +68,7 @@ type Clusters struct {
 	ServerNamespace, ToolsImage string
 	Workspaces                  Workspaces
 	Network                     Network
+	Platform                    hostobjects.Platform
 	Sessions                    Sessions
 	// Keys gives the server's own keys.
 	Keys func() keys.Ring

@@ -122,6 +122,7 @@ func (p *pass) start(ctx context.Context, w work) error {
 		return err
 	}
 	pod := hostobjects.WorkspacePod(p.volume, p.ToolsImage, *job)
+	p.Platform.Adapt(&pod.ObjectMeta, &pod.Spec)
 	if p.followDisk {
 		hostobjects.FollowDisk(pod)
 	}

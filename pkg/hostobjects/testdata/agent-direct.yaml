@@ -1,6 +1,7 @@
 - metadata:
     annotations:
       cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+      karpenter.sh/do-not-disrupt: "true"
       sandbox.omnia/server-ca: PEM
     labels:
       app.kubernetes.io/managed-by: sandbox-apiserver
@@ -87,9 +88,6 @@
       runAsUser: 65532
       seccompProfile:
         type: RuntimeDefault
-      sysctls:
-      - name: net.ipv4.ping_group_range
-        value: 1 0
     terminationGracePeriodSeconds: 10
     volumes:
     - emptyDir:
@@ -135,6 +133,12 @@
       - podSelector:
           matchLabels:
             app: search
+    - ports:
+      - port: 8080
+        protocol: TCP
+      to:
+      - ipBlock:
+          cidr: 10.0.0.1/32
     - ports:
       - port: 8083
         protocol: TCP

@@ -17,6 +17,12 @@
       - port: 8083
         protocol: TCP
     - ports:
+      - port: 8083
+        protocol: TCP
+      to:
+      - ipBlock:
+          cidr: 10.96.0.9/32
+    - ports:
       - port: 443
         protocol: TCP
       to:
@@ -140,13 +146,16 @@
     template:
       metadata:
         annotations:
-          sandbox.omnia/built: lyrewkmettmgx
+          linkerd.io/inject: disabled
+          sandbox.omnia/built: ng6abbih5apta
           sandbox.omnia/server-ca: PEM
         labels:
           app.kubernetes.io/managed-by: sandbox-apiserver
           app.kubernetes.io/name: sandbox-egress
+          istio.io/dataplane-mode: none
           sandbox.omnia/egress-proxy: egress-aaaaaaaaaaaaa
           sandbox.omnia/uid: egress-aaaaaaaaaaaaa
+          sidecar.istio.io/inject: "false"
       spec:
         automountServiceAccountToken: false
         containers:

@@ -1,6 +1,7 @@
 - metadata:
     annotations:
       cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+      karpenter.sh/do-not-disrupt: "true"
       sandbox.omnia/server-ca: PEM
     labels:
       app.kubernetes.io/managed-by: sandbox-apiserver

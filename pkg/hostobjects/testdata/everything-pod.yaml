@@ -1,6 +1,7 @@
 metadata:
   annotations:
     cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+    karpenter.sh/do-not-disrupt: "true"
   labels:
     app.kubernetes.io/managed-by: sandbox-apiserver
     app.kubernetes.io/name: omnia-sandbox
@@ -19,6 +20,15 @@ metadata:
     name: my-agents
     uid: 0b9f6b1e-0000-4000-8000-000000000003
 spec:
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms:
+        - matchExpressions:
+          - key: pool
+            operator: In
+            values:
+            - agents
   automountServiceAccountToken: false
   containers:
   - args:
@@ -75,8 +85,11 @@ spec:
     - mountPath: /tmp
       name: tmp
   enableServiceLinks: false
+  imagePullSecrets:
+  - name: registry
   nodeSelector:
     pool: agents
+  priorityClassName: batch
   restartPolicy: Always
   runtimeClassName: gvisor
   securityContext:
@@ -87,9 +100,6 @@ spec:
     runAsUser: 65532
     seccompProfile:
       type: RuntimeDefault
-    sysctls:
-    - name: net.ipv4.ping_group_range
-      value: 1 0
   terminationGracePeriodSeconds: 10
   tolerations:
   - key: agents

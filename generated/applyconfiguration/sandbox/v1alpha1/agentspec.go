@@ -20,6 +20,8 @@ type AgentSpecApplyConfiguration struct {
 	Image *string `json:"image,omitempty"`
 	// imagePullPolicy is Always, IfNotPresent (the default) or Never.
 	ImagePullPolicy *v1.PullPolicy `json:"imagePullPolicy,omitempty"`
+	// imagePullSecrets name Secrets of the Agent's namespace with which the image is pulled (at most 16).
+	ImagePullSecrets []v1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
 	// command replaces the image's entrypoint (at most 64 words).
 	Command []string `json:"command,omitempty"`
 	// args are its arguments (at most 64).
@@ -70,6 +72,16 @@ func (b *AgentSpecApplyConfiguration) WithImage(value string) *AgentSpecApplyCon
 // If called multiple times, the ImagePullPolicy field is set to the value of the last call.
 func (b *AgentSpecApplyConfiguration) WithImagePullPolicy(value v1.PullPolicy) *AgentSpecApplyConfiguration {
 	b.ImagePullPolicy = &value
+	return b
+}
+
+// WithImagePullSecrets adds the given value to the ImagePullSecrets field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the ImagePullSecrets field.
+func (b *AgentSpecApplyConfiguration) WithImagePullSecrets(values ...v1.LocalObjectReference) *AgentSpecApplyConfiguration {
+	for i := range values {
+		b.ImagePullSecrets = append(b.ImagePullSecrets, values[i])
+	}
 	return b
 }
 

@@ -6,6 +6,7 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	corev1 "k8s.io/api/core/v1"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
@@ -43,6 +44,16 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithImagePullPolicy(value co
 	return b
 }
 
+// WithImagePullSecrets adds the given value to the ImagePullSecrets field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the ImagePullSecrets field.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithImagePullSecrets(values ...corev1.LocalObjectReference) *ClusterSandboxClassSpecApplyConfiguration {
+	for i := range values {
+		b.SandboxClassSpecApplyConfiguration.ImagePullSecrets = append(b.SandboxClassSpecApplyConfiguration.ImagePullSecrets, values[i])
+	}
+	return b
+}
+
 // WithArgs adds the given value to the Args field in the declarative configuration
 // and returns the receiver, so that objects can be build by chaining "With" function invocations.
 // If called multiple times, values provided by each call will be appended to the Args field.
@@ -71,6 +82,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithEnv(values ...*EnvVarApp
 // If called multiple times, the User field is set to the value of the last call.
 func (b *ClusterSandboxClassSpecApplyConfiguration) WithUser(value *ClassUserApplyConfiguration) *ClusterSandboxClassSpecApplyConfiguration {
 	b.SandboxClassSpecApplyConfiguration.User = value
+	return b
+}
+
+// WithUserNamespace sets the UserNamespace field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the UserNamespace field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithUserNamespace(value sandboxv1alpha1.UserNamespaceMode) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.UserNamespace = &value
 	return b
 }
 
@@ -171,6 +190,50 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithNodeSelector(entries map
 func (b *ClusterSandboxClassSpecApplyConfiguration) WithTolerations(values ...corev1.Toleration) *ClusterSandboxClassSpecApplyConfiguration {
 	for i := range values {
 		b.SandboxClassSpecApplyConfiguration.Tolerations = append(b.SandboxClassSpecApplyConfiguration.Tolerations, values[i])
+	}
+	return b
+}
+
+// WithNodeAffinity sets the NodeAffinity field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the NodeAffinity field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithNodeAffinity(value corev1.NodeAffinity) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.NodeAffinity = &value
+	return b
+}
+
+// WithPriorityClassName sets the PriorityClassName field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the PriorityClassName field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithPriorityClassName(value string) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.PriorityClassName = &value
+	return b
+}
+
+// WithPodLabels puts the entries into the PodLabels field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, the entries provided by each call will be put on the PodLabels field,
+// overwriting an existing map entries in PodLabels field with the same key.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithPodLabels(entries map[string]string) *ClusterSandboxClassSpecApplyConfiguration {
+	if b.SandboxClassSpecApplyConfiguration.PodLabels == nil && len(entries) > 0 {
+		b.SandboxClassSpecApplyConfiguration.PodLabels = make(map[string]string, len(entries))
+	}
+	for k, v := range entries {
+		b.SandboxClassSpecApplyConfiguration.PodLabels[k] = v
+	}
+	return b
+}
+
+// WithPodAnnotations puts the entries into the PodAnnotations field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, the entries provided by each call will be put on the PodAnnotations field,
+// overwriting an existing map entries in PodAnnotations field with the same key.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithPodAnnotations(entries map[string]string) *ClusterSandboxClassSpecApplyConfiguration {
+	if b.SandboxClassSpecApplyConfiguration.PodAnnotations == nil && len(entries) > 0 {
+		b.SandboxClassSpecApplyConfiguration.PodAnnotations = make(map[string]string, len(entries))
+	}
+	for k, v := range entries {
+		b.SandboxClassSpecApplyConfiguration.PodAnnotations[k] = v
 	}
 	return b
 }

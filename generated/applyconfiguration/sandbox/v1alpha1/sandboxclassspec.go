@@ -6,6 +6,7 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	v1 "k8s.io/api/core/v1"
 )
 
@@ -18,6 +19,8 @@ type SandboxClassSpecApplyConfiguration struct {
 	Image *string `json:"image,omitempty"`
 	// imagePullPolicy is Always, IfNotPresent (the default) or Never.
 	ImagePullPolicy *v1.PullPolicy `json:"imagePullPolicy,omitempty"`
+	// imagePullSecrets name Secrets of the sandbox's namespace with which the image is pulled (at most 16).
+	ImagePullSecrets []v1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
 	// args are the image's arguments (at most 64, each at most 4096 characters).
 	Args []string `json:"args,omitempty"`
 	// env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are refused.
@@ -26,6 +29,8 @@ type SandboxClassSpecApplyConfiguration struct {
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
 	// user is who the sandbox's processes run as. Unset means the user ID 65532.
 	User *ClassUserApplyConfiguration `json:"user,omitempty"`
+	// userNamespace is Auto, Always or Never: whether the pod gets a user namespace of its own. Unset means the server's --user-namespaces.
+	UserNamespace *sandboxv1alpha1.UserNamespaceMode `json:"userNamespace,omitempty"`
 	// workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with
 	// toolServer the workspace, else the first scratch volume, else /tmp.
 	WorkingDir *string `json:"workingDir,omitempty"`
@@ -51,6 +56,14 @@ type SandboxClassSpecApplyConfiguration struct {
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
 	// tolerations lets a sandbox run on tainted nodes (at most 64).
 	Tolerations []v1.Toleration `json:"tolerations,omitempty"`
+	// nodeAffinity restricts or ranks the nodes that a sandbox may run on, as in a pod (at most 8 KiB).
+	NodeAffinity *v1.NodeAffinity `json:"nodeAffinity,omitempty"`
+	// priorityClassName names the pod's PriorityClass. It may not begin with system-.
+	PriorityClassName *string `json:"priorityClassName,omitempty"`
+	// podLabels are added to the pod (at most 32). Their keys must be among the server's --class-pod-keys.
+	PodLabels map[string]string `json:"podLabels,omitempty"`
+	// podAnnotations are added to the pod (at most 32, and 8 KiB). Their keys must be among the server's --class-pod-keys.
+	PodAnnotations map[string]string `json:"podAnnotations,omitempty"`
 	// egress is what a sandbox may reach. Unset means nothing, not even DNS.
 	Egress *EgressApplyConfiguration `json:"egress,omitempty"`
 	// mounts are the roles that a claim may mount at the workspace (at most 64). Unset offers a scratch mount only.
@@ -85,6 +98,16 @@ func (b *SandboxClassSpecApplyConfiguration) WithImagePullPolicy(value v1.PullPo
 	return b
 }
 
+// WithImagePullSecrets adds the given value to the ImagePullSecrets field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the ImagePullSecrets field.
+func (b *SandboxClassSpecApplyConfiguration) WithImagePullSecrets(values ...v1.LocalObjectReference) *SandboxClassSpecApplyConfiguration {
+	for i := range values {
+		b.ImagePullSecrets = append(b.ImagePullSecrets, values[i])
+	}
+	return b
+}
+
 // WithArgs adds the given value to the Args field in the declarative configuration
 // and returns the receiver, so that objects can be build by chaining "With" function invocations.
 // If called multiple times, values provided by each call will be appended to the Args field.
@@ -113,6 +136,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithEnv(values ...*EnvVarApplyConfi
 // If called multiple times, the User field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithUser(value *ClassUserApplyConfiguration) *SandboxClassSpecApplyConfiguration {
 	b.User = value
+	return b
+}
+
+// WithUserNamespace sets the UserNamespace field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the UserNamespace field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithUserNamespace(value sandboxv1alpha1.UserNamespaceMode) *SandboxClassSpecApplyConfiguration {
+	b.UserNamespace = &value
 	return b
 }
 
@@ -213,6 +244,50 @@ func (b *SandboxClassSpecApplyConfiguration) WithNodeSelector(entries map[string
 func (b *SandboxClassSpecApplyConfiguration) WithTolerations(values ...v1.Toleration) *SandboxClassSpecApplyConfiguration {
 	for i := range values {
 		b.Tolerations = append(b.Tolerations, values[i])
+	}
+	return b
+}
+
+// WithNodeAffinity sets the NodeAffinity field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the NodeAffinity field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithNodeAffinity(value v1.NodeAffinity) *SandboxClassSpecApplyConfiguration {
+	b.NodeAffinity = &value
+	return b
+}
+
+// WithPriorityClassName sets the PriorityClassName field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the PriorityClassName field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithPriorityClassName(value string) *SandboxClassSpecApplyConfiguration {
+	b.PriorityClassName = &value
+	return b
+}
+
+// WithPodLabels puts the entries into the PodLabels field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, the entries provided by each call will be put on the PodLabels field,
+// overwriting an existing map entries in PodLabels field with the same key.
+func (b *SandboxClassSpecApplyConfiguration) WithPodLabels(entries map[string]string) *SandboxClassSpecApplyConfiguration {
+	if b.PodLabels == nil && len(entries) > 0 {
+		b.PodLabels = make(map[string]string, len(entries))
+	}
+	for k, v := range entries {
+		b.PodLabels[k] = v
+	}
+	return b
+}
+
+// WithPodAnnotations puts the entries into the PodAnnotations field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, the entries provided by each call will be put on the PodAnnotations field,
+// overwriting an existing map entries in PodAnnotations field with the same key.
+func (b *SandboxClassSpecApplyConfiguration) WithPodAnnotations(entries map[string]string) *SandboxClassSpecApplyConfiguration {
+	if b.PodAnnotations == nil && len(entries) > 0 {
+		b.PodAnnotations = make(map[string]string, len(entries))
+	}
+	for k, v := range entries {
+		b.PodAnnotations[k] = v
 	}
 	return b
 }

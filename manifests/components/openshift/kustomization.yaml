@@ -1,0 +1,14 @@
+# For OpenShift, whose SCC restricted-v2 allows only the user IDs of a namespace's own range. List it after the component gateway.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - rbac.yaml
+patches:
+  - target: {kind: StatefulSet|Deployment, name: sandbox-apiserver|sandbox-gateway}
+    patch: |
+      - {op: remove, path: /spec/template/spec/securityContext/runAsUser}
+      - {op: remove, path: /spec/template/spec/securityContext/runAsGroup}
+  - target: {kind: StatefulSet|Deployment, name: sandbox-apiserver}
+    patch: |
+      - {op: remove, path: /spec/template/spec/securityContext/fsGroup}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --egress-any-user}

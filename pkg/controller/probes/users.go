@@ -1,0 +1,188 @@
+package probes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/klog/v2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+const (
+	// maxWait is how long new pods wait for the first probe of a kind of node.
+	maxWait = time.Minute
+	// maxQueued bounds the kinds of node that wait for a probe. A further kind is queued when a later pod asks for it.
+	maxQueued = 64
+	// provenKey lists the kinds of node on which the probe has started, one on each line.
+	provenKey = "userNamespaces"
+)
+
+// UserNamespaces finds out on which kinds of node a pod with a user namespace really starts. Nodes report support even if their kernel allows no
+// user namespace, or a hook of their runtime cannot run in one. A kind is probed when a sandbox first needs to know.
+type UserNamespaces struct {
+	Runner
+	queue chan []hostobjects.Node
+
+	mu    sync.Mutex
+	kinds map[string]verdict // by Node.System
+}
+
+// verdict is what is known of a kind of node. If it is not proven and has no failure, the probe could not tell.
+type verdict struct {
+	proven  bool
+	failure string
+	// Pods wait until awaited for a first verdict. After expires, the kind is probed again.
+	awaited, expires time.Time
+}
+
+// NewUserNamespaces returns a prober that knows nothing yet.
+func NewUserNamespaces(runner Runner) *UserNamespaces {
+	return &UserNamespaces{Runner: runner, queue: make(chan []hostobjects.Node, maxQueued), kinds: map[string]verdict{}}
+}
+
+// Verify corrects what these nodes report by what the probes have found. It returns false while the first probe of one of their kinds runs.
+func (u *UserNamespaces) Verify(nodes []hostobjects.Node) (settled bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	now, due := time.Now(), map[string][]hostobjects.Node{}
+	for _, node := range nodes {
+		if node.UserNamespaces && node.Ready && !now.Before(u.kinds[node.System].expires) {
+			due[node.System] = append(due[node.System], node)
+		}
+	}
+	for system, alike := range due {
+		u.enqueue(system, alike, now)
+	}
+	settled = true
+	for i := range nodes {
+		known := u.kinds[nodes[i].System]
+		nodes[i].UserNamespaces = nodes[i].UserNamespaces && known.proven
+		nodes[i].Failure = known.failure
+		settled = settled && !now.Before(known.awaited)
+	}
+	return settled
+}
+
+func (u *UserNamespaces) enqueue(system string, nodes []hostobjects.Node, now time.Time) {
+	select {
+	case u.queue <- nodes:
+		known, seen := u.kinds[system]
+		if !seen {
+			known.awaited = now.Add(maxWait)
+		}
+		known.expires = now.Add(Interval) // until the probe ends
+		u.kinds[system] = known
+	default:
+	}
+}
+
+// Start probes what Verify asks for, until ctx ends. It trusts what an earlier leader has proven until its own probe disagrees.
+func (u *UserNamespaces) Start(ctx context.Context) error {
+	published, err := u.Published(ctx)
+	if err != nil {
+		klog.FromContext(ctx).Error(err, "Probing all kinds of node for user namespaces again")
+	}
+	u.mu.Lock()
+	for system := range strings.Lines(published[provenKey]) {
+		u.kinds[strings.TrimSuffix(system, "\n")] = verdict{proven: true}
+	}
+	u.mu.Unlock()
+	for {
+		select {
+		case nodes := <-u.queue:
+			if err := u.refresh(ctx, nodes); err != nil && ctx.Err() == nil {
+				klog.FromContext(ctx).Error(err, "A probe has failed", "probe", "user namespaces", "nodes", nodes[0].System)
+			}
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// refresh probes one kind of node, and publishes the result.
+func (u *UserNamespaces) refresh(ctx context.Context, nodes []hostobjects.Node) error {
+	system := nodes[0].System
+	failure, err := u.probe(ctx, nodes)
+	u.mu.Lock()
+	switch {
+	case err != nil:
+		u.kinds[system] = verdict{proven: u.kinds[system].proven, failure: u.kinds[system].failure, expires: time.Now().Add(maxWait)}
+	case failure != "":
+		err = fmt.Errorf("on nodes with %s, a pod with a user namespace does not start: %s", system, lifecycle.Clip(failure, 500))
+		u.kinds[system] = verdict{failure: err.Error(), expires: time.Now().Add(longestPause)}
+	default:
+		u.kinds[system] = verdict{proven: true, expires: time.Now().Add(Interval)}
+	}
+	data := map[string]string{provenKey: "", v1alpha1.UserNamespaceFailureKey: ""}
+	for _, kind := range slices.Sorted(maps.Keys(u.kinds)) {
+		if u.kinds[kind].proven {
+			data[provenKey] += kind + "\n"
+		}
+		data[v1alpha1.UserNamespaceFailureKey] = cmp.Or(data[v1alpha1.UserNamespaceFailureKey], u.kinds[kind].failure)
+	}
+	u.mu.Unlock()
+	return errors.Join(err, u.Publish(ctx, data), u.remove(ctx, hostobjects.UserNamespaceProbeName))
+}
+
+// probe returns why a pod with a user namespace does not start on these nodes, or "" if it does. It returns an error if it cannot tell, which includes
+// that the same pod does not start without a user namespace either.
+func (u *UserNamespaces) probe(ctx context.Context, nodes []hostobjects.Node) (failure string, err error) {
+	probe := hostobjects.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, false)
+	if failure, err = u.startPod(ctx, probe); failure == "" {
+		return "", err
+	}
+	if i := slices.IndexFunc(nodes, func(node hostobjects.Node) bool { return node.Name == probe.Pod.Spec.NodeName }); i >= 0 {
+		nodes = nodes[i : i+1]
+	}
+	control, err := u.startPod(ctx, hostobjects.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, true))
+	if control != "" {
+		err = fmt.Errorf("pod %s does not start without a user namespace either: %s", probe.Pod.Name, control)
+	}
+	return failure, err
+}
+
+// startPod returns the node's reason if it fails to start the pod, and an error if the pod does not get that far.
+func (u *UserNamespaces) startPod(ctx context.Context, probe hostobjects.Probe) (failure string, err error) {
+	var obstacle string
+	err = u.run(ctx, probe, func() bool {
+		seen := hostobjects.ObservePod(probe.Pod)
+		if obstacle = cmp.Or(seen.Unschedulable, seen.WaitingMessage, seen.WaitingReason); obstacle != "" {
+			return true
+		}
+		var ended bool
+		failure, ended = u.outcome(ctx, probe.Pod)
+		return ended
+	})
+	if obstacle != "" {
+		return "", fmt.Errorf("pod %s does not start: %s", probe.Pod.Name, obstacle)
+	}
+	return failure, err
+}
+
+// outcome reports whether a pod's process has run or its node has failed to start it, and returns the node's reason.
+func (u *UserNamespaces) outcome(ctx context.Context, pod *corev1.Pod) (failure string, ended bool) {
+	for _, container := range pod.Status.ContainerStatuses {
+		switch exit := container.State.Terminated; {
+		case exit == nil:
+		case exit.ExitCode == 0:
+			return "", true
+		default:
+			return cmp.Or(exit.Message, exit.Reason, "its container has failed"), true
+		}
+	}
+	// The pod's status does not show that its namespaces cannot be created.
+	failure = lifecycle.LastWarning(u.PodEvents(ctx, pod.Namespace, client.MatchingFields{"involvedObject.uid": string(pod.UID), "reason": "FailedCreatePodSandBox"}))
+	return failure, failure != ""
+}
