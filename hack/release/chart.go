@@ -10,7 +10,10 @@ import (
 
 const chartName = "omnia-sandboxes"
 
-// chartSource describes no object, so it cannot drift from the overlays. Its templates read the release's manifests and set the fields that have values.
+// optionalComponents are those that a value adds, and that no manifest of the release has.
+var optionalComponents = []string{"agent-sessions", "openshift", "servicemonitor", "alerts", "dashboard"}
+
+// chartSource repeats no object, so it cannot drift from the overlays. Its templates read the release's manifests and set the fields that have values.
 //
 //go:embed all:chart
 var chartSource embed.FS
@@ -20,12 +23,14 @@ func (r *release) writeChart(images map[string]string, files []file) error {
 	version := strings.TrimPrefix(r.version, "v")
 	marks := strings.NewReplacer("@VERSION@", version,
 		"@SERVER_IMAGE@", images[server], "@TOOLS_IMAGE@", images[tools], "@EGRESS_IMAGE@", images[egress], "@GATEWAY_IMAGE@", images[gateway])
-	sessions, err := kustomize(filepath.Join(r.root, "manifests/components/agent-sessions")) // no manifest of the release has it
-	if err != nil {
-		return err
+	for _, component := range optionalComponents {
+		objects, err := kustomize(filepath.Join(r.root, "manifests/components", component))
+		if err != nil {
+			return err
+		}
+		files = append(files, file{component + ".yaml", 0o644, objects})
 	}
-	files = append(files, file{"agent-sessions.yaml", 0o644, sessions})
-	err = fs.WalkDir(chartSource, "chart", func(name string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(chartSource, "chart", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}

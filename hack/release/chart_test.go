@@ -21,6 +21,7 @@ const (
 	// Paths as fields returns them.
 	embedded         = "StatefulSet/sandbox-system/sandbox-apiserver.spec."
 	embeddedPod      = embedded + "template.spec."
+	serverContainer  = embeddedPod + "containers.server."
 	ha               = "Deployment/sandbox-system/sandbox-apiserver.spec."
 	haPod            = ha + "template.spec."
 	gatewaySpec      = "Deployment/sandbox-system/sandbox-gateway.spec."
@@ -113,10 +114,10 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 	dist := packed(t, "")
 	for values, changed := range map[string]map[string]string{
 		"replicas=1":                         {},
-		"images.server=a:1,images.tools=b:2": {embeddedPod + "containers.server.image": "a:1", toolsAnnotation: "b:2"},
-		"podEndpointCIDRs={10.0.0.0/24}":     {embeddedPod + "containers.server.args.--pod-endpoint-cidr": "10.0.0.0/24"},
+		"images.server=a:1,images.tools=b:2": {serverContainer + "image": "a:1", toolsAnnotation: "b:2"},
+		"podEndpointCIDRs={10.0.0.0/24}":     {serverContainer + "args.--pod-endpoint-cidr": "10.0.0.0/24"},
 		"images.egress=c:3":                  {egressAnnotation: "c:3"},
-		"extraArgs={--max-waiters=3}":        {embeddedPod + "containers.server.args.--max-waiters": "3"},
+		"extraArgs={--max-waiters=3}":        {serverContainer + "args.--max-waiters": "3"},
 		"storage.className=fast,storage.size=9Gi": {
 			embedded + "volumeClaimTemplates.0.spec.storageClassName":           "fast",
 			embedded + "volumeClaimTemplates.0.spec.resources.requests.storage": "9Gi",
@@ -132,9 +133,37 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 			gatewayPod + "volumes.tls.name":                 "tls",
 			gatewayPod + "volumes.tls.secret.secretName":    "mine",
 		},
+		"resources.limits.memory=2Gi,resources.limits.cpu=2,gateway.resources.limits.memory=512Mi": {
+			serverContainer + "resources.limits.memory": "2Gi", serverContainer + "env.GOMEMLIMIT.value": "1800MiB",
+			serverContainer + "resources.limits.cpu":     "2",
+			gatewayContainer + "resources.limits.memory": "512Mi", gatewayContainer + "env.GOMEMLIMIT.value": "450MiB",
+		},
+		"nodeSelector.pool=a,tolerations[0].key=b,priorityClassName=c": {
+			embeddedPod + "nodeSelector.pool": "a", embeddedPod + "tolerations.0.key": "b", embeddedPod + "priorityClassName": "c",
+		},
+		"gateway.nodeSelector.pool=a,gateway.tolerations[0].key=b,gateway.priorityClassName=c": {
+			gatewayPod + "nodeSelector.pool": "a", gatewayPod + "tolerations.0.key": "b", gatewayPod + "priorityClassName": "c",
+		},
+		"allPods.labels.team=a,podLabels.team=b,allPods.annotations.note=$(POD_NAME),gateway.podAnnotations.note=d": {
+			serverContainer + "args.--pod-label": "team=a", serverContainer + "args.--pod-annotation": "note=$$(POD_NAME)",
+			embedded + "template.metadata.labels.team": "b", embedded + "template.metadata.annotations.note": "$(POD_NAME)",
+			gatewaySpec + "template.metadata.labels.team": "a", gatewaySpec + "template.metadata.annotations.note": "d",
+		},
+		"imagePullSecrets[0].name=a": {
+			embeddedPod + "imagePullSecrets.a.name": "a", gatewayPod + "imagePullSecrets.a.name": "a", serverContainer + "args.--image-pull-secret": "a",
+		},
+		"classPodKeys={a,b/*},userNamespaces=Never,reserveDisk=true,ignoredWebhooks={c}": {
+			serverContainer + "args.--class-pod-keys": "a,b/*", serverContainer + "args.--user-namespaces": "Never",
+			serverContainer + "args.--reserve-disk": "", serverContainer + "args.--ignore-webhook": "c",
+		},
+		"apiServerPorts={7443}": {
+			networkPolicy + ".spec.egress.0.ports.4.port": "7443", "NetworkPolicy/sandbox-system/sandbox-gateway.spec.egress.0.ports.4.port": "7443",
+		},
+		// As after `helm upgrade --reuse-values` from a release without these.
+		"bindAuthenticated=null,allPods=null,monitoring=null,resources=null,podLabels=null,userNamespaces=null,gateway.ingress=null,gateway.httpRoute=null": {},
 		"securePort=443": {
-			embeddedPod + "containers.server.args.--secure-port":         "443",
-			embeddedPod + "containers.server.ports.https.containerPort":  "443",
+			serverContainer + "args.--secure-port":                       "443",
+			serverContainer + "ports.https.containerPort":                "443",
 			embeddedPod + "securityContext.sysctls." + sysctl + ".name":  sysctl,
 			embeddedPod + "securityContext.sysctls." + sysctl + ".value": "443",
 			networkPolicy + ".spec.ingress.0.ports.0.port":               "443",
@@ -218,7 +247,7 @@ func TestChart_Upgrade_SetsNeitherCertificateNorCABundle(t *testing.T) {
 func TestChart_SenselessValues_Refused(t *testing.T) {
 	dist := packed(t, "")
 	for args, want := range map[string]string{
-		"--namespace sandbox-system":                "such as --namespace kube-system",
+		"--namespace sandbox-system":                "such as --namespace omnia-sandboxes",
 		"--kube-version 1.33.0":                     "requires kubeVersion: >=1.34",
 		"--set replicas=2":                          "the embedded etcd allows only one replica",
 		"--set replicas=0":                          "'/replicas': minimum",
@@ -239,6 +268,17 @@ func TestChart_SenselessValues_Refused(t *testing.T) {
 		"--set gateway.replicas=0":                   "'/gateway/replicas': minimum",
 		"--set gateway.extraArgs={--tls-key-file=x}": "use the value gateway.tlsSecret",
 		"--set gateway.extraArgs={--addr=:1}":        "the gateway's ports are fixed",
+
+		"--set resources.limits.memory=512m":                       "resources.limits.memory is 512m: write a size such as 512Mi",
+		"--set gateway.resources.requests.memory=64":               "gateway.resources.requests.memory is 64",
+		`--set podLabels.app\.kubernetes\.io/name=x`:               "leave it out of podLabels",
+		"--set podLabels.tier=1":                                   "want string",
+		"--set userNamespaces=false":                               "'/userNamespaces'",
+		"--set openShift=true,hostNetwork=true":                    "leave hostNetwork out",
+		"--set monitoring.serviceAccount=prometheus":               "write NAMESPACE/NAME",
+		"--set gateway.ingress.enabled=true":                       "gateway.ingress.host is empty",
+		"--set gateway.httpRoute.enabled=true":                     "name a Gateway",
+		"--set gateway.ingress.enabled=true,gateway.enabled=false": "set gateway.enabled=true",
 
 		"--set extraArgs={--sandbox-mount-roles=x}":                              "use the value mountRoles",
 		`--set-json mountRoles=[{"name":"a"}]`:                                   "missing property 'path'",

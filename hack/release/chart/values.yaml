@@ -7,6 +7,9 @@ images:
   tools: "@TOOLS_IMAGE@"
   egress: "@EGRESS_IMAGE@"
 
+# Secrets for a private registry, as in [{name: registry}]. All pods get them, so each must exist in sandbox-system and in every namespace with sandboxes.
+imagePullSecrets: []
+
 # Set this on a cluster without Omnia: it creates the CRDs of omnia-crds.yaml. The chart never updates or deletes them, and creates none if the
 # cluster has any CRD of Omnia. `helm template` cannot see the cluster, so with it this must stay false where Omnia is installed.
 crds: false
@@ -57,6 +60,52 @@ podEndpointCIDRs: []
 # The server does not start if two paths overlap, or if one reaches a reserved directory.
 mountRoles: null
 
+# The server's pods. resources are merged into the defaults, and Go's memory limit follows limits.memory. The default priority is system-cluster-critical.
+resources: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+
+# For every pod: the server, the gateway, sandboxes, egress proxies, workspace pods and probes.
+allPods:
+  labels: {}
+  annotations: {}
+
+# The keys that a class may use in podLabels and podAnnotations, such as example.com/team or example.com/*. List none that a network plugin or a
+# webhook acts on.
+classPodKeys: []
+
+# Whether sandboxes get a user namespace of their own: Always, Never, or Auto, with which a probe pod decides. A class can override it.
+userNamespaces: Auto
+
+# Sandboxes request as much ephemeral storage as they may use. GKE Autopilot needs this.
+reserveDisk: false
+
+# Lets OpenShift choose the user of the server, the gateway and egress proxies, and lets sandboxes run under the SCC nonroot-v2.
+openShift: false
+
+# Every authenticated user may read the ConfigMaps with the probes' findings and the issuer of session tokens. If false, only ServiceAccounts may.
+# Some GKE clusters refuse any binding to the group system:authenticated.
+bindAuthenticated: true
+
+# Further ports at which the server and the gateway may reach the Kubernetes API server, besides 443, 6443, 8443 and 16443.
+apiServerPorts: []
+
+# The names of admission webhooks that the server does not call, such as those that only the control plane can reach.
+ignoredWebhooks: []
+
+monitoring:
+  # ServiceMonitors and a PrometheusRule, which need the Prometheus operator, and a ConfigMap for Grafana.
+  serviceMonitor: false
+  alerts: false
+  dashboard: false
+  # Added to these objects, for a Prometheus that selects them by label.
+  labels: {}
+  # The ServiceAccount of Prometheus as NAMESPACE/NAME. It gets the right to read the server's metrics.
+  serviceAccount: ""
+
 # Further flags of the server, such as --max-waiters=300.
 extraArgs: []
 
@@ -68,3 +117,26 @@ gateway:
   tlsSecret: ""
   # Further flags of the gateway, such as --max-calls=2000.
   extraArgs: []
+  # As for the server.
+  resources: {}
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  podLabels: {}
+  podAnnotations: {}
+  # Either of these lets programs outside the cluster reach the gateway.
+  ingress:
+    enabled: false
+    host: ""
+    className: ""
+    # A Secret in sandbox-system with the host's certificate. Leave it empty only if the load balancer has its own, because callers send tokens.
+    tlsSecret: ""
+    annotations: {}
+  httpRoute:
+    enabled: false
+    # The Gateways to attach to, as in [{name: public, namespace: gateways, sectionName: https}].
+    parentRefs: []
+    hostnames: []
+    # The limit for one request. A command may run for an hour, so there is none. Set "" for an implementation that does not support timeouts.
+    timeout: 0s
+    annotations: {}

@@ -5,6 +5,7 @@
   {{- $args := $gateway.args }}
   {{- $_ := set .spec "replicas" .values.gateway.replicas }}
   {{- $_ = set $gateway "image" .values.images.gateway }}
+  {{- include "omnia-sandboxes.pod" (dict "template" .spec.template "values" .values "own" .values.gateway "prefix" "gateway.") }}
   {{- with .values.gateway.tlsSecret }}
     {{- $args = concat $args (list "--tls-cert-file=/tls/tls.crt" "--tls-key-file=/tls/tls.key") }}
     {{- $_ = set $gateway "volumeMounts" (list (dict "name" "tls" "mountPath" "/tls")) }}

@@ -1,7 +1,7 @@
 {{/* Refuses values that do not go together. values.schema.json checks each value by itself. */}}
 {{- define "omnia-sandboxes.validate" }}
   {{- if eq .Release.Namespace "sandbox-system" }}
-    {{- fail "the chart creates and deletes the namespace sandbox-system, so Helm cannot keep the release there: use another, such as --namespace kube-system" }}
+    {{- fail "the chart creates and deletes the namespace sandbox-system, so Helm cannot keep the release there: use another, such as --namespace omnia-sandboxes --create-namespace" }}
   {{- end }}
   {{- with .Values }}
     {{- if .etcd.external }}
@@ -21,6 +21,23 @@
     {{- end }}
     {{- if and .hostNetwork .agentSessions (not .podEndpointCIDRs) }}
       {{- fail "with hostNetwork an agent's NetworkPolicy cannot name the server's pods: set podEndpointCIDRs to the addresses of their nodes" }}
+    {{- end }}
+    {{- if and .hostNetwork .openShift }}
+      {{- fail "OpenShift's restricted SCC allows no hostNetwork, and its control plane reaches pods without it: leave hostNetwork out" }}
+    {{- end }}
+    {{- if and (or (.gateway.ingress).enabled (.gateway.httpRoute).enabled) (not .gateway.enabled) }}
+      {{- fail "gateway.ingress and gateway.httpRoute lead to the gateway: set gateway.enabled=true" }}
+    {{- end }}
+    {{- if and (.gateway.ingress).enabled (not .gateway.ingress.host) }}
+      {{- fail "gateway.ingress.host is empty: set it to the gateway's name, such as sandboxes.example.com" }}
+    {{- end }}
+    {{- if and (.gateway.httpRoute).enabled (not .gateway.httpRoute.parentRefs) }}
+      {{- fail "gateway.httpRoute.parentRefs is empty: name a Gateway, as in [{name: public, namespace: gateways}]" }}
+    {{- end }}
+    {{- with (.monitoring).serviceAccount }}
+      {{- if not (regexMatch "^[-a-z0-9]+/[-.a-z0-9]+$" .) }}
+        {{- fail (printf "monitoring.serviceAccount is %q: write NAMESPACE/NAME" .) }}
+      {{- end }}
     {{- end }}
     {{- range .mountRoles }}
       {{- if eq .name "scratch" "session" }}

@@ -6,6 +6,7 @@
   {{- $_ = set $server "image" .values.images.server }}
   {{- $_ = set .spec.template.metadata.annotations "sandbox.omnia/tools-image" .values.images.tools }}
   {{- $_ = set .spec.template.metadata.annotations "sandbox.omnia/egress-image" .values.images.egress }}
+  {{- include "omnia-sandboxes.pod" (dict "template" .spec.template "values" .values "own" .values "prefix" "") }}
 
   {{- $port := int .values.securePort }}
   {{- $args := list }}
@@ -18,6 +19,31 @@
   {{- end }}
   {{- range .values.podEndpointCIDRs }}
     {{- $args = append $args (printf "--pod-endpoint-cidr=%s" .) }}
+  {{- end }}
+  {{- range .values.imagePullSecrets }}
+    {{- $args = append $args (printf "--image-pull-secret=%s" .name) }}
+  {{- end }}
+  {{- range $key, $value := (.values.allPods).labels }}
+    {{- $args = append $args (printf "--pod-label=%s=%s" $key $value) }}
+  {{- end }}
+  {{- range $key, $value := (.values.allPods).annotations }}
+    {{- /* The kubelet would expand $(NAME). */}}
+    {{- $args = append $args (printf "--pod-annotation=%s=%s" $key (replace "$" "$$" $value)) }}
+  {{- end }}
+  {{- with .values.classPodKeys }}
+    {{- $args = append $args (printf "--class-pod-keys=%s" (join "," .)) }}
+  {{- end }}
+  {{- if ne (.values.userNamespaces | default "Auto") "Auto" }}
+    {{- $args = append $args (printf "--user-namespaces=%s" .values.userNamespaces) }}
+  {{- end }}
+  {{- if .values.reserveDisk }}
+    {{- $args = append $args "--reserve-disk" }}
+  {{- end }}
+  {{- if .values.openShift }}
+    {{- $args = append $args "--egress-any-user" }}
+  {{- end }}
+  {{- range .values.ignoredWebhooks }}
+    {{- $args = append $args (printf "--ignore-webhook=%s" .) }}
   {{- end }}
   {{- $_ = set $server "args" (concat $args .values.extraArgs) }}
   {{- $_ = set (first $server.ports) "containerPort" $port }}

@@ -12,10 +12,18 @@
     {{- $_ := set (index $object.spec.ingress 0 "ports" 0) "port" $.Values.securePort }}
   {{- else if eq $id "NetworkPolicy/sandbox-apiserver-etcd" }}
     {{- $_ := set (index $object.spec.egress 0 "ports" 0) "port" $.Values.etcd.port }}
+  {{- else if and (eq $id "RoleBinding/omnia-sandboxes:network-reader") (eq (toString $.Values.bindAuthenticated) "false") }}
+    {{- $_ := set (first $object.subjects) "name" "system:serviceaccounts" }}
   {{- else if and (eq $id "Namespace/sandbox-system") $.Values.hostNetwork }}
     {{- $_ := set $object.metadata.labels "pod-security.kubernetes.io/enforce" "privileged" }}
   {{- else if and (eq $id "ResourceQuota/critical-pods") (ge (int $.Values.replicas) (int $object.spec.hard.pods)) }}
     {{- fail (printf "the namespace's quota allows %s pods, and an upgrade needs one of them: set fewer replicas" $object.spec.hard.pods) }}
+  {{- end }}
+  {{- if eq $id "NetworkPolicy/sandbox-apiserver" "NetworkPolicy/sandbox-gateway" }}
+    {{- $rule := first $object.spec.egress }}
+    {{- range $.Values.apiServerPorts }}
+      {{- $_ := set $rule "ports" (append $rule.ports (dict "port" .)) }}
+    {{- end }}
   {{- end }}
   {{- $ofGateway := eq (dig "labels" "app.kubernetes.io/name" "" $object.metadata) "sandbox-gateway" }}
   {{- if and (dig $id true $wanted) (or $.Values.gateway.enabled (not $ofGateway)) }}
@@ -26,4 +34,8 @@
 {{- if .Values.agentSessions }}
 ---
 {{ .Files.Get "agent-sessions.yaml" }}
+{{- end }}
+{{- if .Values.openShift }}
+---
+{{ .Files.Get "openshift.yaml" }}
 {{- end }}

@@ -1,0 +1,53 @@
+{{- /* Only the port 8080 is exposed, because the metrics at 8081 need no token. */}}
+{{- define "omnia-sandboxes.routeMetadata" -}}
+metadata:
+  name: sandbox-gateway
+  namespace: sandbox-system
+  labels:
+    app.kubernetes.io/name: sandbox-gateway
+    app.kubernetes.io/part-of: omnia-sandboxes
+  {{- with .annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+{{- end }}
+{{- $ingress := .Values.gateway.ingress | default dict }}
+{{- if $ingress.enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+{{ include "omnia-sandboxes.routeMetadata" $ingress }}
+spec:
+  {{- with $ingress.className }}
+  ingressClassName: {{ quote . }}
+  {{- end }}
+  {{- with $ingress.tlsSecret }}
+  tls:
+    - {secretName: {{ quote . }}, hosts: [{{ quote $ingress.host }}]}
+  {{- end }}
+  rules:
+    - host: {{ quote $ingress.host }}
+      http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend:
+              service: {name: sandbox-gateway, port: {number: 8080}}
+{{- end }}
+{{- $route := .Values.gateway.httpRoute | default dict }}
+{{- if $route.enabled }}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+{{ include "omnia-sandboxes.routeMetadata" $route }}
+spec:
+  parentRefs: {{ toJson $route.parentRefs }}
+  {{- with $route.hostnames }}
+  hostnames: {{ toJson . }}
+  {{- end }}
+  rules:
+    - backendRefs:
+        - {name: sandbox-gateway, port: 8080}
+      {{- with $route.timeout }}
+      timeouts: {request: {{ quote . }}}
+      {{- end }}
+{{- end }}

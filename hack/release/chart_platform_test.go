@@ -1,0 +1,63 @@
+package main
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"sigs.k8s.io/kustomize/api/types"
+)
+
+func TestChart_OptionalComponents_EqualTheirKustomizations(t *testing.T) {
+	dist, work := packed(t, ""), t.TempDir()
+	require.NoError(t, os.CopyFS(work+"/components", os.DirFS("../../manifests/components")))
+	require.NoError(t, os.WriteFile(work+"/install.yaml", []byte(read(t, dist+"/install.yaml")), 0o600))
+	for value, component := range map[string]string{
+		"openShift": "openshift", "monitoring.serviceMonitor": "servicemonitor", "monitoring.alerts": "alerts", "monitoring.dashboard": "dashboard",
+	} {
+		kustomization := types.Kustomization{Resources: []string{"install.yaml"}, Components: []string{"components/" + component}}
+		require.NoError(t, writeYAML(work+"/kustomization.yaml", kustomization))
+		want, err := kustomize(work)
+		require.NoError(t, err)
+		assert.Equal(t, objects(t, string(want)), objects(t, render(t, dist, "--set "+value+"=true")), value)
+	}
+}
+
+func TestChart_Monitoring_CanBeSelectedAndRead(t *testing.T) {
+	const binding = "ClusterRoleBinding/omnia-sandboxes:metrics-reader"
+	got := fields(t, render(t, packed(t, ""), "--set monitoring.alerts=true,monitoring.labels.release=stack,monitoring.serviceAccount=ops/prometheus"))
+	assert.Equal(t, "stack", got["PrometheusRule/sandbox-system/sandbox-apiserver.metadata.labels.release"])
+	assert.Equal(t, "ops", got[binding+".subjects.prometheus.namespace"])
+	assert.Contains(t, got, "ClusterRole/"+got[binding+".roleRef.name"]+".kind")
+}
+
+func TestChart_IngressAndHTTPRoute_LeadToTheGatewaysMCPPort(t *testing.T) {
+	const ingress, route = "Ingress/sandbox-system/sandbox-gateway.", "HTTPRoute/sandbox-system/sandbox-gateway."
+	got := fields(t, render(t, packed(t, ""),
+		`--set-json gateway.ingress={"enabled":true,"host":"*.example.com","className":"edge","tlsSecret":"tls","annotations":{"a":"1\n---"}} `+
+			`--set-json gateway.httpRoute={"enabled":true,"parentRefs":[{"name":"public","namespace":"edge"}],"hostnames":["b.example.com"]}`))
+	port := got["Service/sandbox-system/sandbox-gateway.spec.ports.mcp.port"]
+	assert.Subset(t, got, map[string]string{
+		ingress + "metadata.annotations.a":                                "1\n---",
+		ingress + "spec.ingressClassName":                                 "edge",
+		ingress + "spec.tls.0.secretName":                                 "tls",
+		ingress + "spec.tls.0.hosts.0":                                    "*.example.com",
+		ingress + "spec.rules.0.host":                                     "*.example.com",
+		ingress + "spec.rules.0.http.paths.0.backend.service.name":        "sandbox-gateway",
+		ingress + "spec.rules.0.http.paths.0.backend.service.port.number": port,
+
+		route + "spec.parentRefs.public.namespace":              "edge",
+		route + "spec.hostnames.0":                              "b.example.com",
+		route + "spec.rules.0.backendRefs.sandbox-gateway.port": port,
+		route + "spec.rules.0.timeouts.request":                 "0s",
+	})
+}
+
+func TestChart_BindAuthenticatedOff_NoBindingNamesThatGroup(t *testing.T) {
+	got := fields(t, render(t, packed(t, ""), "--set bindAuthenticated=false"))
+	assert.Contains(t, got, "RoleBinding/sandbox-system/omnia-sandboxes:network-reader.subjects.system:serviceaccounts.name")
+	for path := range got {
+		assert.NotRegexp(t, `RoleBinding/.*\.subjects\.system:authenticated`, path)
+	}
+}
