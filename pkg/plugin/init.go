@@ -85,8 +85,8 @@ func (p *plugin) initCommand() *cobra.Command {
 
 // complete checks the flags, and builds the Connections that they ask for.
 func (o *initOptions) complete() (err error) {
-	if _, err := reference.ParseNormalizedNamed(o.Image); err != nil {
-		return fmt.Errorf("--image is %q: %w: write a name such as python:3.13-slim", o.Image, err)
+	if err := checkImage(o.Image); err != nil {
+		return err
 	}
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
@@ -99,6 +99,13 @@ func (o *initOptions) complete() (err error) {
 	}
 	o.Connections, err = o.access.connections(o.Name, "")
 	return err
+}
+
+func checkImage(image string) error {
+	if _, err := reference.ParseNormalizedNamed(image); err != nil {
+		return fmt.Errorf("--image is %q: %w: write a name such as python:3.13-slim", image, err)
+	}
+	return nil
 }
 
 func checkSize(flag, value string, least resource.Quantity) error {

@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
+	apiregistrationv1 "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -75,7 +76,7 @@ func (p *plugin) main(ctx context.Context, args []string) int {
 	p.flags.AddFlags(root.PersistentFlags())
 	root.AddCommand(p.initCommand(), p.allowCommand(), p.runCommand(), p.lsCommand(), p.whyCommand(), p.shellCommand(), p.logsCommand(), p.cpCommand(),
 		p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.syncCommand(), p.undoCommand(), p.retryVersionCommand(),
-		p.mcpCommand(), p.enrolCommand(), p.versionCommand())
+		p.mcpCommand(), p.enrolCommand(), p.doctorCommand(), p.versionCommand())
 	shortenHelp(root)
 	root.SetFlagErrorFunc(flagerrors.Explain)
 	root.SetArgs(args)
@@ -116,6 +117,9 @@ const checkServer = "see kubectl get pods -n sandbox-system, and kubectl describ
 // escaped keeps a text that may quote a sandbox from controlling the terminal.
 func escaped(text string) string { return printers.EscapeTerminal(text) }
 
+// oneLine escapes a text, and replaces its line breaks by spaces.
+func oneLine(text string) string { return strings.Join(strings.Fields(escaped(text)), " ") }
+
 // connected makes the clients before a command runs.
 func (p *plugin) connected(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
@@ -152,7 +156,7 @@ func (p *plugin) connect() error {
 
 func kinds() *runtime.Scheme {
 	out := runtime.NewScheme()
-	utilruntime.Must(errors.Join(scheme.AddToScheme(out), v1alpha1.AddToScheme(out), omniav1alpha1.AddToScheme(out)))
+	utilruntime.Must(errors.Join(scheme.AddToScheme(out), apiregistrationv1.AddToScheme(out), v1alpha1.AddToScheme(out), omniav1alpha1.AddToScheme(out)))
 	return out
 }
 

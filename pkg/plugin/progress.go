@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"golang.org/x/term"
@@ -26,7 +25,7 @@ func (p *plugin) newProgress() *progress {
 
 // show replaces the line. An empty text removes it.
 func (p *progress) show(text string) {
-	text = strings.Join(strings.Fields(escaped(text)), " ")
+	text = oneLine(text)
 	switch {
 	case text == p.last:
 	case p.width > 0:

@@ -1,0 +1,102 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+const storageRemedy = "Repair the StorageClass or its provisioner, or try another with --storage-class."
+
+// storageClass returns the class of this name or, without a name, the cluster's default. That may be nil.
+func (d *doctor) storageClass(ctx context.Context, name string) (*storagev1.StorageClass, error) {
+	if name != "" {
+		class := &storagev1.StorageClass{}
+		return class, d.Objects.Get(ctx, client.ObjectKey{Name: name}, class)
+	}
+	var classes storagev1.StorageClassList
+	err := d.Objects.List(ctx, &classes)
+	defaults := slices.DeleteFunc(classes.Items, func(class storagev1.StorageClass) bool {
+		return class.Annotations["storageclass.kubernetes.io/is-default-class"] != "true"
+	})
+	if len(defaults) == 0 {
+		return nil, err
+	}
+	newest := slices.MaxFunc(defaults, func(a, b storagev1.StorageClass) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	return &newest, nil
+}
+
+func (d *doctor) storageForEtcd(ctx context.Context) (Check, error) {
+	class, err := d.storageClass(ctx, d.StorageClass)
+	if err != nil {
+		return Check{}, err
+	}
+	if class == nil {
+		return failed("there is no default StorageClass for the volume of the embedded etcd",
+			"Make one the default, or name one with --storage-class. With the chart's etcd.external=true, none is needed."), nil
+	}
+	if d.StorageClass != "" {
+		d.report.Values["storage"] = fields{"className": class.Name}
+	}
+	return passed("the embedded etcd's volume will have the StorageClass %s", class.Name), nil
+}
+
+// storage tries a workspace volume with the access mode that a Workspace has by default, and then with the one that most storage supports.
+func (t *trial) storage(ctx context.Context) (Check, error) {
+	class, err := t.storageClass(ctx, cmp.Or(append([]string{t.StorageClass}, t.serverFlag("--workspace-storage-class")...)...))
+	switch {
+	case err != nil:
+		return Check{}, err
+	case class == nil:
+		return skipped("there is no default StorageClass; name the one for workspaces with --storage-class"), nil
+	case t.StorageClass == "" && ptr.Deref(class.ReclaimPolicy, "") == corev1.PersistentVolumeReclaimRetain:
+		return skipped("StorageClass %[1]s would retain the test's volume; to accept that, give --storage-class=%[1]s", class.Name), nil
+	}
+	shared, err := t.tryVolume(ctx, class.Name, corev1.ReadWriteMany)
+	if err != nil || !isUnprovisioned(shared.Message) {
+		return shared, err
+	}
+	err = t.Objects.DeleteAllOf(ctx, &v1alpha1.SandboxClaim{}, client.InNamespace(t.namespace), client.MatchingFields{"spec.sessionID": withVolume})
+	if err == nil {
+		err = t.remove(ctx, &corev1.PersistentVolumeClaim{ObjectMeta: t.meta(lifecycle.VolumeName(t.namespace))})
+	}
+	if err != nil {
+		return Check{}, fmt.Errorf("removing the volume that was refused: %w", err)
+	}
+	check, err := t.tryVolume(ctx, class.Name, corev1.ReadWriteOnce)
+	if check.Result == Passed {
+		check.Warning = "It refuses ReadWriteMany, which is a Workspace's default: set spec.storage.accessModes to [ReadWriteOnce] in each Workspace."
+	}
+	check.Message, _, _ = strings.Cut(check.Message, ". "+lifecycle.RepairStorage) // that advice is about a Workspace, and doctor has none
+	return check, err
+}
+
+func isUnprovisioned(message string) bool { return strings.HasPrefix(message, lifecycle.Unprovisioned) }
+
+func (t *trial) tryVolume(ctx context.Context, class string, mode corev1.PersistentVolumeAccessMode) (Check, error) {
+	volume := &corev1.PersistentVolumeClaim{ObjectMeta: t.meta(lifecycle.VolumeName(t.namespace)), Spec: corev1.PersistentVolumeClaimSpec{
+		StorageClassName: &class, AccessModes: []corev1.PersistentVolumeAccessMode{mode},
+		// Some kinds of disk cannot be smaller.
+		Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("10Gi")}},
+	}}
+	if err := t.Objects.Create(ctx, volume); err != nil {
+		return Check{}, err
+	}
+	sandbox, check, err := t.start(ctx, withVolume)
+	if sandbox == nil {
+		return check, err
+	}
+	_, err = t.call(ctx, sandbox, "write_file", fields{"path": ownName, "content": t.namespace})
+	return passed("a sandbox wrote to a %s volume of the StorageClass %s", mode, class), err
+}

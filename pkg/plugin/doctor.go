@@ -1,0 +1,114 @@
+package plugin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"sigs.k8s.io/yaml"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
+)
+
+func (p *plugin) doctorCommand() *cobra.Command {
+	var o doctor.Options
+	var format string
+	cmd := &cobra.Command{
+		Use: "doctor", Short: "Check whether this cluster can run sandboxes, or prove that the installation works", Args: arguments(0, 0),
+		Long: "Before the installation, doctor changes nothing, and prints the chart values that this cluster needs.\n" +
+			"Afterwards it runs sandboxes in a temporary namespace. It needs a cluster administrator's rights.",
+		Example: "  kubectl sandbox doctor\n  kubectl sandbox doctor -o json | jq .values >values.json",
+		RunE:    p.connected(func(cmd *cobra.Command, _ []string) error { return p.doctor(cmd.Context(), o, format) }),
+	}
+	cmd.Flags().StringVarP(&format, "output", "o", "", "json, in place of text")
+	cmd.Flags().StringVar(&o.Image, "image", "", "The image of the sandboxes; by default the server's own tools image")
+	cmd.Flags().StringVar(&o.StorageClass, "storage-class", "", "The StorageClass to check, in place of the default one")
+	cmd.Flags().StringToStringVar(&o.NamespaceLabels, "namespace-labels", nil, "Labels for the temporary namespace, as `KEY=VALUE,...`")
+	cmd.Flags().DurationVar(&o.Timeout, "timeout", 3*time.Minute, "How long each check may take")
+	return cmd
+}
+
+func checkDoctorFlags(o doctor.Options, format string) error {
+	switch errs := metav1validation.ValidateLabels(o.NamespaceLabels, field.NewPath("--namespace-labels")); {
+	case format != "" && format != "json":
+		return fmt.Errorf("there is no output format %q: choose json", format)
+	case o.Timeout <= 0:
+		return fmt.Errorf("--timeout is %s: give a positive time, such as 3m", o.Timeout)
+	case len(errs) > 0:
+		return errs[0]
+	case o.Image != "":
+		return checkImage(o.Image)
+	}
+	return nil
+}
+
+func (p *plugin) doctor(ctx context.Context, o doctor.Options, format string) error {
+	if err := checkDoctorFlags(o, format); err != nil {
+		return err
+	}
+	progress := p.newProgress()
+	report, err := doctor.Run(ctx, doctor.Config{
+		Options: o, REST: p.config, Objects: p.objects, Actions: p.actions, Discovery: p.discovery, Clock: p.clock, Namespace: p.namespace,
+		Progress: progress.show,
+		Done: func(check doctor.Check) {
+			progress.show("")
+			if format == "" {
+				printCheck(p.Out, check)
+			}
+		},
+	})
+	progress.show("")
+	if err != nil {
+		return err
+	}
+	if format == "" {
+		err = printConclusion(p.Out, report)
+	} else {
+		encoder := json.NewEncoder(p.Out)
+		encoder.SetIndent("", "    ")
+		err = encoder.Encode(report)
+	}
+	if failures := report.Count(doctor.Failed); err == nil && failures > 0 {
+		return fmt.Errorf("%d of %d checks failed", failures, len(report.Checks))
+	}
+	return err
+}
+
+func printCheck(out io.Writer, check doctor.Check) {
+	line := func(result, name, text string) {
+		if text != "" {
+			fmt.Fprintf(out, "%-8s %-16s %s\n", result, name, oneLine(text))
+		}
+	}
+	result := strings.ToLower(string(check.Result))
+	if check.Result == doctor.Failed {
+		result = strings.ToUpper(result)
+	}
+	line(result, check.Name, check.Message)
+	line("", "  Remedy:", check.Remedy)
+	line("", "  Warning:", check.Warning)
+}
+
+func printConclusion(out io.Writer, report doctor.Report) error {
+	switch {
+	case report.Count(doctor.Failed) > 0:
+	case report.Installed:
+		fmt.Fprintf(out, "\nThe installation works (passed: %d, skipped: %d).\n", report.Count(doctor.Passed), report.Count(doctor.Skipped))
+	default:
+		fmt.Fprintln(out, "\nOmnia Sandboxes is not installed, and doctor found nothing in its way. Run doctor again after the installation.")
+	}
+	if len(report.Values) == 0 {
+		return nil
+	}
+	values, err := yaml.Marshal(report.Values)
+	if err == nil {
+		fmt.Fprintf(out, "\nThis cluster needs these chart values:\n\n%s", values)
+	}
+	return err
+}

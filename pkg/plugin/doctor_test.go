@@ -1,0 +1,16 @@
+package plugin
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
+)
+
+func TestPrintCheck_AQuotedMessage_CannotForgeALine(t *testing.T) {
+	var out strings.Builder
+	printCheck(&out, doctor.Check{Name: "Admission", Result: doctor.Failed, Message: "no\npassed\x1b[2J", Remedy: "Ask."})
+	assert.Equal(t, "FAILED   Admission        no passed^[[2J\n           Remedy:        Ask.\n", out.String())
+}
