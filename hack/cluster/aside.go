@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"syscall"
 )
 
@@ -30,7 +31,7 @@ var sideName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]*$`)
 func currentSide() string { return os.Getenv(sideVariable) }
 
 // aside runs a command on a new side cluster, and removes the cluster afterwards.
-func aside(ctx context.Context, l layout, name string, command []string) error {
+func aside(ctx context.Context, l layout, name string, with extras, command []string) error {
 	switch {
 	case !sideName.MatchString(name):
 		return fmt.Errorf("the name %q is not valid: use lower-case letters, digits and dashes", name)
@@ -42,28 +43,31 @@ func aside(ctx context.Context, l layout, name string, command []string) error {
 	if _, err := os.Stat(l.bin(pauseTar)); err != nil {
 		return fmt.Errorf("the cluster's programs are missing: run `go run ./hack/cluster build` first (%w)", err)
 	}
+	if _, err := os.Stat(l.bin(coreDNS)); with.dns && err != nil {
+		return fmt.Errorf("the program coredns is missing: run `go run ./hack/cluster build --dns` first (%w)", err)
+	}
 	unlock, err := lock(lockName + "-" + name)
 	if err != nil {
 		return fmt.Errorf("the side cluster %s is in use: choose another name (%w)", name, err)
 	}
 	defer unlock()
 	dir := filepath.Join(l.root, sideFolder, name)
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(filepath.Join(dir, "bin"), 0o755), createSideCgroup(name)); err != nil {
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(filepath.Join(dir, "bin"), 0o755), createCgroup(sideCgroup(name))); err != nil {
 		return fmt.Errorf("preparing the side cluster %s: %w", name, err)
 	}
 	sysctls := readSysctls() // the kubelet changes some that no namespace confines
-	if err = runSideInit(ctx, name, command); err != nil {
+	if err = runSideInit(ctx, name, with, command); err != nil {
 		err = fmt.Errorf("on the side cluster %s, whose logs are in %s: %w", name, dir, err)
 	}
-	return errors.Join(err, stopContainers(sideCgroup(name)), writeSysctls(withoutNetwork(sysctls)),
+	return errors.Join(err, stopContainers(sideCgroup(name)), stopContainers(secondCgroup(name)), writeSysctls(withoutNetwork(sysctls)),
 		os.RemoveAll(filepath.Join(dir, "state")), os.RemoveAll(filepath.Join(dir, "images")))
 }
 
 // runSideInit runs the first process of a side cluster. When that ends, the kernel kills all others and drops their mounts and interfaces.
-func runSideInit(ctx context.Context, name string, command []string) error {
+func runSideInit(ctx context.Context, name string, with extras, command []string) error {
 	runtime.LockOSThread() // Pdeathsig is sent when the thread ends
 	defer runtime.UnlockOSThread()
-	cmd := exec.CommandContext(ctx, "/proc/self/exe", append([]string{sideInit, "--"}, command...)...)
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", slices.Concat([]string{sideInit}, with.args(), []string{"--"}, command)...)
 	cmd.Env = append(os.Environ(), sideVariable+"="+name)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{
@@ -73,7 +77,7 @@ func runSideInit(ctx context.Context, name string, command []string) error {
 }
 
 // beSideInit sets the namespaces up, starts the cluster, and runs the command.
-func beSideInit(l layout, command []string) error {
+func beSideInit(l layout, with extras, command []string) error {
 	if os.Getpid() != 1 {
 		return errors.New("only the command aside runs this")
 	}
@@ -83,7 +87,7 @@ func beSideInit(l layout, command []string) error {
 	if err := runCommand("ip", "link", "set", "lo", "up"); err != nil {
 		return err
 	}
-	if err := runAndReap("/proc/self/exe", "up", "--fake-nodes=2"); err != nil {
+	if err := runAndReap("/proc/self/exe", append([]string{"up", "--fake-nodes=2"}, with.args()...)...); err != nil {
 		return err
 	}
 	return runAndReap(command[0], command[1:]...)

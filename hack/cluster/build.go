@@ -16,12 +16,13 @@ import (
 )
 
 const (
-	pauseImage = "omnia.local/pause:1"
-	pauseTar   = "pause.tar"
+	pauseImage   = "omnia.local/pause:1"
+	pauseTar     = "pause.tar"
+	pauseProgram = "pause"
 )
 
 // build downloads or compiles every program of the cluster that is not there yet and installs what Debian has to give.
-func build(ctx context.Context, l layout, p *progress) error {
+func build(ctx context.Context, l layout, p *progress, with extras) error {
 	if err := os.MkdirAll(l.dir("bin"), 0o755); err != nil {
 		return err
 	}
@@ -37,7 +38,7 @@ func build(ctx context.Context, l layout, p *progress) error {
 	if err := installPackages(ctx, p); err != nil {
 		return err
 	}
-	for _, m := range toolModules {
+	for _, m := range with.toolModules() {
 		if err := buildTools(ctx, l, p, m); err != nil {
 			return err
 		}
@@ -141,6 +142,9 @@ func buildOwn(ctx context.Context, l layout) error {
 	if err := image.Compile(ctx, l.root, "./hack/cluster/hostpath", l.bin(hostpathProvisioner)); err != nil {
 		return err
 	}
-	_, err := image.WritePackage(ctx, l.root, "./hack/pause", l.bin(pauseTar), image.Spec{Reference: pauseImage})
+	if err := image.Compile(ctx, l.root, "./hack/pause", l.bin(pauseProgram)); err != nil {
+		return err
+	}
+	_, err := image.Write(l.bin(pauseTar), image.Spec{Reference: pauseImage, Binary: l.bin(pauseProgram)})
 	return err
 }

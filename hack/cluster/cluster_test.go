@@ -20,6 +20,9 @@ func TestCommandLine(t *testing.T) {
 	for name, c := range map[string]struct{ line, err string }{
 		"up without flags":                        {"up", right},
 		"up with all flags":                       {"up --real-node=false --fake-nodes=3 --controller-qps=100", right},
+		"up with a second node and DNS":           {"up --second-node --dns", right},
+		"aside with a second node and DNS":        {"aside mine --second-node --dns -- true", right},
+		"a second node without a first":           {"up --second-node --real-node=false", "need the real node"},
 		"load of two tarballs":                    {"load a.tar b.tar", right},
 		"kill of one program":                     {"kill etcd", right},
 		"help on one command":                     {"help load", ""},
@@ -141,7 +144,7 @@ func TestClear_LeavesThePrograms(t *testing.T) {
 
 func TestKubeletDir_SocketsFit(t *testing.T) {
 	for _, root := range []string{"/src/clone", "/tmp/" + strings.Repeat("deep/", 30) + "clone"} {
-		socket := layout{root: root}.kubeletDir() + "/pod-resources/kubelet.sock"
+		socket := (&cluster{layout: layout{root: root}}).second().kubeletDir() + "/pod-resources/kubelet.sock"
 		if len(socket) > 107 {
 			t.Errorf("%s has %d bytes", socket, len(socket))
 		}

@@ -30,12 +30,14 @@ func render(name string, data any) ([]byte, error) {
 }
 
 // writeConfig renders a config template into the cluster's folder.
-func (l layout) writeConfig(name string, data any) error {
+func (l layout) writeConfig(name string, data any) error { return renderTo(l.config(name), name, data) }
+
+func renderTo(file, name string, data any) error {
 	config, err := render(name, data)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(l.config(name), config, 0o644)
+	return os.WriteFile(file, config, 0o644)
 }
 
 // configDigest stands for all config templates, so that a cluster that was started with others is not taken for this one.

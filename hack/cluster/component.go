@@ -25,7 +25,7 @@ type cluster struct {
 
 // component is one program of the cluster.
 type component struct {
-	// name of its log and pid file, and of its binary in .cluster/bin.
+	// name of its log and pid file, and of its binary in .cluster/bin. On the second node it is the binary's with secondSuffix.
 	name string
 	args []string
 	// ready is asked until it returns nil.
@@ -38,7 +38,16 @@ func (c *cluster) server() string { return fmt.Sprintf("https://%s:%d", c.nodeIP
 // run starts a component. It comes back at once; await waits.
 func (c *cluster) run(parts ...component) error {
 	for _, part := range parts {
-		if err := start(c.layout, part.name, c.bin(part.name), part.args...); err != nil {
+		program, onSecondNode := strings.CutSuffix(part.name, secondSuffix)
+		command := append([]string{c.bin(program)}, part.args...)
+		if onSecondNode {
+			enter, err := c.enterSecondNode()
+			if err != nil {
+				return err
+			}
+			command = append(enter, command...)
+		}
+		if err := start(c.layout, part.name, command[0], command[1:]...); err != nil {
 			return err
 		}
 	}

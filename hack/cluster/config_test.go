@@ -17,7 +17,7 @@ import (
 func testCluster(t *testing.T) *cluster {
 	t.Helper()
 	l := layout{root: t.TempDir()}
-	for _, dir := range []string{"etc/cni", "pki", "state"} {
+	for _, dir := range []string{"etc/cni", "etc-1/cni", "pki", "state"} {
 		if err := os.MkdirAll(l.dir(dir), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +41,7 @@ func readYAML(t *testing.T, file, field string) any {
 
 func TestKubelet_ConfigAndIdentity(t *testing.T) {
 	c := testCluster(t)
-	part, err := c.kubelet()
+	part, err := c.first().kubelet()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestKubelet_ConfigAndIdentity(t *testing.T) {
 
 func TestKubeProxy_UsesNftables(t *testing.T) {
 	c := testCluster(t)
-	if _, err := c.kubeProxy(); err != nil {
+	if _, err := c.first().kubeProxy(); err != nil {
 		t.Fatal(err)
 	}
 	if got := readYAML(t, c.config("kube-proxy.yaml"), "mode"); got != "nftables" {
@@ -71,7 +71,7 @@ func TestKubeProxy_UsesNftables(t *testing.T) {
 
 func TestPodNetwork_IsJSONWithTheBridge(t *testing.T) {
 	c := testCluster(t)
-	if err := c.writePodNetwork(); err != nil {
+	if err := c.first().writePodNetwork(); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(c.config("cni/10-pods.conflist"))
@@ -92,7 +92,7 @@ func TestPodNetwork_IsJSONWithTheBridge(t *testing.T) {
 
 func TestContainerd_SocketsOutsideOfTheClone(t *testing.T) {
 	c := testCluster(t)
-	if _, err := c.containerd(); err != nil {
+	if _, err := c.first().containerd(); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(c.config("containerd.toml"))
@@ -121,7 +121,7 @@ func TestControllerManager_RateOnlyWhenAsked(t *testing.T) {
 
 func TestKubelet_SoonFindsAChangedSecretAndAVolumeOverItsLimit(t *testing.T) {
 	c := testCluster(t)
-	if _, err := c.kubelet(); err != nil {
+	if _, err := c.first().kubelet(); err != nil {
 		t.Fatal(err)
 	}
 	for _, field := range []string{"syncFrequency", "volumeStatsAggPeriod"} {

@@ -4,8 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
+	"net/netip"
 )
 
 const (
@@ -17,32 +16,29 @@ const (
 	otherHandler = "runc-other"
 )
 
-// otherRuncRoot is where the containers of otherHandler are recorded.
-func otherRuncRoot() string { return filepath.Join(machineDir, otherHandler) }
-
 // containerd runs the containers, through runc. What has short-lived state or a socket lies in machineDir.
-func (c *cluster) containerd() (component, error) {
-	err := c.writeConfig("containerd.toml", map[string]string{
-		"Root":          c.state("containerd"),
-		"State":         filepath.Join(machineDir, "containerd"),
-		"Socket":        containerdSocket(),
-		"ShimSockets":   filepath.Join(machineDir, "s"),
-		"Runc":          c.bin("runc"),
-		"RuncRoot":      filepath.Join(machineDir, "runc"),
+func (n node) containerd() (component, error) {
+	err := n.writeConfig("containerd.toml", map[string]string{
+		"Root":          n.state("containerd"),
+		"State":         n.runtime("containerd"),
+		"Socket":        n.containerdSocket(),
+		"ShimSockets":   n.runtime("s"),
+		"Runc":          n.bin("runc"),
+		"RuncRoot":      n.runtime("runc"),
 		"OtherHandler":  otherHandler,
-		"OtherRuncRoot": otherRuncRoot(),
-		"Shim":          c.bin("containerd-shim-runc-v2"),
-		"CNI":           c.config("cni"),
+		"OtherRuncRoot": n.runtime(otherHandler),
+		"Shim":          n.bin("containerd-shim-runc-v2"),
+		"CNI":           n.config("cni"),
 		"PauseImage":    pauseImage,
 	})
 	if err != nil {
 		return component{}, err
 	}
 	return component{
-		name: "containerd",
-		args: []string{"--config=" + c.config("containerd.toml")},
+		name: n.own("containerd"),
+		args: []string{"--config=" + n.config("containerd.toml")},
 		ready: func(ctx context.Context) error {
-			conn, err := new(net.Dialer).DialContext(ctx, "unix", containerdSocket())
+			conn, err := new(net.Dialer).DialContext(ctx, "unix", n.containerdSocket())
 			if err != nil {
 				return err
 			}
@@ -51,27 +47,25 @@ func (c *cluster) containerd() (component, error) {
 	}, nil
 }
 
-// writePodNetwork tells containerd how pods get their addresses: a bridge, masqueraded towards everything else.
-func (c *cluster) writePodNetwork() error {
-	config, err := render("cni.conflist", map[string]string{
-		"Network": podNetwork,
-		"Bridge":  bridge,
-		"DataDir": c.state("cni"),
-		"PodCIDR": podCIDR,
-		"Gateway": podGateway,
+// writePodNetwork tells containerd how pods get their addresses: a bridge, masqueraded towards everything else. With two nodes the
+// firewall masquerades instead. The plugin would also hide a pod's address from the other node, whose NetworkPolicies need it.
+func (n node) writePodNetwork() error {
+	return renderTo(n.config("cni/10-pods.conflist"), "cni.conflist", map[string]any{
+		"Network":    podNetwork,
+		"Bridge":     bridge,
+		"DataDir":    n.state("cni"),
+		"PodCIDR":    n.pods,
+		"Gateway":    netip.MustParsePrefix(n.pods).Addr().Next(),
+		"Masquerade": !n.secondNode,
 	})
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(c.config("cni/10-pods.conflist"), config, 0o644)
 }
 
 // importImage puts an image tarball where the kubelet finds it.
-func importImage(l layout, tarball string) error {
-	err := runCommand(l.bin("ctr"), "--address", containerdSocket(), "--namespace", containerdNamespace,
+func (n node) importImage(tarball string) error {
+	err := runCommand(n.bin("ctr"), "--address", n.containerdSocket(), "--namespace", containerdNamespace,
 		"images", "import", "--local", tarball)
 	if err != nil {
-		return fmt.Errorf("importing %s: %w", tarball, err)
+		return fmt.Errorf("importing %s on node %s: %w", tarball, n.name, err)
 	}
 	return nil
 }

@@ -31,8 +31,8 @@ func cgroupRoot() string {
 // podCgroup is the cgroup in which the kubelet puts all pods.
 func podCgroup() string { return filepath.Join(cgroupRoot(), "kubepods") }
 
-// createSideCgroup creates a side cluster's cgroup in every hierarchy, because the kubelet requires that its root exists.
-func createSideCgroup(name string) error {
+// createCgroup creates a cgroup in every hierarchy, because the kubelet requires that its root exists.
+func createCgroup(name string) error {
 	hierarchies, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func createSideCgroup(name string) error {
 		if !strings.HasPrefix(hierarchy.Mountpoint, cgroupFS) {
 			continue
 		}
-		if err := os.MkdirAll(filepath.Join(hierarchy.Mountpoint, sideCgroup(name)), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Join(hierarchy.Mountpoint, name), 0o755); err != nil {
 			return err
 		}
 	}

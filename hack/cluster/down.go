@@ -38,7 +38,7 @@ func tearDown(l layout, p *progress) error {
 	for _, clone := range clones {
 		errs = append(errs, stopClone(clone))
 	}
-	errs = append(errs, stopContainers(podCgroup()))
+	errs = append(errs, stopContainers(podCgroup()), stopContainers(secondCgroup(currentSide())))
 	for _, clone := range clones {
 		errs = append(errs, unmountBelow(clone.dir()))
 	}

@@ -15,7 +15,7 @@ import (
 const firewallTable = "omnia_cluster"
 
 // firewallRules keep on this machine what goes to its uplinks from a pod or to an address of the cluster's.
-func firewallRules(uplinks []string) ([]byte, error) {
+func (n node) firewallRules(uplinks []string) ([]byte, error) {
 	return render("firewall.nft", map[string]any{
 		"Table":       firewallTable,
 		"Uplinks":     uplinks,
@@ -24,12 +24,17 @@ func firewallRules(uplinks []string) ([]byte, error) {
 		"FakePodCIDR": fakePodCIDR,
 		"ServiceCIDR": serviceCIDR,
 		"OutsideHost": info.OutsideHost,
+
+		"SecondNode":   n.secondNode,
+		"SecondLink":   secondLink,
+		"SecondNodeIP": secondNodeIP,
+		"NodePodCIDR":  n.pods,
 	})
 }
 
 // closeUplinks keeps every packet of a pod, and every packet to a cluster address, on this machine.
 func (c *cluster) closeUplinks() error {
-	rules, err := firewallRules(c.uplinks)
+	rules, err := c.first().firewallRules(c.uplinks)
 	if err != nil {
 		return err
 	}

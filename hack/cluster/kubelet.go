@@ -10,40 +10,43 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// realNodeLabel marks the node that runs containers.
+// realNodeLabel marks the nodes that run containers.
 const realNodeLabel = "sandbox.omnia/node=real"
 
-// kubelet is the real node.
-func (c *cluster) kubelet() (component, error) {
-	err := c.writeConfig("kubelet.yaml", map[string]any{
-		"NodeIP":        c.nodeIP,
+// kubelet runs the node's pods.
+func (n node) kubelet() (component, error) {
+	err := n.writeConfig("kubelet.yaml", map[string]any{
+		"NodeIP":        n.ip,
 		"Port":          kubeletPort,
+		"HealthAddress": n.healthAddress(),
 		"HealthPort":    kubeletHealthPort,
-		"PKI":           c.dir("pki"),
-		"Containerd":    containerdSocket(),
-		"ResolvConf":    c.config("resolv.conf"),
-		"Logs":          c.state("pod-logs"),
-		"CgroupRoot":    cgroupRoot(),
-		"VolumePlugins": c.state("volume-plugins"),
+		"PKI":           n.dir("pki"),
+		"Containerd":    n.containerdSocket(),
+		"ResolvConf":    n.config("resolv.conf"),
+		"Logs":          n.state("pod-logs"),
+		"CgroupRoot":    n.cgroup,
+		"Certificate":   n.own("kubelet-server"),
+		"NameServer":    n.nameServer(),
+		"VolumePlugins": n.state("volume-plugins"),
 	})
 	if err != nil {
 		return component{}, err
 	}
-	if err := os.WriteFile(c.config("resolv.conf"), nil, 0o644); err != nil {
+	if err := os.WriteFile(n.config("resolv.conf"), nil, 0o644); err != nil {
 		return component{}, err
 	}
 	return component{
-		name: "kubelet",
+		name: n.own("kubelet"),
 		args: []string{
-			"--config=" + c.config("kubelet.yaml"),
-			"--kubeconfig=" + c.kubeconfig("kubelet"),
-			"--root-dir=" + c.kubeletDir(),
-			"--cert-dir=" + c.state("kubelet-pki"),
-			"--node-ip=" + c.nodeIP,
-			"--hostname-override=" + nodeName,
+			"--config=" + n.config("kubelet.yaml"),
+			"--kubeconfig=" + n.kubeconfig(n.own("kubelet")),
+			"--root-dir=" + n.kubeletDir(),
+			"--cert-dir=" + n.state("kubelet-pki"),
+			"--node-ip=" + n.ip,
+			"--hostname-override=" + n.name,
 			"--node-labels=" + realNodeLabel,
 		},
-		ready: c.healthy(fmt.Sprintf("http://127.0.0.1:%d/healthz", kubeletHealthPort), "", ""),
+		ready: n.healthy(fmt.Sprintf("http://%s:%d/healthz", n.healthAddress(), kubeletHealthPort), "", ""),
 	}, nil
 }
 

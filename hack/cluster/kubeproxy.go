@@ -3,20 +3,21 @@ package main
 import "fmt"
 
 // kubeProxy makes Services reachable, from pods and from the machine itself.
-func (c *cluster) kubeProxy() (component, error) {
-	err := c.writeConfig("kube-proxy.yaml", map[string]any{
-		"Kubeconfig":  c.kubeconfig("kube-proxy"),
-		"PodCIDR":     podCIDR,
-		"NodeName":    nodeName,
-		"HealthPort":  kubeProxyHealthPort,
-		"MetricsPort": kubeProxyMetricsPort,
+func (n node) kubeProxy() (component, error) {
+	err := n.writeConfig("kube-proxy.yaml", map[string]any{
+		"Kubeconfig":    n.kubeconfig("kube-proxy"),
+		"PodCIDR":       podCIDR,
+		"NodeName":      n.name,
+		"HealthAddress": n.healthAddress(),
+		"HealthPort":    kubeProxyHealthPort,
+		"MetricsPort":   kubeProxyMetricsPort,
 	})
 	if err != nil {
 		return component{}, err
 	}
 	return component{
-		name:  "kube-proxy",
-		args:  []string{"--config=" + c.config("kube-proxy.yaml")},
-		ready: c.healthy(fmt.Sprintf("http://127.0.0.1:%d/healthz", kubeProxyHealthPort), "", ""),
+		name:  n.own("kube-proxy"),
+		args:  []string{"--config=" + n.config("kube-proxy.yaml")},
+		ready: n.healthy(fmt.Sprintf("http://%s:%d/healthz", n.healthAddress(), kubeProxyHealthPort), "", ""),
 	}, nil
 }

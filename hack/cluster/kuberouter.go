@@ -3,12 +3,12 @@ package main
 import "context"
 
 // kubeRouter enforces NetworkPolicy, and does nothing else of what it could.
-func (c *cluster) kubeRouter() component {
+func (n node) kubeRouter() component {
 	return component{
-		name: "kube-router",
+		name: n.own("kube-router"),
 		args: []string{
-			"--kubeconfig=" + c.kubeconfig("kube-router"),
-			"--hostname-override=" + nodeName,
+			"--kubeconfig=" + n.kubeconfig("kube-router"),
+			"--hostname-override=" + n.name,
 			"--run-firewall=true",
 			"--run-router=false",
 			"--run-service-proxy=false",
@@ -17,7 +17,7 @@ func (c *cluster) kubeRouter() component {
 			"--health-port=0", // It would listen on every address.
 		},
 		ready: func(context.Context) error {
-			return runCommand("iptables", "--wait", "--list-rules", "KUBE-ROUTER-FORWARD")
+			return n.exec("", "iptables", "--wait", "--list-rules", "KUBE-ROUTER-FORWARD")
 		},
 	}
 }

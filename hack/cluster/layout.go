@@ -12,7 +12,6 @@ import (
 // Addresses of the cluster. They are private to the machine: nothing routes to them from elsewhere.
 const (
 	podCIDR     = "10.244.0.0/16"
-	podGateway  = "10.244.0.1"
 	fakePodCIDR = "10.245.0.0/16"
 	serviceCIDR = "10.96.0.0/16"
 	// apiServiceIP is the first of serviceCIDR: kube-apiserver gives it to the Service "kubernetes".
@@ -60,17 +59,6 @@ func (l layout) state(name string) string      { return l.dir("state", name) }
 func (l layout) kubeconfig(name string) string { return l.dir("etc", name+".kubeconfig") }
 func (l layout) adminKubeconfig() string       { return l.dir("admin.kubeconfig") }
 
-// kubeletDir is the kubelet's root. It makes sockets in there, so a deeply nested clone needs a shorter one.
-func (l layout) kubeletDir() string {
-	const longestSocket = "/pod-resources/kubelet.sock"
-	if dir := l.state("kubelet"); len(dir)+len(longestSocket) <= 107 {
-		return dir
-	}
-	return filepath.Join(machineDir, "kubelet")
-}
-
-func containerdSocket() string { return filepath.Join(machineDir, "containerd.sock") }
-
 // currentLayout is that of the clone whose root is the current folder.
 func currentLayout() (layout, error) {
 	dir, err := os.Getwd()
@@ -86,7 +74,7 @@ func currentLayout() (layout, error) {
 
 // makeDirs creates the folders that programs expect to exist.
 func (l layout) makeDirs() error {
-	for _, dir := range []string{"bin", "etc", "etc/cni", "log", "pki", "run", "state", "state/volumes"} {
+	for _, dir := range []string{"bin", "etc", "log", "pki", "run", "state", "state/volumes"} {
 		if err := os.MkdirAll(l.dir(dir), 0o755); err != nil {
 			return err
 		}

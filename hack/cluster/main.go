@@ -1,5 +1,5 @@
 // Command cluster runs a real Kubernetes on this machine for development, tests and the demo: etcd, the control plane,
-// one node that runs containers, and as many fake nodes as wanted. Kubernetes' release binaries are downloaded from
+// one or two real nodes, and as many fake nodes as wanted. Kubernetes' release binaries are downloaded from
 // dl.k8s.io if it answers, or from the URL or folder in KUBERNETES_BINARIES. All that is not downloaded is built from the
 // Go module proxy, so no image registry and no download page is needed. `go run ./hack/cluster help` lists its commands.
 //
@@ -30,11 +30,15 @@ type upOptions struct {
 	realNode      bool
 	fakeNodes     int
 	controllerQPS int
+	extras
 }
 
 func (o upOptions) validate() error {
 	if o.fakeNodes < 0 || o.fakeNodes > maxFakeNodes {
 		return fmt.Errorf("--fake-nodes must be between 0 and %d", maxFakeNodes)
+	}
+	if !o.realNode && (o.secondNode || o.dns) {
+		return errors.New("--second-node and --dns need the real node: drop --real-node=false")
 	}
 	if o.controllerQPS < 0 {
 		return errors.New("--controller-qps must not be negative")
@@ -84,18 +88,20 @@ func newCommand() *cobra.Command {
 		root.AddCommand(cmd)
 		return cmd
 	}
-	add("build", "Download or build the cluster's programs into .cluster/bin and install missing Debian packages", cobra.NoArgs,
-		alone(func(ctx context.Context, l layout, _ []string) error { return build(ctx, l, p) }))
 	var options upOptions
-	flags := add("up", "Build, start the cluster, and wait until it is ready", func(cmd *cobra.Command, args []string) error {
+	buildCommand := add("build", "Download or build the cluster's programs into .cluster/bin and install missing Debian packages", cobra.NoArgs,
+		alone(func(ctx context.Context, l layout, _ []string) error { return build(ctx, l, p, options.extras) }))
+	buildCommand.Flags().BoolVar(&options.dns, "dns", false, "also build CoreDNS, for a side cluster with --dns")
+	upCommand := add("up", "Build, start the cluster, and wait until it is ready", func(cmd *cobra.Command, args []string) error {
 		return errors.Join(cobra.NoArgs(cmd, args), options.validate())
-	}, alone(func(ctx context.Context, l layout, _ []string) error { return up(ctx, l, p, options) })).Flags()
+	}, alone(func(ctx context.Context, l layout, _ []string) error { return up(ctx, l, p, options) }))
+	flags := upCommand.Flags()
 	flags.BoolVar(&options.realNode, "real-node", true, "run a node with containers; false: control plane and fake nodes only")
 	flags.IntVar(&options.fakeNodes, "fake-nodes", 0, "number of nodes played by KWOK; may be changed while the cluster is up")
 	flags.IntVar(&options.controllerQPS, "controller-qps", 0, "kube-controller-manager's --kube-api-qps; 0: Kubernetes' default of 20")
 	add("status", "Show which programs run, and the nodes", cobra.NoArgs,
 		func(ctx context.Context, l layout, _ []string) error { return status(ctx, l, p.out) })
-	add("load <image.tar>...", "Import image tarballs on the real node", cobra.MinimumNArgs(1),
+	add("load <image.tar>...", "Import image tarballs on every real node", cobra.MinimumNArgs(1),
 		func(_ context.Context, l layout, args []string) error { return load(l, p, args) })
 	add("kill <program>", "End one of the programs of status by SIGKILL, to try what that does", cobra.ExactArgs(1),
 		alone(func(_ context.Context, l layout, args []string) error { return kill(l, p, args[0]) }))
@@ -103,10 +109,18 @@ func newCommand() *cobra.Command {
 		alone(func(ctx context.Context, l layout, args []string) error {
 			return startAgain(ctx, l, p, args[0], args[1:]...)
 		}))
-	add("aside <name> -- <command>...", "Run a command on a cluster of its own, beside the machine's and without a network", oneArgBeforeDash,
-		func(ctx context.Context, l layout, args []string) error { return aside(ctx, l, args[0], args[1:]) })
-	add(sideInit, "", cobra.MinimumNArgs(1),
-		func(_ context.Context, l layout, args []string) error { return beSideInit(l, args) }).Hidden = true
+	add("cut-off", "Drop all packets to and from the second node", cobra.NoArgs,
+		alone(func(_ context.Context, l layout, _ []string) error { return setCutOff(l, p, true) }))
+	add("reconnect", "Undo cut-off", cobra.NoArgs,
+		alone(func(_ context.Context, l layout, _ []string) error { return setCutOff(l, p, false) }))
+	asideCommand := add("aside <name> -- <command>...", "Run a command on a cluster of its own, beside the machine's and without a network",
+		oneArgBeforeDash, func(ctx context.Context, l layout, args []string) error {
+			return aside(ctx, l, args[0], options.extras, args[1:])
+		})
+	initCommand := add(sideInit, "", cobra.MinimumNArgs(1),
+		func(_ context.Context, l layout, args []string) error { return beSideInit(l, options.extras, args) })
+	initCommand.Hidden = true
+	options.addFlags(upCommand, asideCommand, initCommand)
 	add("down", "Stop everything and clean the machine; .cluster/bin stays", cobra.NoArgs,
 		alone(func(_ context.Context, l layout, _ []string) error { return down(l, p) }))
 	return root

@@ -184,7 +184,7 @@ func TestNewMirror_NoneNamed_IsTheReleaseServer(t *testing.T) {
 
 func TestBuild_VariableIsNoURL_IsRefused(t *testing.T) {
 	t.Setenv("KUBERNETES_BINARIES", "https://localhost:port")
-	err := build(t.Context(), freshClone(t), &progress{out: t.Output()})
+	err := build(t.Context(), freshClone(t), &progress{out: t.Output()}, extras{})
 	assert.ErrorContains(t, err, "invalid port")
 	assert.ErrorContains(t, err, "KUBERNETES_BINARIES must be a URL or a folder")
 }

@@ -51,13 +51,13 @@ func clearNamespaces() error {
 	return nil
 }
 
-// clearLinks removes the bridge and what is still attached to it, our own interface, and the route to fake pods.
+// clearLinks removes the bridge and what is still attached to it, our own interfaces, and the route to fake pods.
 func clearLinks() error {
 	attached, err := filepath.Glob("/sys/class/net/" + bridge + "/brif/*")
 	if err != nil {
 		return err
 	}
-	links := []string{bridge, dummyLink}
+	links := []string{bridge, dummyLink, secondLink}
 	for _, path := range attached {
 		links = append(links, filepath.Base(path))
 	}

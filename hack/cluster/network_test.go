@@ -120,7 +120,7 @@ func TestChoose(t *testing.T) {
 }
 
 func TestFirewall_WithAndWithoutUplink(t *testing.T) {
-	rules, err := firewallRules([]string{"eth0", "eth1"})
+	rules, err := testCluster(t).first().firewallRules([]string{"eth0", "eth1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func TestFirewall_WithAndWithoutUplink(t *testing.T) {
 			t.Errorf("%s is not in:\n%s", want, rules)
 		}
 	}
-	rules, err = firewallRules(nil)
+	rules, err = testCluster(t).first().firewallRules(nil)
 	if err != nil {
 		t.Fatal(err)
 	}

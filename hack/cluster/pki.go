@@ -44,6 +44,8 @@ func requests(nodeIP string) []request {
 		{name: "apiserver-kubelet-client", ca: clusterCA, user: "kube-apiserver-kubelet-client", groups: []string{masters}},
 		{name: "kubelet-server", ca: clusterCA, user: "system:node:" + nodeName, groups: []string{"system:nodes"},
 			dns: []string{nodeName}, ips: []string{nodeIP}},
+		{name: "kubelet-server" + secondSuffix, ca: clusterCA, user: "system:node:" + secondNodeName, groups: []string{"system:nodes"},
+			dns: []string{secondNodeName}, ips: []string{secondNodeIP}},
 		{name: "front-proxy-client", ca: frontProxyCA, user: "front-proxy-client"},
 		{name: "etcd-server", ca: etcdCA, user: "etcd", dns: []string{"localhost"}, ips: []string{"127.0.0.1", nodeIP}},
 		{name: "etcd-client", ca: etcdCA, user: "etcd-client"},
@@ -52,6 +54,7 @@ func requests(nodeIP string) []request {
 		{name: "kube-controller-manager", ca: clusterCA, user: "system:kube-controller-manager"},
 		{name: "kube-scheduler", ca: clusterCA, user: "system:kube-scheduler"},
 		{name: "kubelet", ca: clusterCA, user: "system:node:" + nodeName, groups: []string{"system:nodes"}},
+		{name: "kubelet" + secondSuffix, ca: clusterCA, user: "system:node:" + secondNodeName, groups: []string{"system:nodes"}},
 		{name: "kube-proxy", ca: clusterCA, user: "system:kube-proxy"},
 		{name: "kube-router", ca: clusterCA, user: "kube-router", groups: []string{masters}},
 		{name: "kwok", ca: clusterCA, user: "kwok", groups: []string{masters}},
@@ -60,7 +63,7 @@ func requests(nodeIP string) []request {
 }
 
 // kubeconfigUsers are the certificates that become kubeconfigs.
-var kubeconfigUsers = []string{"admin", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
+var kubeconfigUsers = []string{"admin", "kube-controller-manager", "kube-scheduler", "kubelet", "kubelet" + secondSuffix, "kube-proxy",
 	"kube-router", "kwok", hostpathProvisioner}
 
 // writePKI makes all CAs, certificates and the key that signs service account tokens.

@@ -73,15 +73,24 @@ func clusterOf(l layout, p *progress, name string) (*cluster, error) {
 	if names := componentNames(have); !slices.Contains(names, name) {
 		return nil, fmt.Errorf("%q is no program of this cluster, which has %s", name, strings.Join(names, ", "))
 	}
-	return &cluster{
-		layout: layout{root: filepath.Dir(dir)}, machine: machine{nodeIP: have.NodeIP}, progress: p,
-		upOptions: upOptions{realNode: have.RealNode, fakeNodes: have.FakeNodes, controllerQPS: have.ControllerQPS},
-	}, nil
+	return startedCluster(layout{root: filepath.Dir(dir)}, p, have), nil
+}
+
+// startedCluster returns the cluster that is up, with the options that it was started with.
+func startedCluster(l layout, p *progress, have *info.Cluster) *cluster {
+	return &cluster{layout: l, machine: machine{nodeIP: have.NodeIP}, progress: p, upOptions: upOptions{
+		realNode: have.RealNode, fakeNodes: have.FakeNodes, controllerQPS: have.ControllerQPS, extras: extrasOf(have),
+	}}
 }
 
 // part is a component by its name.
 func (c *cluster) part(name string) (component, error) {
-	switch name {
+	n := c.first()
+	program, onSecondNode := strings.CutSuffix(name, secondSuffix)
+	if onSecondNode {
+		n = c.second()
+	}
+	switch program {
 	case "etcd":
 		return c.etcd(), nil
 	case "kube-apiserver":
@@ -93,13 +102,13 @@ func (c *cluster) part(name string) (component, error) {
 	case hostpathProvisioner:
 		return c.provisioner(), nil
 	case "containerd":
-		return c.containerd()
+		return n.containerd()
 	case "kubelet":
-		return c.kubelet()
+		return n.kubelet()
 	case "kube-proxy":
-		return c.kubeProxy()
+		return n.kubeProxy()
 	case "kube-router":
-		return c.kubeRouter(), nil
+		return n.kubeRouter(), nil
 	case "kwok":
 		return c.kwok()
 	}

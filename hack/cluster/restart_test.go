@@ -17,12 +17,12 @@ import (
 func described(t *testing.T) layout {
 	t.Helper()
 	l := layout{root: t.TempDir()}
-	for _, dir := range []string{"etc", "log", "run"} {
+	for _, dir := range []string{"etc", "etc-1", "log", "run"} {
 		if err := os.MkdirAll(l.dir(dir), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
-	have := &info.Cluster{Dir: l.dir(), NodeIP: "192.0.2.1", RealNode: true, FakeNodes: 2}
+	have := &info.Cluster{Dir: l.dir(), NodeIP: "192.0.2.1", RealNode: true, FakeNodes: 2, SecondNodeName: secondNodeName}
 	if err := have.Save(); err != nil {
 		t.Fatal(err)
 	}

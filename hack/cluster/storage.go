@@ -9,6 +9,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+
+	"github.com/altairalabs/omnia-sandboxes/hack/cluster/info"
 )
 
 const (
@@ -49,6 +51,20 @@ func installStorage(ctx context.Context, client kubernetes.Interface) error {
 	}
 	if err != nil {
 		return fmt.Errorf("making StorageClass %s: %w", storageClass, err)
+	}
+	return nil
+}
+
+// installLocalStorage creates a StorageClass like that of kind and k3s: a volume stays on the node of the first pod that mounts it.
+func installLocalStorage(ctx context.Context, client kubernetes.Interface) error {
+	binding := storagev1.VolumeBindingWaitForFirstConsumer
+	class := &storagev1.StorageClass{
+		ObjectMeta:        metav1.ObjectMeta{Name: info.LocalStorageClass},
+		Provisioner:       storageProvisioner,
+		VolumeBindingMode: &binding,
+	}
+	if _, err := client.StorageV1().StorageClasses().Create(ctx, class, metav1.CreateOptions{}); err != nil {
+		return fmt.Errorf("creating StorageClass %s: %w", class.Name, err)
 	}
 	return nil
 }

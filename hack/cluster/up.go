@@ -20,7 +20,7 @@ func up(ctx context.Context, l layout, p *progress, options upOptions) error {
 		return err
 	}
 	if currentSide() == "" { // a side cluster begins empty, and must not rewrite the programs that it shares
-		if err := build(ctx, l, p); err != nil {
+		if err := build(ctx, l, p, options.extras); err != nil {
 			return err
 		}
 		if err := tearDown(l, p); err != nil {
@@ -65,7 +65,7 @@ func adjust(ctx context.Context, l layout, p *progress, options upOptions) (done
 	case have.Configs != configDigest():
 		p.say("the cluster is up with the configs of another version of this launcher: starting anew")
 		return false, nil
-	case have.RealNode != options.realNode:
+	case have.RealNode != options.realNode, extrasOf(have) != options.extras:
 		p.say("the cluster is up with other options: starting anew")
 		return false, nil
 	}
@@ -108,6 +108,11 @@ func (c *cluster) unusable(ctx context.Context, have *info.Cluster) error {
 	if err != nil || !have.RealNode {
 		return err
 	}
+	if have.SecondNodeName != "" {
+		if err := nodeIsReady(ctx, client, have.SecondNodeName); err != nil {
+			return err
+		}
+	}
 	return nodeIsReady(ctx, client, nodeName)
 }
 
@@ -115,7 +120,12 @@ func (c *cluster) unusable(ctx context.Context, have *info.Cluster) error {
 func componentNames(have *info.Cluster) []string {
 	names := []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", hostpathProvisioner}
 	if have.RealNode {
-		names = append(names, "containerd", "kubelet", "kube-proxy", "kube-router")
+		names = append(names, nodePrograms...)
+	}
+	if have.SecondNodeName != "" {
+		for _, program := range nodePrograms {
+			names = append(names, program+secondSuffix)
+		}
 	}
 	if have.FakeNodes > 0 {
 		names = append(names, "kwok")
@@ -124,7 +134,7 @@ func componentNames(have *info.Cluster) []string {
 }
 
 func (c *cluster) info() *info.Cluster {
-	return &info.Cluster{
+	described := &info.Cluster{
 		Dir:           c.dir(),
 		NodeIP:        c.nodeIP,
 		Server:        c.server(),
@@ -137,11 +147,16 @@ func (c *cluster) info() *info.Cluster {
 		NodeName:      nodeName,
 		FakeNodes:     c.fakeNodes,
 		ControllerQPS: c.controllerQPS,
+		NameServer:    c.nameServer(),
 
 		OtherHandler:     otherHandler,
-		OtherHandlerRoot: filepath.Join(otherRuncRoot(), containerdNamespace),
+		OtherHandlerRoot: filepath.Join(c.first().runtime(otherHandler), containerdNamespace),
 		Configs:          configDigest(),
 	}
+	if c.secondNode {
+		described.SecondNodeName, described.SecondNodeIP = secondNodeName, secondNodeIP
+	}
+	return described
 }
 
 // prepareMachine records the new cluster, makes its folders and finds the machine's address.
@@ -187,7 +202,7 @@ func (c *cluster) start(ctx context.Context) error {
 		return err
 	}
 	if c.realNode {
-		if err := c.startNode(ctx, client); err != nil {
+		if err := c.startNodes(ctx, client); err != nil {
 			return err
 		}
 	}
@@ -199,41 +214,28 @@ func (c *cluster) start(ctx context.Context) error {
 	return c.progress.step("default ServiceAccount", func() error { return awaitServiceAccount(ctx, client) })
 }
 
-// startNode starts what the real node needs and waits until it takes pods.
-func (c *cluster) startNode(ctx context.Context, client kubernetes.Interface) error {
-	if err := c.writePodNetwork(); err != nil {
-		return err
-	}
+// startNodes starts the real nodes, and the cluster's DNS on them.
+func (c *cluster) startNodes(ctx context.Context, client kubernetes.Interface) error {
 	if err := allowForwarding(); err != nil {
 		return err
 	}
-	containerd, err := c.containerd()
-	if err != nil {
-		return err
+	if c.secondNode {
+		if err := c.prepareSecondNode(); err != nil {
+			return fmt.Errorf("preparing the second node: %w", err)
+		}
+		if err := installLocalStorage(ctx, client); err != nil {
+			return err
+		}
 	}
-	kubelet, err := c.kubelet()
-	if err != nil {
-		return err
+	for _, n := range c.nodes() {
+		if err := n.start(ctx, client); err != nil {
+			return err
+		}
 	}
-	kubeProxy, err := c.kubeProxy()
-	if err != nil {
-		return err
+	if !c.dns {
+		return nil
 	}
-	if err := c.startAndAwait(ctx, containerd); err != nil {
-		return err
-	}
-	if err := importImage(c.layout, c.bin(pauseTar)); err != nil {
-		return err
-	}
-	if err := c.startAndAwait(ctx, kubelet, kubeProxy, c.kubeRouter()); err != nil {
-		return err
-	}
-	return c.progress.step("node "+nodeName, func() error {
-		return poll(ctx, func(ctx context.Context) (bool, error) {
-			err := nodeIsReady(ctx, client, nodeName)
-			return err == nil, err
-		})
-	})
+	return c.progress.step(coreDNS, func() error { return c.startDNS(ctx, client) })
 }
 
 // awaitServiceAccount waits for what every pod needs and a controller makes: the default ServiceAccount and the CA.

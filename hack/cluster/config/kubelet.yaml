@@ -2,15 +2,15 @@ apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 address: {{.NodeIP}}
 port: {{.Port}}
-healthzBindAddress: 127.0.0.1
+healthzBindAddress: {{.HealthAddress}}
 healthzPort: {{.HealthPort}}
 authentication:
   anonymous: {enabled: false}
   webhook: {enabled: true}
   x509: {clientCAFile: {{.PKI}}/ca.crt}
 authorization: {mode: Webhook}
-tlsCertFile: {{.PKI}}/kubelet-server.crt
-tlsPrivateKeyFile: {{.PKI}}/kubelet-server.key
+tlsCertFile: {{.PKI}}/{{.Certificate}}.crt
+tlsPrivateKeyFile: {{.PKI}}/{{.Certificate}}.key
 containerRuntimeEndpoint: unix://{{.Containerd}}
 # runc without systemd, and on machines that still have cgroup v1.
 cgroupDriver: cgroupfs
@@ -27,7 +27,11 @@ evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available:
 syncFrequency: 10s
 # A volume over its limit is found soon. By default the kubelet measures once a minute.
 volumeStatsAggPeriod: 10s
-# Pods get no name server: there is no cluster DNS, and the machine's own is not theirs to ask.
+{{- if .NameServer}}
+clusterDNS: [{{.NameServer}}]
+clusterDomain: cluster.local
+{{- end}}
+# An empty file, because pods must not ask the machine's name server.
 resolvConf: {{.ResolvConf}}
 podLogsDir: {{.Logs}}
 volumePluginDir: {{.VolumePlugins}}

@@ -3,6 +3,8 @@
 // Every folder is open to all users, because a container under the restricted Pod Security Standard is not root and
 // Kubernetes does not change the owner of a hostPath volume. It refuses block volumes, and it does not hold anybody to
 // the size asked for.
+//
+// If a StorageClass waits for the first consumer, its volumes belong to that pod's node, as those of local-path-provisioner do.
 package main
 
 import (
@@ -63,6 +65,10 @@ var _ controller.Provisioner = provisioner{}
 
 // Provision makes the folder of a new volume.
 func (p provisioner) Provision(_ context.Context, o controller.ProvisionOptions) (*corev1.PersistentVolume, controller.ProvisioningState, error) {
+	affinity, err := nodeAffinity(o)
+	if err != nil {
+		return nil, controller.ProvisioningFinished, err
+	}
 	folder := filepath.Join(p.dir, o.PVName)
 	if err := os.MkdirAll(folder, 0o777); err != nil {
 		return nil, controller.ProvisioningFinished, err
@@ -75,11 +81,28 @@ func (p provisioner) Provision(_ context.Context, o controller.ProvisionOptions)
 		ObjectMeta: metav1.ObjectMeta{Name: o.PVName},
 		Spec: corev1.PersistentVolumeSpec{
 			Capacity:                      corev1.ResourceList{corev1.ResourceStorage: o.PVC.Spec.Resources.Requests[corev1.ResourceStorage]},
+			NodeAffinity:                  affinity,
 			AccessModes:                   o.PVC.Spec.AccessModes,
 			PersistentVolumeReclaimPolicy: *o.StorageClass.ReclaimPolicy,
 			PersistentVolumeSource:        corev1.PersistentVolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: folder, Type: &kind}},
 		},
 	}, controller.ProvisioningFinished, nil
+}
+
+// nodeAffinity ties a volume to the node that the scheduler has selected. It returns nil for a volume that binds at once.
+func nodeAffinity(o controller.ProvisionOptions) (*corev1.VolumeNodeAffinity, error) {
+	if o.SelectedNodeName == "" {
+		return nil, nil
+	}
+	for _, mode := range o.PVC.Spec.AccessModes {
+		if mode != corev1.ReadWriteOnce && mode != corev1.ReadWriteOncePod {
+			return nil, fmt.Errorf("a volume on one node only supports ReadWriteOnce and ReadWriteOncePod, not %s", mode)
+		}
+	}
+	onNode := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{o.SelectedNodeName}}
+	return &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{
+		NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{onNode}}},
+	}}, nil
 }
 
 // Delete removes the folder of a released volume.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"sigs.k8s.io/sig-storage-lib-external-provisioner/v13/controller"
@@ -32,4 +33,20 @@ func TestProvision_FolderIsOpenToEveryUser_DeleteRemovesItAlone(t *testing.T) {
 	if _, err := os.Stat(volume.Spec.HostPath.Path); err != nil {
 		t.Errorf("another folder: %v", err)
 	}
+}
+
+func TestProvision_ForASelectedNode_StaysThereAndIsNotShared(t *testing.T) {
+	p, reclaim := provisioner{t.TempDir()}, corev1.PersistentVolumeReclaimDelete
+	options := controller.ProvisionOptions{
+		PVName: "pvc-1", SelectedNodeName: "real-1",
+		PVC: &corev1.PersistentVolumeClaim{}, StorageClass: &storagev1.StorageClass{ReclaimPolicy: &reclaim},
+	}
+	options.PVC.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
+	volume, _, err := p.Provision(t.Context(), options)
+	require.NoError(t, err)
+	require.Equal(t, []string{"real-1"}, volume.Spec.NodeAffinity.Required.NodeSelectorTerms[0].MatchExpressions[0].Values)
+
+	options.PVC.Spec.AccessModes[0] = corev1.ReadWriteMany
+	_, _, err = p.Provision(t.Context(), options)
+	require.ErrorContains(t, err, "not ReadWriteMany")
 }

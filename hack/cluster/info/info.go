@@ -22,6 +22,10 @@ const (
 	// OutsideTable is the number of the routing table, and the priority of the rule to it, by which a test leads what pods
 	// send to a host that it plays. A test that is killed leaves the rule to whoever comes next.
 	OutsideTable = 4169
+	// LocalStorageClass is the StorageClass whose volumes are on one node. Only a cluster with a second node has it.
+	LocalStorageClass = "node-local"
+	// DNSImage is the image of CoreDNS. Only a cluster with DNS has it.
+	DNSImage = "omnia.local/coredns:1"
 )
 
 // Cluster describes a local cluster that is up.
@@ -47,6 +51,11 @@ type Cluster struct {
 	RealNode bool `json:"realNode"`
 	// NodeName is the real node's name.
 	NodeName string `json:"nodeName"`
+	// SecondNodeName and SecondNodeIP describe the second real node. They are empty if there is none.
+	SecondNodeName string `json:"secondNodeName,omitempty"`
+	SecondNodeIP   string `json:"secondNodeIP,omitempty"`
+	// NameServer is the address of the Service kube-dns. It is empty if the cluster has no DNS.
+	NameServer string `json:"nameServer,omitempty"`
 	// OtherHandler is the second runtime handler that a RuntimeClass may name, and OtherHandlerRoot is the folder in which
 	// the containers that it runs are recorded, by their ids.
 	OtherHandler     string `json:"otherHandler"`
