@@ -21,8 +21,12 @@ const (
 	connectionCost = 64<<10 + maxHeaderBytes
 	// multiplexedCost is what HTTP/2 adds to a connection: its window, and the headers of streams that do not count as requests.
 	multiplexedCost = window + maxStreams*maxHeaderBytes
-	// requestCost is for the copy buffer, the response's headers, and a connection to the host. The window is added to it.
-	requestCost = 64<<10 + maxHeaderBytes
+	// requestCost is for the copy buffer, the response's headers, a connection to the host, and the sandbox's socket. The window is added to it.
+	requestCost = 64<<10 + maxHeaderBytes + socketCost
+	// tunnelCost is for the two sockets of a Passthrough tunnel. The window is added to it.
+	tunnelCost = 2 * socketCost
+	// socketCost is what the kernel holds in one direction of a capped socket. Linux doubles the size that it is given.
+	socketCost = 2 * smallWindow
 )
 
 var (

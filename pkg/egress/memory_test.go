@@ -96,3 +96,15 @@ func TestClientOfHTTP2Alone_BeyondTheLimit_IsToldWhy(t *testing.T) {
 		assert.NotContains(w, w.audited(), "SSL_CERT_FILE")
 	})
 }
+
+func TestTunnels_TheirSocketsCountAgainstTheBudget(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.host, w.proxy.memory = endless, memory{fairshare.NewBudget[netip.Addr](2 << 20)}
+		answer, err := w.client().Get("https://" + files + "/a")
+		require.NoError(w, err)
+		defer func() { _ = answer.Body.Close() }()
+		assert.Greater(w, w.proxy.memory.Used(), 1<<20)
+		assert.NotEqual(w, "200 ", w.get("https://"+files+"/small"))
+		assert.Contains(w, w.audited(), "the egress proxy is full")
+	})
+}

@@ -174,12 +174,16 @@ func handshakeAdvice(err error) string {
 // passThrough copies bytes between a sandbox and its host until the host ends the connection, or ctx ends.
 func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Connection, e *entry) error {
 	defer p.announce(e).Stop()
+	window := p.memory.window()
+	if err := p.memory.hold(c, tunnelCost+window); err != nil {
+		return err
+	}
 	host, err := p.dialHost(ctx, c.target.String(), connection.AllPublicHosts)
 	if err != nil {
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = host.Close() })
-	if p.memory.window() == smallWindow {
+	if window == smallWindow {
 		capBuffers(host)
 	}
 	e.forwarded.Store(true)
