@@ -48,7 +48,7 @@ func (d *doctor) admissionBeforehand(ctx context.Context) (Check, error) {
 	image := cmp.Or(d.Image, "sandbox.omnia/sandbox-tools:"+version.Version)
 	sandbox := &v1alpha1.Sandbox{
 		ObjectMeta: metav1.ObjectMeta{Namespace: d.Namespace, Name: ownName, UID: ownName},
-		Spec:       v1alpha1.SandboxSpec{AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: ownName}, Class: classOf(image), ToolsImage: image},
+		Spec:       v1alpha1.SandboxSpec{AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: ownName}, Class: d.class(image), ToolsImage: image},
 	}
 	pod := hostobjects.Pod(sandbox, hostobjects.PodName(ownName, 0))
 	hostobjects.Platform{}.Adapt(&pod.ObjectMeta, &pod.Spec)

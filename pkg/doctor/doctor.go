@@ -36,6 +36,9 @@ const (
 type Options struct {
 	// Image is that of the sandboxes. By default it is the server's own tools image.
 	Image string
+	// NodeSelector chooses the sandboxes' nodes, whose taints they then tolerate.
+	NodeSelector map[string]string
+	RuntimeClass string
 	// StorageClass replaces the cluster's default one.
 	StorageClass string
 	// NamespaceLabels are set on the temporary namespace.

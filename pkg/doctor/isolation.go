@@ -65,6 +65,9 @@ func (t *trial) userNamespaces(ctx context.Context) (Check, error) {
 	if slices.Contains(t.serverFlag("--user-namespaces"), string(v1alpha1.UserNamespaceNever)) {
 		return skipped("the server runs with --user-namespaces=Never"), nil
 	}
+	if t.RuntimeClass != "" {
+		return skipped("a sandbox with a RuntimeClass has none by default"), nil
+	}
 	pod, findings := &corev1.Pod{}, &corev1.ConfigMap{}
 	if err := t.get(ctx, t.first.Status.PodName, pod); err != nil {
 		return Check{}, err
@@ -77,7 +80,7 @@ func (t *trial) userNamespaces(ctx context.Context) (Check, error) {
 		if failure := findings.Data[v1alpha1.UserNamespaceFailureKey]; failure != "" {
 			return failed(failure, remedy), nil
 		}
-		return skipped("the sandbox has none, because not every node is known to support them"), nil
+		return skipped("the sandbox has none, because not every node is known to support them; --node-selector chooses nodes"), nil
 	}
 	result, err := t.call(ctx, t.first, "read_file", fields{"path": "/proc/self/uid_map"})
 	if mapping := strings.Fields(result.Content); len(mapping) > 1 && mapping[1] != "0" {

@@ -27,7 +27,7 @@ const (
 
 // startRemedies are by the reason of a claim that is not Bound.
 var startRemedies = map[string]string{
-	v1alpha1.ReasonUnschedulable: "Add a node without taints that has 50m of CPU and 64Mi of memory free.",
+	v1alpha1.ReasonUnschedulable: "Add a node with room for a small pod. To use nodes with taints, choose them with --node-selector.",
 	v1alpha1.ReasonWaitingForEgressProxy: "Let the pods of other namespaces reach the server at port 8083, and sandboxes their proxy at 3128, " +
 		"with their own source address.",
 	v1alpha1.ReasonWaitingForStorage: storageRemedy,

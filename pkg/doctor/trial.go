@@ -45,14 +45,24 @@ type trial struct {
 	tunnel *tunnel
 }
 
-func classOf(image string) v1alpha1.SandboxClassSpec {
-	return v1alpha1.SandboxClassSpec{
-		Image: image, ImagePullPolicy: corev1.PullIfNotPresent, ToolServer: &v1alpha1.ToolServer{}, Ports: []v1alpha1.ClassPort{{Name: toolPort, Port: 8080}},
+// class returns what doctor's classes have in common.
+func (o Options) class(toolsImage string) v1alpha1.SandboxClassSpec {
+	spec := v1alpha1.SandboxClassSpec{
+		Image: cmp.Or(o.Image, toolsImage), ImagePullPolicy: corev1.PullIfNotPresent,
+		ToolServer: &v1alpha1.ToolServer{}, Ports: []v1alpha1.ClassPort{{Name: toolPort, Port: 8080}},
 		Resources: corev1.ResourceRequirements{
 			Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("50m"), corev1.ResourceMemory: resource.MustParse("64Mi")},
 			Limits:   corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1"), corev1.ResourceMemory: resource.MustParse("256Mi")},
 		},
 	}
+	if len(o.NodeSelector) > 0 {
+		spec.NodeSelector = o.NodeSelector
+		spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}}
+	}
+	if o.RuntimeClass != "" {
+		spec.RuntimeClassName = &o.RuntimeClass
+	}
+	return spec
 }
 
 func (t *trial) meta(name string) metav1.ObjectMeta {
@@ -117,7 +127,7 @@ func (t *trial) toolsImage() string {
 
 func (t *trial) objects() []client.Object {
 	class := func(name string, change func(*v1alpha1.SandboxClassSpec)) client.Object {
-		out := &v1alpha1.SandboxClass{ObjectMeta: t.meta(name), Spec: classOf(cmp.Or(t.Image, t.toolsImage()))}
+		out := &v1alpha1.SandboxClass{ObjectMeta: t.meta(name), Spec: t.class(t.toolsImage())}
 		change(&out.Spec)
 		return out
 	}
@@ -182,6 +192,8 @@ func (t *trial) cleanUp(ctx context.Context) (Check, error) {
 		t.tunnel.close()
 	}
 	t.Progress("Deleting namespace " + t.namespace)
+	// Otherwise the server would count their pods as lost, and try to replace them. If this fails, they go with the namespace.
+	_ = t.Objects.DeleteAllOf(ctx, &v1alpha1.SandboxClaim{}, client.InNamespace(t.namespace))
 	if err := t.remove(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: t.namespace}}); err != nil {
 		return failed(fmt.Sprintf("namespace %s is still there: %v", t.namespace, err), "See what holds it up: kubectl describe namespace "+t.namespace), nil
 	}

@@ -28,6 +28,8 @@ func (p *plugin) doctorCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVarP(&format, "output", "o", "", "json, in place of text")
 	cmd.Flags().StringVar(&o.Image, "image", "", "The image of the sandboxes; by default the server's own tools image")
+	cmd.Flags().StringToStringVar(&o.NodeSelector, "node-selector", nil, "Run the sandboxes on nodes with the labels `KEY=VALUE,...`, despite their taints")
+	cmd.Flags().StringVar(&o.RuntimeClass, "runtime-class", "", "Run the sandboxes with this RuntimeClass")
 	cmd.Flags().StringVar(&o.StorageClass, "storage-class", "", "The StorageClass to check, in place of the default one")
 	cmd.Flags().StringToStringVar(&o.NamespaceLabels, "namespace-labels", nil, "Labels for the temporary namespace, as `KEY=VALUE,...`")
 	cmd.Flags().DurationVar(&o.Timeout, "timeout", 3*time.Minute, "How long each check may take")
@@ -35,7 +37,9 @@ func (p *plugin) doctorCommand() *cobra.Command {
 }
 
 func checkDoctorFlags(o doctor.Options, format string) error {
-	switch errs := metav1validation.ValidateLabels(o.NamespaceLabels, field.NewPath("--namespace-labels")); {
+	errs := metav1validation.ValidateLabels(o.NamespaceLabels, field.NewPath("--namespace-labels"))
+	errs = append(errs, metav1validation.ValidateLabels(o.NodeSelector, field.NewPath("--node-selector"))...)
+	switch {
 	case format != "" && format != "json":
 		return fmt.Errorf("there is no output format %q: choose json", format)
 	case o.Timeout <= 0:
