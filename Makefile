@@ -78,7 +78,7 @@ test-prepare: test-cluster
 
 .PHONY: unit
 unit: ## Test the packages, each for itself
-	go test ./... ./hack/... $(patsubst %,./test/%/...,bench doubles framework images judge measure meter report soak)
+	go test ./... ./hack/... $(patsubst %,./test/%/...,bench doubles framework images judge measure meter platforms report soak)
 
 .PHONY: test-release-tool
 test-release-tool: ## Test what writes a release, and its chart
