@@ -24,7 +24,8 @@ var mappedKernel = version.MustParseGeneric("6.3")
 type Node struct {
 	Name   string
 	Labels map[string]string
-	Ready  bool
+	// Ready is true if the node takes new pods.
+	Ready bool
 	// System names the node's operating system, kernel and container runtime. Nodes with the same are expected to behave alike.
 	System string
 	// UserNamespaces is true if the node's default runtime handler supports user namespaces.
@@ -40,7 +41,7 @@ func NodeOf(node *corev1.Node) Node {
 	info := node.Status.NodeInfo
 	out := Node{
 		Name: node.Name, Labels: node.Labels, System: fmt.Sprintf("%s, Linux %s, %s", info.OSImage, info.KernelVersion, info.ContainerRuntimeVersion),
-		Ready: slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		Ready: !node.Spec.Unschedulable && slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 		}),
 	}

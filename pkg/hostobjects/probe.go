@@ -25,7 +25,7 @@ type Probe struct {
 }
 
 func newProbe(namespace, name, image string, args ...string) Probe {
-	meta := metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{v1alpha1.LabelSandboxUID: name}}
+	meta := metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{labelName: "sandbox-probe", v1alpha1.LabelSandboxUID: name}}
 	container := toolsContainer(canary.CommandProbe, image, workspacePodResources)
 	container.Args = args
 	return Probe{Policy: denyAll(*meta.DeepCopy()), Pod: &corev1.Pod{ObjectMeta: meta, Spec: runOnce(container)}}

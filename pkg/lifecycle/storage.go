@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -75,7 +76,10 @@ func AwaitedStorage(format string, args ...any) Storage {
 	return Storage{Verdict: pending(v1alpha1.ReasonWaitingForStorage, fmt.Sprintf(format, args...))}
 }
 
-// A VolumeFailure begins with Unprovisioned. Unless the volume is shared, RepairStorage follows the provisioner's own words.
+// slowProvisioner matches the errors of a CSI driver that is still working on a volume.
+var slowProvisioner = regexp.MustCompile(`code = (DeadlineExceeded|Aborted|Unavailable|Canceled)\b`)
+
+// A VolumeFailure that waiting will not cure begins with Unprovisioned. Unless the volume is shared, RepairStorage follows the provisioner's own words.
 const (
 	Unprovisioned = "the workspace volume cannot be provisioned"
 	RepairStorage = "Repair the StorageClass"
@@ -86,6 +90,9 @@ func VolumeFailure(volume *corev1.PersistentVolumeClaim, events []corev1.Event) 
 	warning := LastWarning(events)
 	if warning == "" {
 		return ""
+	}
+	if slowProvisioner.MatchString(warning) {
+		return "the workspace volume is not provisioned yet: " + Clip(warning, 400)
 	}
 	remedy := RepairStorage + ", or name another in the Workspace's spec.storage.storageClass and"
 	if slices.Contains(volume.Spec.AccessModes, corev1.ReadWriteMany) {

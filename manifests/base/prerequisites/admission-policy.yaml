@@ -37,7 +37,7 @@ spec:
       expression: >-
         request.namespace == 'sandbox-system' && variables.written in ['pods', 'networkpolicies']
         && variables.name in ['sandbox-policy-probe', 'sandbox-dns-probe', 'sandbox-userns-probe']
-        && !dyn(object).metadata.?labels[?'app.kubernetes.io/name'].hasValue()
+        && dyn(object).metadata.?labels[?'app.kubernetes.io/name'].orValue('') in ['', 'sandbox-probe']
     - name: containers
       expression: variables.spec.containers + variables.spec.?initContainers.orValue([])
     - name: service

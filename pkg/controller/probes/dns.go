@@ -25,7 +25,7 @@ func (d *DNS) Start(ctx context.Context) error {
 	return nil
 }
 
-// Failure returns why names do not resolve, or "" if they do. known is false until the first probe has answered.
+// Failure returns why names do not resolve, or "" if they do. known is false until the first probe has ended.
 func (d *DNS) Failure() (why string, known bool) {
 	if failure := d.failure.Load(); failure != nil {
 		return *failure, true
@@ -40,6 +40,7 @@ func (d *DNS) refresh(ctx context.Context) error {
 	}
 	answer, err := d.Answer(ctx, hostobjects.DNSProbe(d.ServerNamespace, d.ToolsImage, server, d.Network.Resolver))
 	if answer == nil {
+		d.failure.CompareAndSwap(nil, new(string)) // sandboxes stop waiting for a finding that may never come
 		return err
 	}
 	var failure string

@@ -95,8 +95,9 @@ func (r Runner) remove(ctx context.Context, name string) error {
 	for _, object := range []client.Object{&corev1.Pod{}, &networkingv1.NetworkPolicy{}} {
 		err := wait.PollUntilContextTimeout(ctx, PollInterval, PodTimeout, true, func(ctx context.Context) (bool, error) {
 			err := r.Host.Get(ctx, client.ObjectKey{Namespace: r.ServerNamespace, Name: name}, object)
-			if err == nil && object.GetDeletionTimestamp() == nil {
-				err = r.Host.Delete(ctx, object, client.Preconditions{UID: ptr.To(object.GetUID())})
+			if err == nil {
+				// With a grace period, a pod on a node that has died would keep the name from all later probes.
+				err = r.Host.Delete(ctx, object, client.Preconditions{UID: ptr.To(object.GetUID())}, client.GracePeriodSeconds(0))
 			}
 			return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 		})

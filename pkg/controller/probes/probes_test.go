@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,7 +41,7 @@ func lead(w *setuptest.World) *UserNamespaces {
 // verify asks about a node that reports support, and then lets the test's clock run for as long as a probe takes.
 func verify(u *UserNamespaces, system string) (_ hostobjects.Node, settled bool) {
 	nodes := []hostobjects.Node{{System: system, Ready: true, UserNamespaces: true}}
-	settled = u.Verify(nodes)
+	settled = u.Verify(nodes, false)
 	time.Sleep(5 * time.Second)
 	return nodes[0], settled
 }
@@ -75,7 +76,8 @@ func TestUserNamespaces_OnlyAPodThatHasRunProvesThem(t *testing.T) {
 			assert.Regexp(t, tt.failure, node.Failure, name)
 			published, err := u.Published(t.Context())
 			require.NoError(t, err)
-			assert.Equal(t, node.Failure, published[v1alpha1.UserNamespaceFailureKey], name)
+			assert.Contains(t, published[v1alpha1.UserNamespaceFailureKey], node.Failure, name)
+			assert.Equal(t, tt.proven, published[v1alpha1.UserNamespaceFailureKey] == "", name)
 
 			next := lead(w)
 			node, _ = verify(next, "Debian")
@@ -84,6 +86,26 @@ func TestUserNamespaces_OnlyAPodThatHasRunProvesThem(t *testing.T) {
 			assert.False(t, node.UserNamespaces, "%s: another kind of node", name)
 		})
 	}
+}
+
+func TestUserNamespaces_AFailureCountsOnlyTwice_AndIsCheckedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, codes := setuptest.New(t), []int32{1, 0, 1, 1, 0, 0}
+		kubelet(w, func(*corev1.Pod) corev1.ContainerState {
+			defer func() { codes = codes[1:] }()
+			time.Sleep(time.Millisecond)
+			return exited(codes[0], "")
+		})
+		u := lead(w)
+		verify(u, "Debian")
+		time.Sleep(longestPause)
+		nodes := []hostobjects.Node{{System: "Debian", Ready: true, UserNamespaces: true}, {System: "cordoned", UserNamespaces: true}}
+		assert.False(t, u.Verify(slices.Clone(nodes), true), "root waits")
+		_, settled := verify(u, "Debian")
+		assert.True(t, settled, "others do not")
+		assert.True(t, u.Verify(nodes, true))
+		assert.True(t, hostobjects.AllHaveUserNamespaces(nodes))
+	})
 }
 
 func TestUserNamespaces_TheProbeHangs_PodsWaitOnlyForAWhile(t *testing.T) {

@@ -39,11 +39,11 @@ type UserNamespaces struct {
 	kinds map[string]verdict // by Node.System
 }
 
-// verdict is what is known of a kind of node. If it is not proven and has no failure, the probe could not tell.
+// verdict is what is known of a kind of node. If it is not proven and has no failure, the probe could not tell, and doubt is why.
 type verdict struct {
-	proven  bool
-	failure string
-	// Pods wait until awaited for a first verdict. After expires, the kind is probed again.
+	proven         bool
+	failure, doubt string
+	// Pods may wait until awaited for the probe that is running. After expires, the kind is probed again.
 	awaited, expires time.Time
 }
 
@@ -52,8 +52,9 @@ func NewUserNamespaces(runner Runner) *UserNamespaces {
 	return &UserNamespaces{Runner: runner, queue: make(chan []hostobjects.Node, maxQueued), kinds: map[string]verdict{}}
 }
 
-// Verify corrects what these nodes report by what the probes have found. It returns false while the first probe of one of their kinds runs.
-func (u *UserNamespaces) Verify(nodes []hostobjects.Node) (settled bool) {
+// Verify corrects what these nodes report by what the probes have found. It returns false while the first probe of one of their kinds runs. For a pod
+// that requires a user namespace, it also does so while an old failure is checked again.
+func (u *UserNamespaces) Verify(nodes []hostobjects.Node, required bool) (settled bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	now, due := time.Now(), map[string][]hostobjects.Node{}
@@ -65,12 +66,18 @@ func (u *UserNamespaces) Verify(nodes []hostobjects.Node) (settled bool) {
 	for system, alike := range due {
 		u.enqueue(system, alike, now)
 	}
+	anyProven := slices.ContainsFunc(nodes, func(node hostobjects.Node) bool { return u.kinds[node.System].proven })
 	settled = true
 	for i := range nodes {
-		known := u.kinds[nodes[i].System]
+		known, seen := u.kinds[nodes[i].System]
+		if !seen && !nodes[i].Ready && anyProven { // it takes no pods, and must not cost the others their user namespace
+			continue
+		}
 		nodes[i].UserNamespaces = nodes[i].UserNamespaces && known.proven
 		nodes[i].Failure = known.failure
-		settled = settled && !now.Before(known.awaited)
+		if now.Before(known.awaited) && (known.failure == "" || required) {
+			settled = false
+		}
 	}
 	return settled
 }
@@ -79,7 +86,7 @@ func (u *UserNamespaces) enqueue(system string, nodes []hostobjects.Node, now ti
 	select {
 	case u.queue <- nodes:
 		known, seen := u.kinds[system]
-		if !seen {
+		if !seen || known.failure != "" {
 			known.awaited = now.Add(maxWait)
 		}
 		known.expires = now.Add(Interval) // until the probe ends
@@ -118,22 +125,31 @@ func (u *UserNamespaces) refresh(ctx context.Context, nodes []hostobjects.Node) 
 	u.mu.Lock()
 	switch {
 	case err != nil:
-		u.kinds[system] = verdict{proven: u.kinds[system].proven, failure: u.kinds[system].failure, expires: time.Now().Add(maxWait)}
+		doubt := "the server cannot find out whether user namespaces work: " + lifecycle.Clip(err.Error(), 500)
+		u.kinds[system] = verdict{proven: u.kinds[system].proven, failure: u.kinds[system].failure, doubt: doubt, expires: time.Now().Add(maxWait)}
 	case failure != "":
 		err = fmt.Errorf("on nodes with %s, a pod with a user namespace does not start: %s", system, lifecycle.Clip(failure, 500))
 		u.kinds[system] = verdict{failure: err.Error(), expires: time.Now().Add(longestPause)}
 	default:
 		u.kinds[system] = verdict{proven: true, expires: time.Now().Add(Interval)}
 	}
-	data := map[string]string{provenKey: "", v1alpha1.UserNamespaceFailureKey: ""}
-	for _, kind := range slices.Sorted(maps.Keys(u.kinds)) {
-		if u.kinds[kind].proven {
-			data[provenKey] += kind + "\n"
-		}
-		data[v1alpha1.UserNamespaceFailureKey] = cmp.Or(data[v1alpha1.UserNamespaceFailureKey], u.kinds[kind].failure)
-	}
+	data := u.summary()
 	u.mu.Unlock()
 	return errors.Join(err, u.Publish(ctx, data), u.remove(ctx, hostobjects.UserNamespaceProbeName))
+}
+
+// summary returns what to publish. It leaves out the failure of a kind that no pod has asked about for a day.
+func (u *UserNamespaces) summary() map[string]string {
+	var proven, failure string
+	for _, kind := range slices.Sorted(maps.Keys(u.kinds)) {
+		switch known := u.kinds[kind]; {
+		case known.proven:
+			proven += kind + "\n"
+		case time.Since(known.expires) < Interval:
+			failure = cmp.Or(failure, known.failure, known.doubt)
+		}
+	}
+	return map[string]string{provenKey: proven, v1alpha1.UserNamespaceFailureKey: failure}
 }
 
 // probe returns why a pod with a user namespace does not start on these nodes, or "" if it does. It returns an error if it cannot tell, which includes
@@ -150,7 +166,11 @@ func (u *UserNamespaces) probe(ctx context.Context, nodes []hostobjects.Node) (f
 	if control != "" {
 		err = fmt.Errorf("pod %s does not start without a user namespace either: %s", probe.Pod.Name, control)
 	}
-	return failure, err
+	if err != nil {
+		return "", err
+	}
+	// The first failure may have had a passing cause, such as a network plugin without a free address.
+	return u.startPod(ctx, hostobjects.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, false))
 }
 
 // startPod returns the node's reason if it fails to start the pod, and an error if the pod does not get that far.
@@ -163,7 +183,10 @@ func (u *UserNamespaces) startPod(ctx context.Context, probe hostobjects.Probe) 
 		}
 		var ended bool
 		failure, ended = u.outcome(ctx, probe.Pod)
-		return ended
+		if !ended && hostobjects.PodEnded(probe.Pod) { // the kubelet has rejected it
+			obstacle = seen.LastExit
+		}
+		return ended || obstacle != ""
 	})
 	if obstacle != "" {
 		return "", fmt.Errorf("pod %s does not start: %s", probe.Pod.Name, obstacle)

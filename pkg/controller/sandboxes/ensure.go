@@ -192,7 +192,7 @@ func (r *Reconciler) restore(ctx context.Context, s *v1alpha1.Sandbox, p *part) 
 	case p.kind == "NetworkPolicy" && allowsEgress(s): // an EndpointSlice changes too often for Events
 		r.Events.Tell(setup.Event{
 			Regarding: setup.BoundClaimRef(s), Type: corev1.EventTypeNormal, Reason: reasonEgressUpdated, Action: setup.ActionRepair,
-			Note: fmt.Sprintf("NetworkPolicy %s was updated, because a Service that the class allows has changed", p.built.GetName()),
+			Note: fmt.Sprintf("NetworkPolicy %s was updated, because a Service or a resolver that the sandbox may reach has changed", p.built.GetName()),
 		})
 	}
 	return lifecycle.Obstacle{}, nil

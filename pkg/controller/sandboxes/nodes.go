@@ -64,7 +64,7 @@ func (r *Reconciler) separateUsers(ctx context.Context, w *work, pod *corev1.Pod
 		return lifecycle.Obstacle{}, nil
 	}
 	verified := slices.Clone(reported)
-	if !r.found.VerifyNodes(verified) {
+	if runtimeClass == nil && !r.found.VerifyNodes(verified, isRoot) { // the probe tells only about the default handler
 		w.requeueAfter = setup.Soonest(w.requeueAfter, probeRecheck)
 		return lifecycle.ProbingNodes(), nil
 	}

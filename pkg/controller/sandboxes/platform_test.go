@@ -12,9 +12,10 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-func probeFails(nodes []hostobjects.Node) bool {
+func probeFails(nodes []hostobjects.Node, _ bool) bool {
 	for i := range nodes {
 		nodes[i].UserNamespaces, nodes[i].Failure = false, "no space left on device"
 	}
@@ -44,7 +45,7 @@ func TestUserNamespace_TheClassOverridesTheFlag_WhichOverridesTheProbe(t *testin
 func TestRoot_WaitsForTheProbe_AndQuotesItsFailure(t *testing.T) {
 	w := newWorld(t, asRoot)
 	w.Create(nodeWith("a", true))
-	w.r.found.VerifyNodes = func([]hostobjects.Node) bool { return false }
+	w.r.found.VerifyNodes = func([]hostobjects.Node, bool) bool { return false }
 	assert.Equal(t, probeRecheck, w.Settle(w.r, w.name).RequeueAfter)
 	w.assertExist(false, false, true, true)
 	w.r.found.VerifyNodes = probeFails
@@ -104,4 +105,10 @@ func TestVolumeIsRefused_TheProvisionerIsQuoted_WithWhatToSet(t *testing.T) {
 		assert.Equal(t, v1alpha1.ReasonWaitingForStorage, w.ready().Reason)
 		assert.Regexp(t, "this mode is not supported.*"+remedy, w.ready().Message)
 	}
+}
+
+func TestVolumeIsSlow_NobodyIsToldToDeleteIt(t *testing.T) {
+	const slow = "rpc error: code = DeadlineExceeded desc = still creating"
+	assert.Equal(t, "the workspace volume is not provisioned yet: "+slow,
+		lifecycle.VolumeFailure(setuptest.Volume(), []corev1.Event{{Type: corev1.EventTypeWarning, Message: slow}}))
 }

@@ -40,7 +40,7 @@ type Findings struct {
 	// DNSFailure returns why names do not resolve, and whether that is known yet.
 	DNSFailure func() (string, bool)
 	// VerifyNodes corrects what nodes report about user namespaces. It returns false while a probe has yet to tell.
-	VerifyNodes func([]hostobjects.Node) bool
+	VerifyNodes func(nodes []hostobjects.Node, required bool) bool
 }
 
 // Reconciler reconciles Sandboxes.

@@ -50,7 +50,7 @@ func newWorld(t *testing.T, change ...func(*v1alpha1.Sandbox)) *world {
 	w.r.found = Findings{
 		Enforcement: func() canary.Enforcement { return canary.Unknown },
 		DNSFailure:  func() (string, bool) { return "", true },
-		VerifyNodes: func([]hostobjects.Node) bool { return true },
+		VerifyNodes: func([]hostobjects.Node, bool) bool { return true },
 	}
 	w.r.replacements.Clock = w.Now
 	return w
