@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -59,5 +60,19 @@ func TestChart_BindAuthenticatedOff_NoBindingNamesThatGroup(t *testing.T) {
 	assert.Contains(t, got, "RoleBinding/sandbox-system/omnia-sandboxes:network-reader.subjects.system:serviceaccounts.name")
 	for path := range got {
 		assert.NotRegexp(t, `RoleBinding/.*\.subjects\.system:authenticated`, path)
+	}
+}
+
+func TestChart_PodKeysThatWouldStopTheServer_Refused(t *testing.T) {
+	dist := packed(t, "")
+	for values, want := range map[string]string{
+		`allPods.annotations={"karpenter.sh/do-not-disrupt":"true"}`:   "is reserved for the server",
+		`classPodKeys=["sandbox.omnia/*"]`:                             "is reserved for the server",
+		`classPodKeys=["*"]`:                                           "such as example.com/team",
+		`allPods.annotations.note="` + strings.Repeat("a", 2000) + `"`: "shorten them",
+	} {
+		out, err := helm(t, dist, "template --set-json "+values)
+		require.Error(t, err, values)
+		assert.Contains(t, out, want)
 	}
 }

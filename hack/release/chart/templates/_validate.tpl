@@ -39,6 +39,21 @@
         {{- fail (printf "monitoring.serviceAccount is %q: write NAMESPACE/NAME" .) }}
       {{- end }}
     {{- end }}
+    {{- /* The server would refuse these flags, and an upgrade would take the API down. */}}
+    {{- $labels := (.allPods).labels | default dict }}
+    {{- $annotations := (.allPods).annotations | default dict }}
+    {{- $reserved := list "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/managed-by" "omnia.altairalabs.ai/component"
+      "sidecar.istio.io/inject" "istio.io/dataplane-mode" "linkerd.io/inject" "cluster-autoscaler.kubernetes.io/safe-to-evict" "karpenter.sh/do-not-disrupt" }}
+    {{- range concat (keys $labels $annotations) (.classPodKeys | default list) }}
+      {{- if or (has . $reserved) (regexMatch "^([^/]*\\.)?sandbox\\.omnia(/|$)" .) }}
+        {{- fail (printf "the key %s is reserved for the server: leave it out of allPods and classPodKeys" .) }}
+      {{- else if not (regexMatch "^([-.a-z0-9]+/\\*|([-.a-z0-9]+/)?[[:alnum:]]([-.\\w]{0,61}[[:alnum:]])?)$" .) }}
+        {{- fail (printf "allPods or classPodKeys has the key %q: write one such as example.com/team" .) }}
+      {{- end }}
+    {{- end }}
+    {{- if gt (add (len (toJson $labels)) (len (toJson $annotations))) 1900 }}
+      {{- fail "allPods.labels and allPods.annotations may have 1,900 bytes together: shorten them" }}
+    {{- end }}
     {{- range .mountRoles }}
       {{- if eq .name "scratch" "session" }}
         {{- fail (printf "the mount role %s is built in: leave it out of mountRoles" .name) }}
