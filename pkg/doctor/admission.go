@@ -32,11 +32,14 @@ func quotesAdmission(message string) bool {
 }
 
 func refusal(message string) Check {
-	if strings.Contains(message, webhookFailure) {
+	switch {
+	case strings.Contains(message, "--ignore-webhook"): // the server was the caller, and not kube-apiserver
 		return failed(message, webhookRemedy)
+	case strings.Contains(message, webhookFailure):
+		return failed(message, "Repair the webhook, or delete its configuration if it is left over.")
 	}
-	return failed(message, "Satisfy this rule, or exempt objects with the label "+v1alpha1.LabelSandboxUID+" from it. "+
-		"The chart's allPods.labels and allPods.annotations reach every pod. For doctor's own objects there are --image and --namespace-labels.")
+	return failed(message, "Satisfy this rule, or exempt the namespace "+systemNamespace+" and objects with the label "+v1alpha1.LabelSandboxUID+" from it. "+
+		"The chart's allPods.labels and allPods.annotations reach every pod. Doctor itself has --image, --pod-labels and --namespace-labels.")
 }
 
 // admissionBeforehand sends a sandbox's pod as a dry run.
@@ -51,7 +54,10 @@ func (d *doctor) admissionBeforehand(ctx context.Context) (Check, error) {
 		Spec:       v1alpha1.SandboxSpec{AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: ownName}, Class: d.class(image), ToolsImage: image},
 	}
 	pod := hostobjects.Pod(sandbox, hostobjects.PodName(ownName, 0))
-	hostobjects.Platform{}.Adapt(&pod.ObjectMeta, &pod.Spec)
+	hostobjects.Platform{Labels: d.PodLabels}.Adapt(&pod.ObjectMeta, &pod.Spec)
+	if len(d.PodLabels) > 0 {
+		d.report.Values["allPods"] = fields{"labels": d.PodLabels}
+	}
 	err = d.Objects.Create(ctx, pod, client.DryRunAll)
 	if err != nil && !lacksRight(err) && quotesAdmission(err.Error()) {
 		return refusal(err.Error()), nil
@@ -66,7 +72,7 @@ func (d *doctor) admissionBeforehand(ctx context.Context) (Check, error) {
 // admissionAfterwards runs only if no earlier check has met a refusal. Doctor does not write every kind, so a webhook may still be in the way of some.
 func (d *doctor) admissionAfterwards(ctx context.Context) (Check, error) {
 	unreachable, err := d.unreachableWebhooks(ctx)
-	check := passed("no policy or webhook has refused anything")
+	check := passed("no policy or webhook has refused a sandbox")
 	if len(unreachable) > 0 {
 		check.Warning = unreachableText(unreachable) + ". If one of them fails a request, add it to the chart's ignoredWebhooks."
 	}

@@ -4,6 +4,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -41,6 +42,8 @@ type Options struct {
 	RuntimeClass string
 	// StorageClass replaces the cluster's default one.
 	StorageClass string
+	// PodLabels are those that an installation is going to give all pods.
+	PodLabels map[string]string
 	// NamespaceLabels are set on the temporary namespace.
 	NamespaceLabels map[string]string
 	// Timeout limits each check.
@@ -84,6 +87,9 @@ func Run(ctx context.Context, config Config) (Report, error) {
 	d := &doctor{Config: config, report: Report{Values: map[string]any{}}, causes: map[string]Check{}}
 	if err := d.findInstallation(ctx); err != nil {
 		return Report{}, fmt.Errorf("looking for the installation, which takes a cluster administrator's rights: %w", err)
+	}
+	if d.report.Installed && len(d.PodLabels) > 0 {
+		return Report{}, errors.New("--pod-labels is for a check before the installation: set the chart's allPods.labels instead")
 	}
 	d.run(ctx,
 		step{name: "Kubernetes", run: d.kubernetes},

@@ -38,6 +38,8 @@ func (t *trial) isolation(ctx context.Context) (Check, error) {
 	if err := t.Objects.Create(ctx, t.controlPolicy()); err != nil {
 		return Check{}, err
 	}
+	// While it exists, the sandbox counts as weakened, which could raise an alert. If this fails, it goes with the namespace.
+	defer func() { _ = t.Objects.Delete(ctx, t.controlPolicy()) }()
 	return t.await(ctx, func() (Check, bool, error) {
 		failure, err := t.reach(ctx, t.first, "--dial="+canary)
 		if failure != "" {
@@ -75,7 +77,8 @@ func (t *trial) userNamespaces(ctx context.Context) (Check, error) {
 	if err := t.Objects.Get(ctx, inSystem(v1alpha1.NetworkConfigMap), findings); client.IgnoreNotFound(err) != nil {
 		return Check{}, err
 	}
-	const remedy = "Raise the nodes' sysctl user.max_user_namespaces or update their container runtime. To do without, set the chart's userNamespaces=Never."
+	const remedy = "Fix this cause. Some nodes need a higher sysctl user.max_user_namespaces, or a newer image. " +
+		"To do without, set the chart's userNamespaces=Never."
 	if ptr.Deref(pod.Spec.HostUsers, true) {
 		if failure := findings.Data[v1alpha1.UserNamespaceFailureKey]; failure != "" {
 			return failed(failure, remedy), nil

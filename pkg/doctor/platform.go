@@ -65,7 +65,7 @@ func (d *doctor) platform(ctx context.Context) (Check, error) {
 	}
 	ready := 0
 	for _, node := range nodes.Items {
-		if hostobjects.NodeOf(&node).Ready && !node.Spec.Unschedulable && node.Status.NodeInfo.OperatingSystem == "linux" {
+		if hostobjects.NodeOf(&node).Ready && node.Status.NodeInfo.OperatingSystem == "linux" {
 			ready++
 		}
 	}

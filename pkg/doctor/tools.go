@@ -5,13 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
@@ -24,8 +23,8 @@ type toolResult struct {
 	Content  string `json:"content"`
 }
 
-// transport leads to a sandbox's tools through the gateway or, without a working one, through the subresource proxy.
-func (t *trial) transport(s *v1alpha1.Sandbox) (mcp.Transport, error) {
+// transport leads to a sandbox's tools through the installed gateway. Without a working one, it runs its own as kubectl sandbox mcp does.
+func (t *trial) transport(ctx context.Context, s *v1alpha1.Sandbox) (mcp.Transport, error) {
 	if t.tunnel != nil {
 		endpoint := strings.Join([]string{t.tunnel.url, "mcp", t.namespace, ownName, s.Spec.Sandbox, s.Spec.Sandbox}, "/")
 		return &mcp.StreamableClientTransport{Endpoint: endpoint, HTTPClient: t.tunnel.client, DisableStandaloneSSE: true}, nil
@@ -34,12 +33,18 @@ func (t *trial) transport(s *v1alpha1.Sandbox) (mcp.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	client := &http.Client{Transport: reach(&sandboxclient.Sandbox{Namespace: t.namespace, Name: s.Spec.ClaimRef.Name}, toolPort)}
-	return &mcp.StreamableClientTransport{Endpoint: "http://sandbox/mcp", HTTPClient: client, DisableStandaloneSSE: true}, nil
+	local := gateway.New(gateway.Config{API: t.Actions, Reach: reach, Wait: gateway.DefaultWait, Clock: clock.RealClock{}})
+	near, far := mcp.NewInMemoryTransports()
+	go func() {
+		defer local.Close()
+		// The client's call reports a failure, and the end of its session ends this one.
+		_ = local.Serve(ctx, far, gateway.Route{Namespace: t.namespace, Runtime: ownName, Session: s.Spec.Sandbox, Sandbox: s.Spec.Sandbox})
+	}()
+	return near, nil
 }
 
 func (t *trial) call(ctx context.Context, s *v1alpha1.Sandbox, tool string, arguments fields) (out toolResult, _ error) {
-	transport, err := t.transport(s)
+	transport, err := t.transport(ctx, s)
 	if err != nil {
 		return out, err
 	}

@@ -32,6 +32,7 @@ func (p *plugin) doctorCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.RuntimeClass, "runtime-class", "", "Run the sandboxes with this RuntimeClass")
 	cmd.Flags().StringVar(&o.StorageClass, "storage-class", "", "The StorageClass to check, in place of the default one")
 	cmd.Flags().StringToStringVar(&o.NamespaceLabels, "namespace-labels", nil, "Labels for the temporary namespace, as `KEY=VALUE,...`")
+	cmd.Flags().StringToStringVar(&o.PodLabels, "pod-labels", nil, "Before the installation: labels that all pods need here, as `KEY=VALUE,...`")
 	cmd.Flags().DurationVar(&o.Timeout, "timeout", 3*time.Minute, "How long each check may take")
 	return cmd
 }
@@ -39,6 +40,7 @@ func (p *plugin) doctorCommand() *cobra.Command {
 func checkDoctorFlags(o doctor.Options, format string) error {
 	errs := metav1validation.ValidateLabels(o.NamespaceLabels, field.NewPath("--namespace-labels"))
 	errs = append(errs, metav1validation.ValidateLabels(o.NodeSelector, field.NewPath("--node-selector"))...)
+	errs = append(errs, metav1validation.ValidateLabels(o.PodLabels, field.NewPath("--pod-labels"))...)
 	switch {
 	case format != "" && format != "json":
 		return fmt.Errorf("there is no output format %q: choose json", format)

@@ -23,13 +23,19 @@ type person struct {
 	dir, kubeconfig string
 }
 
-func TestRelease(t *testing.T) {
+// newcomer has the release v0.0.1 with its plugin, and a cluster without any installation.
+func newcomer(t *testing.T) person {
 	p := person{world: &world{Cluster: framework.Get(t), t: t}, dir: t.TempDir()}
 	p.kubeconfig = p.Info.Kubeconfig()
 	p.Vacate(t)
 	require.NoError(t, p.LoadBusyboxImage(t.Context()))
 	p.releases("v0.0.1")
 	p.does("tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz")
+	return p
+}
+
+func TestRelease(t *testing.T) {
+	p := newcomer(t)
 	last := "v0.0.1"
 	if framework.Full() {
 		last = "v0.0.2"
@@ -53,9 +59,9 @@ func TestRelease(t *testing.T) {
 	t.Run("by the chart", func(t *testing.T) {
 		framework.LongFormOf(t, "the tests in hack/release, which compare the chart with install.yaml")
 		p.does(`ln -s "$(GOWORK=off go -C "$ROOT/hack/release" tool -n helm)" helm`)
-		p := p.installs(t, "helm install omnia-sandboxes v0.0.1/omnia-sandboxes-0.0.1.tgz -n kube-system --set crds=true")
-		p.upgrades("helm upgrade omnia-sandboxes v0.0.2/omnia-sandboxes-0.0.2.tgz -n kube-system --reset-then-reuse-values")
-		p.removes(last, "helm uninstall omnia-sandboxes -n kube-system --wait")
+		p := p.installs(t, "helm install omnia-sandboxes v0.0.1/omnia-sandboxes-0.0.1.tgz -n omnia-sandboxes --create-namespace --set crds=true")
+		p.upgrades("helm upgrade omnia-sandboxes v0.0.2/omnia-sandboxes-0.0.2.tgz -n omnia-sandboxes --reset-then-reuse-values")
+		p.removes(last, "helm uninstall omnia-sandboxes -n omnia-sandboxes --wait")
 	})
 }
 
