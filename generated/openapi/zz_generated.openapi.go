@@ -2248,7 +2248,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"podLabels": {
 						SchemaProps: spec.SchemaProps{
-							Description: "podLabels are added to the pod (at most 32). Their keys must be among the server's --class-pod-keys.",
+							Description: "podLabels are added to the pod (at most 32, and 4 KiB). Their keys must be among the server's --class-pod-keys.",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -5207,7 +5207,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"podLabels": {
 						SchemaProps: spec.SchemaProps{
-							Description: "podLabels are added to the pod (at most 32). Their keys must be among the server's --class-pod-keys.",
+							Description: "podLabels are added to the pod (at most 32, and 4 KiB). Their keys must be among the server's --class-pod-keys.",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -6377,7 +6377,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them.",
+							Description: "conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them, but not of PodUnconfirmed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

@@ -60,7 +60,7 @@ type SandboxClassSpecApplyConfiguration struct {
 	NodeAffinity *v1.NodeAffinity `json:"nodeAffinity,omitempty"`
 	// priorityClassName names the pod's PriorityClass. It may not begin with system-.
 	PriorityClassName *string `json:"priorityClassName,omitempty"`
-	// podLabels are added to the pod (at most 32). Their keys must be among the server's --class-pod-keys.
+	// podLabels are added to the pod (at most 32, and 4 KiB). Their keys must be among the server's --class-pod-keys.
 	PodLabels map[string]string `json:"podLabels,omitempty"`
 	// podAnnotations are added to the pod (at most 32, and 8 KiB). Their keys must be among the server's --class-pod-keys.
 	PodAnnotations map[string]string `json:"podAnnotations,omitempty"`

@@ -41,7 +41,7 @@ type SandboxStatusApplyConfiguration struct {
 	Restarts *int32 `json:"restarts,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
-	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them.
+	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them, but not of PodUnconfirmed.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 
