@@ -96,7 +96,7 @@ func (o *Options) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g := gateway.New(gateway.Config{API: api, Reach: gateway.Directly(&net.Dialer{}), Wait: o.Wait, Clock: clock.RealClock{}})
+	g := gateway.New(gateway.Config{API: api, Reach: gateway.Directly(sandboxDialer(silenceLimit)), Wait: o.Wait, Clock: clock.RealClock{}})
 	defer g.Close()
 
 	running, ctx := errgroup.WithContext(ctx)
