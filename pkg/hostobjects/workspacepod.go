@@ -102,4 +102,11 @@ func workspaceMeta(volume *corev1.PersistentVolumeClaim, name string) metav1.Obj
 // pod that no node took without it, because the scheduler would otherwise choose such nodes freely.
 func FollowDisk(pod *corev1.Pod) {
 	pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}}
+	// On a lost node the pod would neither start nor go. Only such a node's NoExecute taint keeps it away now, and admission would add a
+	// toleration for that, unless the pod has one with the same key. These have a value that the taints never have.
+	for _, key := range []string{corev1.TaintNodeUnreachable, corev1.TaintNodeNotReady} {
+		pod.Spec.Tolerations = append(pod.Spec.Tolerations, corev1.Toleration{
+			Key: key, Operator: corev1.TolerationOpEqual, Value: "never", Effect: corev1.TaintEffectNoExecute,
+		})
+	}
 }

@@ -53,7 +53,7 @@ func TestPod_CannotStart_TheVersionSaysWhy_AndGoesOnLater(t *testing.T) {
 }
 
 func TestPod_Unschedulable_FollowsOnlyADiskOfOneNode_AndIsReplacedAtItsDeadline(t *testing.T) {
-	for mode, tolerations := range map[corev1.PersistentVolumeAccessMode]int{corev1.ReadWriteOnce: 1, corev1.ReadWriteMany: 0} {
+	for mode, tolerations := range map[corev1.PersistentVolumeAccessMode]int{corev1.ReadWriteOnce: 3, corev1.ReadWriteMany: 0} {
 		t.Run(string(mode), func(t *testing.T) {
 			w := editedWorld(t)
 			setuptest.Update(w.World, setuptest.Volume().Name, setuptest.Volume(), func(v *corev1.PersistentVolumeClaim) { v.Spec.AccessModes[0] = mode })
