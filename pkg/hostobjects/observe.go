@@ -43,10 +43,24 @@ func ObservePod(pod *corev1.Pod) lifecycle.PodObserved {
 			observeExit(&out, c.Name, exit)
 		}
 	}
+	if OnLostNode(pod) {
+		out.LostNode = pod.Spec.NodeName
+	}
 	if out.LastExit == "" && PodEnded(pod) {
 		out.LastExit = fmt.Sprintf("it has ended (%s) %s", pod.Status.Reason, pod.Status.Message)
 	}
 	return out
+}
+
+// OnLostNode reports whether the node controller has marked a pod as not ready. Unlike the kubelet, it gives no reason, and leaves the
+// containers ready.
+func OnLostNode(pod *corev1.Pod) bool {
+	has := func(kind corev1.PodConditionType, status corev1.ConditionStatus) bool {
+		return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == kind && c.Status == status && c.Reason == ""
+		})
+	}
+	return has(corev1.PodReady, corev1.ConditionFalse) && has(corev1.ContainersReady, corev1.ConditionTrue)
 }
 
 // LetStartUnisolated says whether an init container has let its sandbox start although the NetworkPolicy was not enforced.

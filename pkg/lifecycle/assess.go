@@ -96,6 +96,7 @@ type Observed struct {
 type PodObserved struct {
 	Name                          string
 	Unschedulable                 string // the scheduler's message if the pod cannot be scheduled
+	LostNode                      string // the pod's node, if that is why the pod is not ready
 	WaitingReason, WaitingMessage string // the kubelet's, if a container is not running
 	LastExit                      string // how a container that is not ready last ended; empty if it never did
 	PrepareReason, PrepareFailure string // what the init container said when it failed
@@ -176,7 +177,10 @@ func assessObjects(seen Observed) Assessment {
 	case strings.Contains(pod.Unschedulable, "unbound immediate PersistentVolumeClaims"):
 		return sandboxPending(v1alpha1.ReasonWaitingForStorage, "the workspace volume is not provisioned yet: if this lasts, kubectl describe pvc says why")
 	case pod.Unschedulable != "":
-		return sandboxPending(v1alpha1.ReasonUnschedulable, pod.Unschedulable)
+		return sandboxPending(v1alpha1.ReasonUnschedulable, explainUnschedulable(pod.Unschedulable))
+	case pod.LostNode != "":
+		return sandboxPending(v1alpha1.ReasonPodNotReady, fmt.Sprintf(
+			"pod %s: its node %s is not ready or does not answer. Unless the node comes back, Kubernetes evicts the pod", pod.Name, pod.LostNode))
 	case temporaryWaiting[pod.WaitingReason] != "":
 		return sandboxPending(temporaryWaiting[pod.WaitingReason], fmt.Sprintf("pod %s: %s", pod.Name, kubeletMessage(pod)))
 	case pod.Name != "" && pod.LastExit != "":

@@ -169,6 +169,7 @@ var evictable = map[string]string{hostobjects.SafeToEvict: "true"}
 // and whom a workspace pod works for.
 func trimPod(pod *corev1.Pod) {
 	old, mayBeEvicted := pod.Status, pod.Annotations[hostobjects.SafeToEvict] == evictable[hostobjects.SafeToEvict]
+	onLostNode := hostobjects.OnLostNode(pod)
 	worksFor := pod.Annotations[v1alpha1.AnnotationWorksFor]
 	pod.ObjectMeta = trimMeta(&pod.ObjectMeta)
 	if mayBeEvicted {
@@ -183,6 +184,8 @@ func trimPod(pod *corev1.Pod) {
 		switch {
 		case c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue:
 			pod.Status.Conditions = append(ready, pod.Status.Conditions...)
+		case onLostNode && (c.Type == corev1.PodReady || c.Type == corev1.ContainersReady):
+			pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: c.Type, Status: c.Status})
 		case c.Type == corev1.PodScheduled && c.Status != corev1.ConditionTrue, c.Type == corev1.DisruptionTarget:
 			pod.Status.Conditions = append(pod.Status.Conditions, c)
 		}
