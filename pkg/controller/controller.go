@@ -44,6 +44,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/places"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/probes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/reschedule"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sweeper"
@@ -217,6 +218,9 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 		return err
 	}
 	if err := issuer.Add(to); err != nil {
+		return err
+	}
+	if err := reschedule.Add(to); err != nil {
 		return err
 	}
 	if err := sweeper.Add(to); err != nil {
