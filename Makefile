@@ -64,8 +64,9 @@ test: ## Pass every test, several suites at a time, and print a table of them
 	ABUSE_DURATION=20s go run ./hack/suites
 
 .PHONY: test-full
-test-full: ## The same with the long and repeated forms, and then the upgrade from the last release: long
+test-full: ## The same with the long and repeated forms, then two nodes, and the upgrade from the last release: long
 	FULL_TESTS=1 go run ./hack/suites
+	$(MAKE) test-nodes
 	$(MAKE) test-upgrade
 
 # What suites would otherwise fetch or build at the same time, or on a side cluster, which has no network.
@@ -127,6 +128,16 @@ test-formats: test-cluster ## Open and use what earlier versions have stored
 .PHONY: test-upgrade
 test-upgrade: test-cluster ## Upgrade running installations of earlier commits, which it builds from git's history: long
 	go test -count=1 -timeout 90m -v ./test/install -run='^TestUpgrade_' -earlier
+
+# A side cluster has no network, so all that the tests build from is downloaded first.
+.PHONY: test-nodes
+test-nodes: ## Test the installed server on a side cluster with two real nodes and DNS (ONLY=pattern of test names)
+	go run ./hack/cluster build --dns
+	for module in $(MODULES); do GOWORK=off go -C $$module mod download || exit 1; done
+	go list -deps -test $(PACKAGES) >/dev/null
+	go run ./test/nodes/prepare
+	go run ./hack/cluster aside nodes --second-node --dns -- \
+		go test -count=1 -timeout $(E2E_TIMEOUT) -v -parallel=4 -run='$(ONLY)' ./test/nodes
 
 # Its tests mostly wait, so more of them wait beside each other than there are processors.
 .PHONY: test-isolation

@@ -14,6 +14,7 @@ import (
 const (
 	// coreDNS is the name of the program, of its module in hack/tools, and of its DaemonSet.
 	coreDNS      = "coredns"
+	dnsImage     = "omnia.local/coredns:1"
 	dnsServiceIP = "10.96.0.10"
 )
 
@@ -31,14 +32,14 @@ func (c *cluster) nameServer() string {
 // startDNS runs CoreDNS on every real node, and waits until it is ready.
 func (c *cluster) startDNS(ctx context.Context, client kubernetes.Interface) error {
 	tarball := c.dir("images", coreDNS+".tar")
-	if _, err := image.Write(tarball, image.Spec{Reference: info.DNSImage, Binary: c.bin(coreDNS)}); err != nil {
+	if _, err := image.Write(tarball, image.Spec{Reference: dnsImage, Binary: c.bin(coreDNS)}); err != nil {
 		return err
 	}
 	if err := c.loadImage(tarball); err != nil {
 		return err
 	}
 	objects, err := render("coredns.yaml", map[string]string{
-		"Image": info.DNSImage, "ClusterIP": dnsServiceIP, "OutsideHost": info.OutsideHost,
+		"Image": dnsImage, "ClusterIP": dnsServiceIP, "OutsideHost": info.OutsideHost,
 	})
 	if err != nil {
 		return err

@@ -24,8 +24,6 @@ const (
 	OutsideTable = 4169
 	// LocalStorageClass is the StorageClass whose volumes are on one node. Only a cluster with a second node has it.
 	LocalStorageClass = "node-local"
-	// DNSImage is the image of CoreDNS. Only a cluster with DNS has it.
-	DNSImage = "omnia.local/coredns:1"
 )
 
 // Cluster describes a local cluster that is up.
