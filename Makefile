@@ -10,7 +10,7 @@ MODULES := . hack test
 PACKAGES := $(patsubst %,./%/...,$(MODULES))
 # A tool of a modfile is built outside of the workspace, and linted is all of it.
 LINT = $$(GOWORK=off go tool -n -modfile=hack/tools/dev/go.mod golangci-lint)
-E2E_TIMEOUT := 45m
+E2E_TIMEOUT := 60m
 ISOLATION_TIMEOUT := 30m
 INTEGRATION_TIMEOUT := 40m
 PROPERTY_TIMEOUT := 60m

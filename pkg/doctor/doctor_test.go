@@ -159,7 +159,9 @@ func TestOneThingIsWrong_OneCheckFails_WithCauseAndRemedy(t *testing.T) {
 		return &corev1.Pod{ObjectMeta: meta, Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{State: state}}}}
 	}
 	warning := func(kind, reason, message string) *corev1.Event {
-		return &corev1.Event{ObjectMeta: meta, InvolvedObject: corev1.ObjectReference{Kind: kind, Name: serverName}, Type: "Warning", Reason: reason, Message: message}
+		return &corev1.Event{
+			ObjectMeta: meta, InvolvedObject: corev1.ObjectReference{Kind: kind, Name: serverName}, Type: "Warning", Reason: reason, Message: message,
+		}
 	}
 	noImage := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: "401"}}
 	crashed := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, Message: "starting\nunknown flag\n"}}

@@ -75,7 +75,8 @@ func flagValues(pod *corev1.PodSpec, name string) []string {
 
 func (d *doctor) serverPods(ctx context.Context) (Check, error) {
 	if d.server == nil {
-		return failed("the APIService exists, but there is no server in "+systemNamespace, "Install the release again, or delete APIService "+apiServiceName+"."), nil
+		return failed("the APIService exists, but there is no server in "+systemNamespace,
+			"Install the release again, or delete APIService "+apiServiceName+"."), nil
 	}
 	_, check, err := d.awaitPods(ctx, serverName)
 	return check, err
@@ -146,7 +147,8 @@ func pullFailure(pods []corev1.Pod) Check {
 		seen := hostobjects.ObservePod(&pod)
 		if slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}, seen.WaitingReason) {
 			return failed(fmt.Sprintf("pod %s: %s", pod.Name, seen.WaitingMessage),
-				"Check the image's name in the chart's images. For a private registry, set imagePullSecrets and create that Secret in "+systemNamespace+".")
+				"Check the image's name in the chart's images. For a private registry, set imagePullSecrets and create that Secret in "+systemNamespace+". "+
+					"A node may wait five minutes before it pulls again.")
 		}
 	}
 	return Check{}

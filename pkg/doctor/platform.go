@@ -95,7 +95,9 @@ func (d *doctor) platform(ctx context.Context) (Check, error) {
 }
 
 // policyAgents are parts of the names of DaemonSets that enforce NetworkPolicy.
-var policyAgents = []string{"calico-node", "canal", "cilium", "anetd", "antrea", "kube-router", "ovnkube", "kube-ovn", "azure-npm", "kindnet", "network-policies"}
+var policyAgents = []string{
+	"calico-node", "canal", "cilium", "anetd", "antrea", "kube-router", "ovnkube", "kube-ovn", "azure-npm", "kindnet", "network-policies",
+}
 
 // networkPlugin can only recognise a plugin. To prove that it works takes pods, whose images come with the installation.
 func (d *doctor) networkPlugin(ctx context.Context) (Check, error) {

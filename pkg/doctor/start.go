@@ -106,7 +106,8 @@ func (t *trial) diagnose(ctx context.Context, claim *v1alpha1.SandboxAcquireStat
 	if warning := lifecycle.LastWarning(ofPods); warning != "" {
 		message += ": " + warning
 	}
-	remedy := cmp.Or(startRemedies[claim.Reason], "Fix this cause. The server's log may say more: kubectl logs -n "+systemNamespace+" -l "+labelName+"="+serverName)
+	remedy := cmp.Or(startRemedies[claim.Reason],
+		"Fix this cause. The server's log may say more: kubectl logs -n "+systemNamespace+" -l "+labelName+"="+serverName)
 	return failed(message, remedy), claim.Phase == v1alpha1.PhaseFailed || isUnprovisioned(message), nil
 }
 

@@ -130,8 +130,10 @@ func (p person) losesTheServer() {
 
 func (p person) lacksUserNamespaces() {
 	p.applies("no-user-namespaces.yaml")
-	p.does("kubectl scale -n sandbox-system statefulset/sandbox-apiserver --replicas=0; kubectl wait -n sandbox-system --for=delete pod/sandbox-apiserver-0 --timeout=2m")
-	p.does("kubectl delete -n sandbox-system configmap sandbox-network; kubectl scale -n sandbox-system statefulset/sandbox-apiserver --replicas=1; " + awaitServer)
+	p.does("kubectl scale -n sandbox-system statefulset/sandbox-apiserver --replicas=0")
+	p.does("kubectl wait -n sandbox-system --for=delete pod/sandbox-apiserver-0 --timeout=2m")
+	p.does("kubectl delete -n sandbox-system configmap sandbox-network") // the server forgets that its probe has worked
+	p.does("kubectl scale -n sandbox-system statefulset/sandbox-apiserver --replicas=1; " + awaitServer)
 	report := p.consults("", "^User namespaces: .*does not start: .*ping_group_range.*userNamespaces=Never")
 	assert.Equal(p.t, doctor.Passed, report.Check("Start").Result, "sandboxes start without one")
 }

@@ -56,7 +56,8 @@ func (r privateRegistry) push(archive, repository string) string {
 }
 
 func (r privateRegistry) createSecret(namespace, secret string) {
-	r.does("kubectl create secret docker-registry -n $1 $2 --docker-server=$3 --docker-username=robot --docker-password=$4", namespace, secret, r.host, r.password)
+	r.does("kubectl create secret docker-registry -n $1 $2 --docker-server=$3 --docker-username=robot --docker-password=$4",
+		namespace, secret, r.host, r.password)
 }
 
 // usesAPrivateRegistry leaves the server with its private images, which the node has by then.

@@ -206,6 +206,7 @@ func (u *UserNamespaces) outcome(ctx context.Context, pod *corev1.Pod) (failure 
 		}
 	}
 	// The pod's status does not show that its namespaces cannot be created.
-	failure = lifecycle.LastWarning(u.PodEvents(ctx, pod.Namespace, client.MatchingFields{"involvedObject.uid": string(pod.UID), "reason": "FailedCreatePodSandBox"}))
+	events := u.PodEvents(ctx, pod.Namespace, client.MatchingFields{"involvedObject.uid": string(pod.UID), "reason": "FailedCreatePodSandBox"})
+	failure = lifecycle.LastWarning(events)
 	return failure, failure != ""
 }
