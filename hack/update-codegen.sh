@@ -22,6 +22,8 @@ source "$codegen/kube_codegen.sh"
 )
 
 # The sandbox's fields use core/v1 types (resources, tolerations), and its scale is autoscaling/v1: the served OpenAPI must hold their models as well.
+# Unless they are read-only, the generator rewrites their files in the module cache, and breaks any build that reads them at that moment.
+KUBE_CODEGEN_READONLY_PKGS+=(k8s.io/api/core/v1 k8s.io/api/autoscaling/v1)
 kube::codegen::gen_openapi \
     --extra-pkgs k8s.io/api/core/v1 \
     --extra-pkgs k8s.io/api/autoscaling/v1 \
