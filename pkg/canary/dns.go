@@ -17,7 +17,7 @@ const (
 	lookupTimeout = 3 * time.Second
 )
 
-// Resolve returns an error unless the name server answers a query for a name. An answer that there is no such name counts too.
+// Resolve returns an error unless the name server answers a query for a name. NXDOMAIN counts as an answer.
 func Resolve(resolver *net.Resolver, name string) (err error) {
 	for range lookups {
 		ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)

@@ -59,9 +59,6 @@ func (d *doctor) admissionBeforehand(ctx context.Context) (Check, error) {
 		d.report.Values["allPods"] = fields{"labels": d.PodLabels}
 	}
 	err = d.Objects.Create(ctx, pod, client.DryRunAll)
-	if err != nil && !lacksRight(err) && quotesAdmission(err.Error()) {
-		return refusal(err.Error()), nil
-	}
 	check := passed("namespace %s admits a sandbox's pod in a dry run", d.Namespace)
 	if len(unreachable) > 0 {
 		check.Warning = unreachableText(unreachable) + ". The values below make the server skip them for its own kinds."

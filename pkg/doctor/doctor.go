@@ -162,7 +162,10 @@ func (d *doctor) outcome(ctx context.Context, s step) Check {
 		return check
 	case lacksRight(err): // not skipped, or a run that has proven nothing would succeed
 		return failed(err.Error(), "Run doctor as a cluster administrator.")
-	case s.name != checkAdmission && quotesAdmission(err.Error()):
+	case quotesAdmission(err.Error()):
+		if s.name == checkAdmission {
+			return refusal(err.Error())
+		}
 		return d.blame(checkAdmission, refusal(err.Error()))
 	}
 	return failed(err.Error(), "Fix this cause, and run doctor again. On a slow cluster, raise --timeout.")

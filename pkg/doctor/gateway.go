@@ -17,6 +17,8 @@ import (
 	"k8s.io/client-go/transport"
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
 func (t *trial) gateway(ctx context.Context) (Check, error) {
@@ -30,7 +32,7 @@ func (t *trial) gateway(ctx context.Context) (Check, error) {
 	if err != nil || check.Result != Passed {
 		return check, err
 	}
-	token := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{Audiences: []string{gatewayName}}}
+	token := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{Audiences: []string{v1alpha1.GatewayAudience}}}
 	if err := t.Objects.SubResource("token").Create(ctx, &corev1.ServiceAccount{ObjectMeta: t.meta(agentAccount)}, token); err != nil {
 		return Check{}, err
 	}
