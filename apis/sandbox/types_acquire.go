@@ -20,6 +20,7 @@ type SandboxAcquireSpec struct {
 	Handle        string
 	MustExist     bool
 	ResumeSession bool
+	UsedAt        *metav1.MicroTime
 
 	Declaration *Declaration
 	RequestedBy *RequestedBy
@@ -48,6 +49,9 @@ type SandboxAcquireStatus struct {
 	Reason            string
 	Message           string
 	RetryAfterSeconds int32
+
+	ReusableForSeconds int32
+	AnsweredAt         *metav1.MicroTime
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

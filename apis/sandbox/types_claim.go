@@ -103,6 +103,7 @@ type SandboxClaimStatus struct {
 	WokenAt            *metav1.MicroTime
 	LastUsedAt         *metav1.MicroTime
 	ReleaseAt          *metav1.MicroTime
+	ReleasedAt         *metav1.MicroTime
 	Wait               *WaitLease
 	Replaces           types.UID
 	ViewAddress        string

@@ -4284,6 +4284,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 							Format:      "",
 						},
 					},
+					"usedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "usedAt reports a use that began at this time, by the server's clock, while the caller reused an earlier answer. Such a call cancels only a release that was asked for before then. It never creates, replaces or wakes a sandbox, and does not wait. It needs mustExist.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
 					"declaration": {
 						SchemaProps: spec.SchemaProps{
 							Description: "declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header X-Omnia-Delegation names.",
@@ -4308,7 +4314,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Declaration{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName()},
+			v1alpha1.Declaration{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -4400,6 +4406,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							Description: "retryAfterSeconds is when to ask again. It is set if the claim is not Bound.",
 							Type:        []string{"integer"},
 							Format:      "int32",
+						},
+					},
+					"reusableForSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reusableForSeconds is how long the gateway may reuse this answer, counted from when it sent the call. It must then report its last use with usedAt. It is set only for a call with a caller's token, and only if the claim is Bound and not released.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"answeredAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "answeredAt is the server's time, by which the gateway corrects its own clock. It is set with reusableForSeconds.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 				},
@@ -4804,6 +4823,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					"releaseAt": {
 						SchemaProps: spec.SchemaProps{
 							Description: "releaseAt is when the claim is deleted because its conversation has ended; unset while the conversation goes on.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"releasedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "releasedAt is when the release was last asked for. A use that began earlier, and is reported later, does not cancel it.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},

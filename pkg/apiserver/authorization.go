@@ -14,6 +14,9 @@ import (
 	"k8s.io/apiserver/pkg/authorization/union"
 	authorizationclient "k8s.io/client-go/kubernetes/typed/authorization/v1"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // authorizer asks the host cluster what a caller may do, as the generic server's authorizer does, but without its limit of 200 requests a second.
@@ -34,9 +37,9 @@ func (o *Options) authorizer() (authorizer.Authorizer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading --authorization-always-allow-paths: %w", err)
 	}
-	asked, err := authorizerfactory.DelegatingAuthorizerConfig{
+	asked, err := askHost(authorizerfactory.DelegatingAuthorizerConfig{
 		SubjectAccessReviewClient: client, AllowCacheTTL: options.AllowCacheTTL, DenyCacheTTL: options.DenyCacheTTL, WebhookRetryBackoff: options.WebhookRetryBackoff,
-	}.New()
+	})
 	if err != nil {
 		return nil, fmt.Errorf("building the authorizer: %w", err)
 	}
@@ -50,8 +53,28 @@ func (o *Options) authorizer() (authorizer.Authorizer, error) {
 		union.NamedAuthorizer{AuthorizerName: "always-allow-groups", Authorizer: authorizerfactory.NewPrivilegedGroups(options.AlwaysAllowGroups...)},
 		union.NamedAuthorizer{AuthorizerName: "always-allow-paths", Authorizer: paths},
 		union.NamedAuthorizer{AuthorizerName: "anonymous", Authorizer: anonymous},
-		union.NamedAuthorizer{AuthorizerName: "host", Authorizer: askOnce(asked)},
+		union.NamedAuthorizer{AuthorizerName: "host", Authorizer: asked},
 	)
+}
+
+// askHost returns an authorizer with two caches. That for the gateway's requests forgets sooner, because the gateway reuses their answers.
+func askHost(config authorizerfactory.DelegatingAuthorizerConfig) (authorizer.AuthorizerFunc, error) {
+	cached, err := config.New()
+	if err != nil {
+		return nil, err
+	}
+	config.AllowCacheTTL = min(config.AllowCacheTTL, lifecycle.MaxReviewAge)
+	briefly, err := config.New()
+	if err != nil {
+		return nil, err
+	}
+	ordinary, forGateway := askOnce(cached), askOnce(briefly)
+	return func(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+		if access.IsByGateway(ctx) {
+			return forGateway(ctx, a)
+		}
+		return ordinary(ctx, a)
+	}, nil
 }
 
 // askOnce has a request wait while a like one asks the host, so that it finds the answer in the cache. Otherwise each call of a burst would ask, because

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 const (
@@ -44,4 +45,14 @@ func withCallerToken(ordinary authenticator.Request, tokens authenticator.Token)
 func takesCallerToken(r *http.Request) bool {
 	info, ok := request.RequestInfoFrom(r.Context())
 	return ok && isOf(info, "sandboxclaims") && slices.Contains([]string{"acquire", "touch", "release"}, info.Subresource)
+}
+
+// markGateway marks the requests that carry a caller's token, before authentication removes it.
+func markGateway(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(v1alpha1.CallerTokenHeader) != "" {
+			r = r.WithContext(access.ByGateway(r.Context()))
+		}
+		next.ServeHTTP(w, r)
+	})
 }

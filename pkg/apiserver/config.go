@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -80,7 +81,7 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
-	callerTokens := callertoken.NewReviewer(client.AuthenticationV1().TokenReviews())
+	callerTokens := callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), lifecycle.MaxReviewAge)
 	generic.Authentication.Authenticator = finishReviews(withCallerToken(generic.Authentication.Authenticator, callerTokens))
 	return &Config{
 		Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces,

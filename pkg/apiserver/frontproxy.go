@@ -17,7 +17,7 @@ import (
 // authentication, which also removes the token that markOwnRequests needs. limitCallers comes after it, because it needs the user.
 func buildHandlerChain(api http.Handler, c *genericapiserver.Config) http.Handler {
 	api = limitCallers(checkUnits(delegation.Filter(api), c.MaxRequestBodyBytes))
-	chain := limitURLs(genericapiserver.DefaultBuildHandlerChain(api, c))
+	chain := limitURLs(markGateway(genericapiserver.DefaultBuildHandlerChain(api, c)))
 	proxy := c.Authentication.RequestHeaderConfig
 	if proxy == nil {
 		return markOwnRequests(chain, c.LoopbackClientConfig.BearerToken)

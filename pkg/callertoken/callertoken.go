@@ -19,11 +19,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// remembered is how long a token that was accepted or refused is not reviewed again.
-const remembered = 10 * time.Second
-
 // NewReviewer returns an authenticator whose error means that the host did not answer, and never that the token is invalid.
-func NewReviewer(reviews authenticationclient.TokenReviewInterface) authenticator.Token {
+// remembered is how long a token that was accepted or refused is not reviewed again.
+func NewReviewer(reviews authenticationclient.TokenReviewInterface, remembered time.Duration) authenticator.Token {
 	return tokencache.New(authenticator.TokenFunc(func(ctx context.Context, token string) (*authenticator.Response, bool, error) {
 		asked := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token, Audiences: []string{v1alpha1.GatewayAudience}}}
 		var review *authenticationv1.TokenReview

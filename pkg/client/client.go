@@ -98,6 +98,7 @@ type acquireOptions struct {
 	ports    []string
 	progress func(v1alpha1.SandboxAcquireStatus)
 	interval time.Duration
+	answered func(v1alpha1.SandboxAcquireStatus)
 }
 
 // WithPorts makes Acquire wait until each of these ports accepts a connection. Without it, one port of the sandbox is enough.
@@ -114,6 +115,11 @@ func WithProgress(progress func(v1alpha1.SandboxAcquireStatus)) AcquireOption {
 // WithProgressInterval makes the server answer after this time, in whole seconds, so that WithProgress hears sooner what the sandbox waits for.
 func WithProgressInterval(interval time.Duration) AcquireOption {
 	return func(o *acquireOptions) { o.interval = interval }
+}
+
+// WithAnswer makes Acquire call answered with the answer in which the sandbox is Bound.
+func WithAnswer(answered func(v1alpha1.SandboxAcquireStatus)) AcquireOption {
+	return func(o *acquireOptions) { o.answered = answered }
 }
 
 // pause is how long to wait after an answer that is not Bound. After each of many short waits, a full pause would delay the sandbox.
@@ -172,6 +178,9 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 			return nil, &MountChangedError{Claim: answer.Status.ClaimName, Had: roleOf(call.mount), Has: roleOf(answer.Status.Mount)}
 		case err == nil && answer.Status.Phase == v1alpha1.PhaseBound:
 			h.mount.Store(answer.Status.Mount.DeepCopy())
+			if options.answered != nil {
+				options.answered(answer.Status)
+			}
 			sandbox := c.sandbox(h.spec, answer.Status)
 			sandbox.Created, sandbox.WokenAt = created || sandbox.Created, ptr.Deref(answer.Status.WokenAt, metav1.MicroTime{}).Time
 			sandbox.LastDisruption = answer.Status.LastDisruption

@@ -20,6 +20,7 @@ type AcquireFacts struct {
 	Named     bool // the URL names the claim, so it is never created or replaced
 	MustExist bool // the claim may not be created, except in place of a failed one
 	DryRun    bool // nothing may be written
+	Renews    bool // the call reports an earlier use, so it changes nothing else and does not wait
 
 	Recorded  bool // this call has already recorded on the claim that it is in use
 	Vanished  bool // somebody else deleted the claim that this call found last
@@ -33,6 +34,7 @@ type AcquireStep int
 const (
 	StepCreate         AcquireStep = iota // create the claim, if its session has room for it
 	StepUse                               // record that the claim is in use, and answer with it
+	StepRenew                             // record the earlier use, and answer with the claim
 	StepAnswer                            // answer with the claim
 	StepWait                              // record that somebody waits for the claim, which wakes it, and wait until it changes
 	StepWaitUntilGone                     // wait until the claim, which is being deleted, is gone
@@ -60,11 +62,11 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return stepWithoutClaim(in)
 	case in.OtherKey:
 		return RefuseOtherKey
-	case deleted && in.Named:
+	case deleted && (in.Named || in.Renews):
 		return RefuseDeleted
 	case deleted:
 		return StepWaitUntilGone
-	case mounts.Refused(claim) != nil && !in.DryRun:
+	case mounts.Refused(claim) != nil && !in.DryRun && !in.Renews:
 		return StepWithdrawMount
 	case in.OtherMount:
 		return RefuseOtherMount
@@ -74,6 +76,8 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return StepReplace
 	case Terminal(claim.Status.Phase):
 		return RefuseFailed
+	case in.Renews && !in.DryRun:
+		return StepRenew
 	case claim.Status.Phase == v1alpha1.PhaseBound && (in.Recorded || in.DryRun):
 		return StepAnswer // a release that was scheduled after this call began is not cancelled
 	case claim.Status.Phase == v1alpha1.PhaseBound:
@@ -114,9 +118,12 @@ func stepWithoutClaim(in AcquireFacts) AcquireStep {
 // mayBeReplaced says whether an acquire may create a new claim in place of one that failed. If the new claim fails too, it is only replaced
 // when the cause has been fixed.
 func mayBeReplaced(in AcquireFacts) bool {
+	if in.Named || in.DryRun || in.Renews || in.Replaced {
+		return false
+	}
 	status := &in.Claim.Status
 	failedAgain := status.Replaces != "" && status.BoundAt == nil
-	return !in.Named && !in.DryRun && !in.Replaced && v1alpha1.WrittenByAcquire(status.Conditions) && (!failedAgain || causeFixed(in))
+	return v1alpha1.WrittenByAcquire(status.Conditions) && (!failedAgain || causeFixed(in))
 }
 
 // causeFixed says whether the cause of a claim's failure has been fixed. An acquire has already checked that the AgentRuntime exists and

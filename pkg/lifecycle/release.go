@@ -26,11 +26,14 @@ func Release(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, 
 	case claim.Status.ReleaseAt != nil:
 		return Released{At: claim.Status.ReleaseAt}
 	}
-	grace := runtime.ReleaseGrace()
+	return Released{At: &metav1.MicroTime{Time: now.Add(releaseGrace(claim, runtime)).Truncate(time.Microsecond)}} // as precise as it is stored
+}
+
+func releaseGrace(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Duration {
 	if MountsAnything(&claim.Spec) {
-		grace = runtime.MountReleaseGrace()
+		return runtime.MountReleaseGrace()
 	}
-	return Released{At: &metav1.MicroTime{Time: now.Add(grace).Truncate(time.Microsecond)}} // as precise as it is stored
+	return runtime.ReleaseGrace()
 }
 
 // UseIsWritten says whether to write that a sandbox is in use: at most once in half an idle timeout, but always if that cancels a scheduled

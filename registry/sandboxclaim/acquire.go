@@ -97,6 +97,7 @@ func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string,
 		return nil, err
 	}
 	body.Status = answer(claim, a.history.created == claim.UID)
+	a.offerReuse(ctx, claim, &body.Status)
 	span.Stands(string(claim.UID), string(claim.Status.Phase), body.Status.Reason)
 	body.ManagedFields = nil // nobody owns fields of an object that is not stored
 	return body, nil
@@ -150,6 +151,7 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 			sandbox:         *declared,
 			mustExist:       spec.MustExist || named,
 			resumeSession:   spec.ResumeSession,
+			usedAt:          spec.UsedAt,
 			replacesSession: ptr.Deref(spec.Declaration, sandbox.Declaration{}).ReplacesSession,
 			waitSeconds:     min(ptr.Deref(spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
 			options:         options,

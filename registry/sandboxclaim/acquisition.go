@@ -27,7 +27,8 @@ type acquireRequest struct {
 
 	mustExist       bool
 	resumeSession   bool
-	replacesSession string // empty if the declaration names none
+	usedAt          *metav1.MicroTime // nil unless the call reports an earlier use
+	replacesSession string            // empty if the declaration names none
 	waitSeconds     int32
 
 	options *metav1.CreateOptions

@@ -92,7 +92,7 @@ func (a *acquisition) isOwn(claim *sandbox.SandboxClaim) bool {
 // facts gathers what lifecycle.NextStep needs. It only reads.
 func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (lifecycle.AcquireFacts, error) {
 	facts := lifecycle.AcquireFacts{
-		Class: lifecycle.ClassOf(a.req.sandbox), Named: a.req.named, MustExist: a.req.mustExist, DryRun: a.req.dryRun,
+		Class: lifecycle.ClassOf(a.req.sandbox), Named: a.req.named, MustExist: a.req.mustExist, DryRun: a.req.dryRun, Renews: a.req.usedAt != nil,
 		Vanished: a.history.vanished(), Recreated: a.history.recreated, Replaced: a.history.replaces != "",
 	}
 	if claim == nil {

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -125,7 +126,8 @@ func namesOf(claims []sandbox.SandboxClaim) string {
 // meanwhile, it decides again, because the claim may have become Bound.
 func (r *ReleaseREST) release(ctx context.Context, claim *sandbox.SandboxClaim, owner *omniav1alpha1.AgentRuntime, dryRun bool) (*sandbox.ReleasedClaim, error) {
 	for uid := claim.UID; claim.UID == uid; {
-		due := lifecycle.Release(versionedClaim(claim), owner, r.clock.Now())
+		now := r.clock.Now()
+		due := lifecycle.Release(versionedClaim(claim), owner, now)
 		if due == (lifecycle.Released{}) {
 			return nil, nil
 		}
@@ -133,7 +135,7 @@ func (r *ReleaseREST) release(ctx context.Context, claim *sandbox.SandboxClaim, 
 		if dryRun {
 			return done, nil
 		}
-		err := r.carryOut(ctx, claim, due)
+		err := r.carryOut(ctx, claim, due, now)
 		if err == nil {
 			return done, nil
 		}
@@ -151,25 +153,28 @@ func (r *ReleaseREST) release(ctx context.Context, claim *sandbox.SandboxClaim, 
 }
 
 // carryOut writes what was decided. It gives a conflict if the claim has changed since.
-func (r *ReleaseREST) carryOut(ctx context.Context, claim *sandbox.SandboxClaim, due lifecycle.Released) error {
+func (r *ReleaseREST) carryOut(ctx context.Context, claim *sandbox.SandboxClaim, due lifecycle.Released, now time.Time) error {
 	switch {
 	case due.Delete:
 		if err := r.claims.delete(ctx, claim); err != nil {
 			return err
 		}
 		releases.WithLabelValues(causeAtOnce).Inc()
-	case claim.Status.ReleaseAt == nil:
+	default: // A repeated release is written too, because a use between the two may not have been reported yet.
 		_, err := r.claims.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
 			if fresh.ResourceVersion != claim.ResourceVersion {
 				return false, changedMeanwhile(claim.Name)
 			}
 			fresh.Status.ReleaseAt = due.At
+			fresh.Status.ReleasedAt = &metav1.MicroTime{Time: now}
 			return true, nil
 		})
 		if err != nil {
 			return err
 		}
-		releases.WithLabelValues(causeScheduled).Inc()
+		if claim.Status.ReleaseAt == nil {
+			releases.WithLabelValues(causeScheduled).Inc()
+		}
 	}
 	return nil
 }

@@ -16,6 +16,9 @@ func (a *acquisition) resume(ctx context.Context, own *sandbox.SandboxClaim) err
 	if !a.req.resumeSession || a.req.dryRun || a.history.recreated { // a call that creates its claim again began before the release
 		return nil
 	}
+	if a.req.usedAt != nil && !a.usedAfterRelease(own) {
+		return nil
+	}
 	others, err := a.otherClaims(ctx)
 	if err != nil {
 		return err
@@ -24,11 +27,23 @@ func (a *acquisition) resume(ctx context.Context, own *sandbox.SandboxClaim) err
 		return nil
 	}
 	for _, other := range others {
-		if _, err := a.claims.cancelRelease(ctx, other, false); err != nil {
+		if err := a.resumeClaim(ctx, other); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (a *acquisition) resumeClaim(ctx context.Context, other *sandbox.SandboxClaim) (err error) {
+	switch {
+	case a.req.usedAt == nil:
+		_, err = a.claims.cancelRelease(ctx, other, false)
+	case other.Status.ReleaseAt != nil:
+		if _, err = a.renew(ctx, other); apierrors.IsNotFound(err) || apierrors.IsConflict(err) { // it has ended
+			return nil
+		}
+	}
+	return err
 }
 
 func inUse(claim *sandbox.SandboxClaim) bool {

@@ -102,6 +102,9 @@ func (a *acquisition) take(ctx context.Context, step lifecycle.AcquireStep, clai
 		return a.create(ctx, facts)
 	case lifecycle.StepUse:
 		return a.use(ctx, claim)
+	case lifecycle.StepRenew:
+		renewed, err := a.renew(ctx, claim)
+		return progress{next: thenAnswer, claim: renewed}, err
 	case lifecycle.StepWait:
 		return a.await(ctx, claim)
 	case lifecycle.StepWaitUntilGone:

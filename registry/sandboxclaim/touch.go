@@ -195,7 +195,7 @@ func (c *claims) touch(ctx context.Context, claim *sandbox.SandboxClaim, idleTim
 // markUsed records the time of the write, and not of the call, because another call may have recorded a later use meanwhile.
 func (c *claims) markUsed(claim *sandbox.SandboxClaim) {
 	claim.Status.LastUsedAt = &metav1.MicroTime{Time: c.clock.Now()}
-	claim.Status.ReleaseAt = nil
+	claim.Status.ReleaseAt, claim.Status.ReleasedAt = nil, nil
 }
 
 // markReported records that the agent was told of the disruption of this time, unless there is a later one. at may be nil.

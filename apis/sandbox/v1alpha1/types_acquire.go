@@ -67,6 +67,12 @@ type SandboxAcquireSpec struct {
 	// is new and all others are.
 	// +optional
 	ResumeSession bool `json:"resumeSession,omitempty"`
+	// usedAt reports a use that began at this time, by the server's clock, while the caller reused an earlier answer. Such a call
+	// cancels only a release that was asked for before then. It never creates, replaces or wakes a sandbox, and does not wait.
+	// It needs mustExist.
+	// +optional
+	// +k8s:opaqueType
+	UsedAt *metav1.MicroTime `json:"usedAt,omitempty"`
 
 	// declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header
 	// X-Omnia-Delegation names.
@@ -137,6 +143,14 @@ type SandboxAcquireStatus struct {
 	// retryAfterSeconds is when to ask again. It is set if the claim is not Bound.
 	// +optional
 	RetryAfterSeconds int32 `json:"retryAfterSeconds,omitempty"`
+	// reusableForSeconds is how long the gateway may reuse this answer, counted from when it sent the call. It must then report its
+	// last use with usedAt. It is set only for a call with a caller's token, and only if the claim is Bound and not released.
+	// +optional
+	ReusableForSeconds int32 `json:"reusableForSeconds,omitempty"`
+	// answeredAt is the server's time, by which the gateway corrects its own clock. It is set with reusableForSeconds.
+	// +optional
+	// +k8s:opaqueType
+	AnsweredAt *metav1.MicroTime `json:"answeredAt,omitempty"`
 }
 
 // +k8s:validation-gen=false

@@ -245,6 +245,10 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	ReleaseAt *metav1.MicroTime `json:"releaseAt,omitempty"`
+	// releasedAt is when the release was last asked for. A use that began earlier, and is reported later, does not cancel it.
+	// +optional
+	// +k8s:opaqueType
+	ReleasedAt *metav1.MicroTime `json:"releasedAt,omitempty"`
 	// wait is the lease of the acquire that waits for the claim, or is expected to ask again. When it expires, a Queued claim is deleted. Without a lease, it stays.
 	// +optional
 	// +k8s:optional

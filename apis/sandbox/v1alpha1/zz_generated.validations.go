@@ -2975,6 +2975,7 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.WokenAt has no validation
 	// field SandboxClaimStatus.LastUsedAt has no validation
 	// field SandboxClaimStatus.ReleaseAt has no validation
+	// field SandboxClaimStatus.ReleasedAt has no validation
 
 	{ // field SandboxClaimStatus.Wait
 		fn := func(

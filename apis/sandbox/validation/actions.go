@@ -30,6 +30,9 @@ func ValidateSandboxAcquire(acquire *sandbox.SandboxAcquire) field.ErrorList {
 	if spec.Declaration != nil {
 		errs = append(errs, validateDeclaration(spec, at.Child("declaration"))...)
 	}
+	if spec.UsedAt != nil && !spec.MustExist {
+		errs = append(errs, field.Forbidden(at.Child("usedAt"), "it reports the use of a sandbox that exists: set mustExist too, or leave it out"))
+	}
 	if by := spec.RequestedBy; by != nil {
 		errs = append(errs, validateRequestedBy(by, at.Child("requestedBy"))...)
 	}

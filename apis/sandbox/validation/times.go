@@ -36,7 +36,8 @@ func validateStatusTimes(status *sandbox.SandboxClaimStatus, at *field.Path) fie
 		time *metav1.MicroTime
 	}{
 		{"queuedAt", status.QueuedAt}, {"boundAt", status.BoundAt}, {"wokenAt", status.WokenAt}, {"lastUsedAt", status.LastUsedAt},
-		{"releaseAt", status.ReleaseAt}, {"expiresAt", status.ExpiresAt}, {"lastSyncedAt", status.LastSyncedAt},
+		{"releaseAt", status.ReleaseAt}, {"releasedAt", status.ReleasedAt},
+		{"expiresAt", status.ExpiresAt}, {"lastSyncedAt", status.LastSyncedAt},
 	} {
 		if set.time != nil {
 			errs = append(errs, validateTime(set.time.Time, at.Child(set.name))...)

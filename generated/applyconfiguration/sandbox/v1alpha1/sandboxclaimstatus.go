@@ -37,6 +37,8 @@ type SandboxClaimStatusApplyConfiguration struct {
 	LastUsedAt *v1.MicroTime `json:"lastUsedAt,omitempty"`
 	// releaseAt is when the claim is deleted because its conversation has ended; unset while the conversation goes on.
 	ReleaseAt *v1.MicroTime `json:"releaseAt,omitempty"`
+	// releasedAt is when the release was last asked for. A use that began earlier, and is reported later, does not cancel it.
+	ReleasedAt *v1.MicroTime `json:"releasedAt,omitempty"`
 	// wait is the lease of the acquire that waits for the claim, or is expected to ask again. When it expires, a Queued claim is deleted. Without a lease, it stays.
 	Wait *WaitLeaseApplyConfiguration `json:"wait,omitempty"`
 	// replaces is the UID of the failed claim that this one replaces.
@@ -149,6 +151,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithLastUsedAt(value v1.MicroTime
 // If called multiple times, the ReleaseAt field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithReleaseAt(value v1.MicroTime) *SandboxClaimStatusApplyConfiguration {
 	b.ReleaseAt = &value
+	return b
+}
+
+// WithReleasedAt sets the ReleasedAt field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the ReleasedAt field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithReleasedAt(value v1.MicroTime) *SandboxClaimStatusApplyConfiguration {
+	b.ReleasedAt = &value
 	return b
 }
 

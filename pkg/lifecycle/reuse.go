@@ -1,0 +1,51 @@
+package lifecycle
+
+import (
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// The gateway reuses the answer of an acquire for further calls, and reports them afterwards.
+
+// A revoked token or right must stop working within ten seconds. These two caches are in series, and a second is left to spare.
+const (
+	// MaxReviewAge is how long the server remembers the reviews of a token and its rights for the gateway.
+	MaxReviewAge = 5 * time.Second
+	// maxReuse is how long the gateway may reuse an answer.
+	maxReuse = 4 * time.Second
+)
+
+// ReusableFor returns how long the gateway may call a claim's sandbox without asking again, in whole seconds. The report of those calls must
+// arrive before the claim is idle, and before the grace of a release ends. It may cancel the release of the session's other claims too, so the
+// shorter of the two graces counts.
+func ReusableFor(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Duration {
+	status := &claim.Status
+	if status.Phase != v1alpha1.PhaseBound || status.ReleaseAt != nil || status.LastDisruption.Unreported() {
+		return 0
+	}
+	return min(maxReuse, runtime.IdleTimeout()/4, runtime.ReleaseGrace()/2, runtime.MountReleaseGrace()/2).Truncate(time.Second)
+}
+
+// ReleaseAfterUse returns the releaseAt that a claim would have if a use at this time had been recorded at once; nil if it would have none.
+func ReleaseAfterUse(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, usedAt time.Time) *metav1.MicroTime {
+	status, grace := &claim.Status, releaseGrace(claim, runtime)
+	if status.ReleaseAt == nil {
+		return nil
+	}
+	first := status.ReleaseAt.Add(-grace)
+	last := first
+	if status.ReleasedAt != nil { // an earlier version of the server does not record it
+		last = status.ReleasedAt.Time
+	}
+	switch {
+	case usedAt.After(last):
+		return nil
+	case usedAt.After(first): // the use cancelled the first release, so the last one began a new grace
+		return &metav1.MicroTime{Time: last.Add(grace)}
+	}
+	return status.ReleaseAt
+}

@@ -1,0 +1,56 @@
+package sandboxclaim
+
+import (
+	"context"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
+)
+
+// offerReuse tells the gateway how long it may reuse an answer. Nobody else may, because their reviews are remembered for longer.
+func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClaim, answer *sandbox.SandboxAcquireStatus) {
+	if !access.IsByGateway(ctx) || a.req.dryRun {
+		return
+	}
+	if reusable := lifecycle.ReusableFor(versionedClaim(claim), a.terms.owner); reusable > 0 {
+		answer.ReusableForSeconds = int32(reusable / time.Second)
+		answer.AnsweredAt = &metav1.MicroTime{Time: a.clock.Now()}
+	}
+}
+
+// usedAfterRelease reports whether a release of the claim preceded the use that the call reports.
+func (a *acquisition) usedAfterRelease(claim *sandbox.SandboxClaim) bool {
+	return !a.releaseAfterUse(claim).Equal(claim.Status.ReleaseAt)
+}
+
+func (a *acquisition) releaseAfterUse(claim *sandbox.SandboxClaim) *metav1.MicroTime {
+	return lifecycle.ReleaseAfterUse(versionedClaim(claim), a.terms.owner, a.req.usedAt.Time)
+}
+
+// renew records the use that the call reports. A release that was asked for after that use stays.
+func (a *acquisition) renew(ctx context.Context, claim *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
+	if !a.usedAfterRelease(claim) {
+		return a.claims.touch(ctx, claim, a.terms.owner.IdleTimeout(), true)
+	}
+	cancelled := false
+	renewed, err := a.claims.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
+		if err := usable(fresh); err != nil {
+			return false, err
+		}
+		releaseAt := a.releaseAfterUse(fresh)
+		cancelled = releaseAt == nil && fresh.Status.ReleaseAt != nil
+		if cancelled {
+			a.claims.markUsed(fresh)
+		}
+		fresh.Status.ReleaseAt = releaseAt
+		return true, nil
+	})
+	if err == nil && cancelled {
+		releases.WithLabelValues(causeCancelled).Inc()
+	}
+	return renewed, err
+}

@@ -1,0 +1,98 @@
+package sandboxclaim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
+)
+
+func (w *world) boundClaim(handle string) (name string) {
+	w.hold("s", handle)
+	return w.becomes(ClaimName("my-agent", "s", handle), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "").Name
+}
+
+func (w *world) reportUse(usedAt time.Time) (*sandbox.SandboxAcquireStatus, error) {
+	body := acquireOf("s", "shell/a", 25)
+	body.Spec.MustExist, body.Spec.ResumeSession = true, true
+	body.Spec.UsedAt = &metav1.MicroTime{Time: usedAt}
+	return w.acquire(access.ByGateway(w.agent()), anyClaim, body)
+}
+
+func TestAcquire_MayBeReused_OnlyByTheGateway(t *testing.T) {
+	w := newWorld(t, 10)
+	w.boundClaim("shell/a")
+	ofAgent, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/a", 0))
+	require.NoError(t, err)
+	assert.Zero(t, ofAgent.ReusableForSeconds)
+	ofGateway, err := w.acquire(access.ByGateway(w.agent()), anyClaim, acquireOf("s", "shell/a", 0))
+	require.NoError(t, err)
+	assert.EqualValues(t, 4, ofGateway.ReusableForSeconds)
+	assert.Equal(t, w.clock.Now(), ofGateway.AnsweredAt.Time)
+}
+
+func TestAcquire_UsedAt_CancelsOnlyTheReleasesBeforeIt(t *testing.T) {
+	for name, tt := range map[string]struct {
+		releases []time.Duration // beside a use at one second
+		endsAt   time.Duration   // zero if the claims stay
+	}{
+		"before":           {[]time.Duration{0}, 0},
+		"after":            {[]time.Duration{2 * time.Second}, 2*time.Minute + 2*time.Second},
+		"before and after": {[]time.Duration{0, 2 * time.Second}, 2*time.Minute + 2*time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 10)
+			claims := []string{w.boundClaim("shell/a"), w.boundClaim("shell/b")}
+			for _, at := range tt.releases {
+				w.clock.SetTime(began.Add(at))
+				_, err := w.release(w.agent(), anyClaim, ofSession("s"))
+				require.NoError(t, err)
+			}
+			w.clock.SetTime(began.Add(3 * time.Second))
+			answer, err := w.reportUse(began.Add(time.Second))
+			require.NoError(t, err)
+			assert.Equal(t, tt.endsAt == 0, answer.ReusableForSeconds > 0)
+			for _, claim := range claims {
+				if status := w.get(claim).Status; tt.endsAt == 0 {
+					assert.Nil(t, status.ReleaseAt)
+					assert.Nil(t, status.ReleasedAt)
+				} else {
+					assert.Equal(t, tt.endsAt, status.ReleaseAt.Sub(began))
+				}
+			}
+		})
+	}
+}
+
+func TestAcquire_UsedAt_KeepsTheClaimInUse_AndChangesNothingElse(t *testing.T) {
+	w := newWorld(t, 10)
+	_, err := w.reportUse(began)
+	assert.True(t, v1alpha1.IsSandboxEnded(err), "it creates no claim: %v", err)
+
+	name := w.boundClaim("shell/a")
+	w.clock.Step(20 * time.Minute)
+	_, err = w.reportUse(w.clock.Now())
+	require.NoError(t, err)
+	assert.True(t, w.get(name).Status.LastUsedAt.Time.Equal(w.clock.Now()))
+
+	w.becomes(name, sandbox.PhasePending, v1alpha1.ReasonPodNotReady, "")
+	answer, err := w.reportUse(w.clock.Now())
+	require.NoError(t, err, "it does not wait")
+	assert.Zero(t, answer.ReusableForSeconds)
+
+	failed := w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "")
+	_, err = w.reportUse(w.clock.Now())
+	assert.True(t, v1alpha1.IsSandboxFailed(err), "%v", err)
+	assert.Equal(t, failed.UID, w.get(name).UID, "it replaces no claim")
+
+	body := acquireOf("s", "shell/a", 0)
+	body.Spec.UsedAt = &metav1.MicroTime{Time: began}
+	_, err = w.acquire(w.agent(), anyClaim, body)
+	assert.ErrorContains(t, err, "spec.usedAt: Forbidden: it reports the use of a sandbox that exists: set mustExist too")
+}
