@@ -24,6 +24,11 @@ func tokenOf(ctx context.Context) string {
 	return token
 }
 
+// detached returns a context that has nothing of ctx but the caller's token.
+func detached(ctx context.Context) context.Context {
+	return withToken(context.Background(), tokenOf(ctx))
+}
+
 // PassCallerToken wraps the transport of Config.API, so that the API server takes each request for the caller's own.
 func PassCallerToken(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(r *http.Request) (*http.Response, error) {

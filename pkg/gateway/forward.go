@@ -112,13 +112,21 @@ func (c *call) forward(ofSDK context.Context, asked upstream.Call) (*sandboxResu
 // sendOnce acquires and connects until the call has been sent, or the wait is over.
 func (c *call) sendOnce(ctx context.Context, asked upstream.Call) (*sandboxResult, error) {
 	deadline, delay := c.Clock.Now().Add(c.Wait), connectBackoff
+	key := answerKeyOf(ctx, c.route)
+	if kept := c.answers.reuse(key); kept != nil {
+		c.loss.note(false, kept.sandbox.Mount, kept.sandbox.LastDisruption)
+		if result, err := c.sendOrDiscard(ctx, kept.sandbox, kept, asked); !isNotSent(err) {
+			return result, err
+		}
+	}
 	for {
-		sandbox, err := c.acquire(ctx, deadline.Sub(c.Clock.Now()))
+		sent := c.Clock.Now()
+		sandbox, status, err := c.acquire(ctx, deadline.Sub(sent))
 		if err != nil {
 			return nil, err
 		}
-		result, err := c.send(ctx, sandbox, asked)
-		if _, notSent := errors.AsType[upstream.NotSentError](err); !notSent {
+		result, err := c.sendOrDiscard(ctx, sandbox, c.answers.keep(ctx, key, sandbox, status, sent), asked)
+		if !isNotSent(err) {
 			return result, err
 		}
 		pause := delay.Step()
@@ -134,17 +142,34 @@ func (c *call) sendOnce(ctx context.Context, asked upstream.Call) (*sandboxResul
 	}
 }
 
-func (c *call) acquire(ctx context.Context, timeout time.Duration) (*sandboxclient.Sandbox, error) {
+func isNotSent(err error) bool {
+	_, notSent := errors.AsType[upstream.NotSentError](err)
+	return notSent
+}
+
+// sendOrDiscard is send. Unless the sandbox answers, it discards the kept answer, which may be nil: the next call must find out what has happened.
+func (c *call) sendOrDiscard(ctx context.Context, sandbox *sandboxclient.Sandbox, kept *answer, asked upstream.Call) (*sandboxResult, error) {
+	result, err := c.send(ctx, sandbox, asked)
+	if _, own := errors.AsType[*jsonrpc.Error](err); err != nil && !own {
+		kept.discard()
+	}
+	return result, err
+}
+
+// acquire returns the sandbox, and the server's answer.
+func (c *call) acquire(ctx context.Context, timeout time.Duration) (*sandboxclient.Sandbox, v1alpha1.SandboxAcquireStatus, error) {
 	route, helper := c.route, sandboxclient.New(c.API, c.route.Namespace)
 	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, c.Clock
 	options := []sandboxclient.AcquireOption{sandboxclient.WithProgress(func(s v1alpha1.SandboxAcquireStatus) {
 		c.loss.note(s.Created, s.Mount, s.LastDisruption)
 		c.progress.waiting(waitsFor(s.Phase, s.Reason, s.Message))
 	})}
+	var status v1alpha1.SandboxAcquireStatus
+	options = append(options, sandboxclient.WithAnswer(func(s v1alpha1.SandboxAcquireStatus) { status = s }))
 	if c.progress != nil {
 		options = append(options, sandboxclient.WithProgressInterval(progressInterval))
 	}
-	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: route.Runtime, SessionID: route.Session, Handle: route.handle(), MustExist: route.MustExist, ResumeSession: true}
+	spec := route.acquireSpec()
 	sandbox, err := helper.Handle(spec, route.declare()).Acquire(ctx, options...)
 	if apierrors.ReasonForError(err) == v1alpha1.StatusReasonDelegationRefused {
 		// A client with fixed headers still declares when its delegation token has expired. A sandbox that has the mount already needs none.
@@ -156,7 +181,7 @@ func (c *call) acquire(ctx context.Context, timeout time.Duration) (*sandboxclie
 	if err == nil {
 		c.loss.note(sandbox.Created, sandbox.Mount, sandbox.LastDisruption)
 	}
-	return sandbox, err
+	return sandbox, status, err
 }
 
 // send calls a sandbox, and keeps it in use meanwhile.
@@ -181,7 +206,7 @@ func (c *call) send(ctx context.Context, sandbox *sandboxclient.Sandbox, asked u
 		c.awaitCause(ctx, sandbox)
 	}
 	_, own := errors.AsType[*jsonrpc.Error](err)
-	if _, notSent := errors.AsType[upstream.NotSentError](err); err == nil || own || notSent {
+	if err == nil || own || isNotSent(err) {
 		return result, err
 	}
 	return nil, interrupted(cmp.Or(context.Cause(ctx), err))
@@ -207,9 +232,8 @@ func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *
 		return upstream.Open(ctx, upstream.Endpoint{Transport: c.Reach(sandbox, port), URL: at, SSE: key.sse}, c.room)
 	})
 	_, forbidden := errors.AsType[*refusal](err)
-	_, notSent := errors.AsType[upstream.NotSentError](err)
 	switch {
-	case err == nil || forbidden || notSent:
+	case err == nil || forbidden || isNotSent(err):
 		return session, done, err
 	case isBroken(err) || ctx.Err() != nil:
 		return nil, nil, upstream.NotSentError{Err: err}

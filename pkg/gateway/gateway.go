@@ -1,5 +1,5 @@
-// Package gateway gives an MCP client a sandbox: it acquires one for each tool call, and passes the call on. It refuses to decide who may have which
-// sandbox, which the API server does, and to send a call again that a sandbox may have begun.
+// Package gateway gives an MCP client a sandbox: it acquires one for a tool call, and passes the call on. The API server decides who may have
+// which sandbox, and for how long its answer may be reused. A call that a sandbox may have begun is never sent again.
 package gateway
 
 import (
@@ -40,15 +40,19 @@ type Config struct {
 type Gateway struct {
 	Config
 	sessions *sessions
+	answers  *answers
 }
 
 // New returns a Gateway, which must be closed.
 func New(config Config) *Gateway {
-	return &Gateway{Config: config, sessions: newSessions(config.Clock)}
+	return &Gateway{Config: config, sessions: newSessions(config.Clock), answers: newAnswers(config.API, config.Clock)}
 }
 
-// Close ends the MCP sessions with sandboxes. The sandboxes stay.
-func (g *Gateway) Close() { g.sessions.close() }
+// Close reports the last calls, and ends the MCP sessions with sandboxes. The sandboxes stay.
+func (g *Gateway) Close() {
+	g.answers.flush(context.Background(), func(Route) bool { return true })
+	g.sessions.close()
+}
 
 // Serve serves one client on one route, until the client or ctx ends.
 func (g *Gateway) Serve(ctx context.Context, transport mcp.Transport, route Route) error {
@@ -58,6 +62,7 @@ func (g *Gateway) Serve(ctx context.Context, transport mcp.Transport, route Rout
 
 // Release releases the route's sandbox, or all of its session if it names neither a sandbox nor an instance.
 func (g *Gateway) Release(ctx context.Context, route Route) error {
+	g.answers.flush(ctx, route.sameSession) // so the order of this replica's calls and releases depends on no clock
 	spec := v1alpha1.SandboxReleaseSpec{AgentRuntime: route.Runtime, SessionID: route.Session}
 	if route.Sandbox != "" || route.Instance != "" {
 		spec.Handle = route.handle()

@@ -94,7 +94,8 @@ func (c *call) reportLoss(ctx context.Context, sandbox *sandboxclient.Sandbox, s
 	}
 	listing, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	if len(result.StructuredContent) > 0 && takesNotice(session.Tool(listing, c.room, tool).OutputSchema) {
+	// All tools of the tool server take it, so a conversation's first call need not wait for their list.
+	if len(result.StructuredContent) > 0 && (session.IsToolServer() || takesNotice(session.Tool(listing, c.room, tool).OutputSchema)) {
 		result.StructuredContent = withNotice(result.StructuredContent, notice)
 	}
 	reporting, cancel := context.WithTimeout(ctx, reportTimeout)

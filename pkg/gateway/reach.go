@@ -51,7 +51,7 @@ func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) 
 // It keeps nothing of ctx but the caller's token. The trace of the call would take the connection to the API server for one to the
 // sandbox, and a call that was never sent would count as interrupted.
 func findPod(ctx context.Context, sandbox *sandboxclient.Sandbox) (v1alpha1.SandboxTouchStatus, error) {
-	untraced, cancel := context.WithTimeout(withToken(context.Background(), tokenOf(ctx)), renewTimeout)
+	untraced, cancel := context.WithTimeout(detached(ctx), renewTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	return sandbox.Peek(untraced, true)

@@ -89,6 +89,14 @@ func (r Route) handle() string {
 	return cmp.Or(r.Sandbox, v1alpha1.OnlySandbox) + "/" + cmp.Or(r.Instance, "default")
 }
 
+func (r Route) acquireSpec() v1alpha1.SandboxAcquireSpec {
+	return v1alpha1.SandboxAcquireSpec{AgentRuntime: r.Runtime, SessionID: r.Session, Handle: r.handle(), MustExist: r.MustExist, ResumeSession: true}
+}
+
+func (r Route) sameSession(other Route) bool {
+	return r.Namespace == other.Namespace && r.Runtime == other.Runtime && r.Session == other.Session
+}
+
 func (r Route) path() string {
 	if r.Transport == transportSSE {
 		return cmp.Or(r.Path, "/sse")

@@ -49,6 +49,8 @@ type world struct {
 	claims       int // how many were created
 	exists       bool
 	pending      bool
+	reusableFor  int32         // in seconds
+	clockAhead   time.Duration // of the API server
 	wokenAt      *metav1.MicroTime
 	disruption   *v1alpha1.Disruption
 	afterAcquire func()
@@ -129,6 +131,9 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 func (w *world) acquired() v1alpha1.SandboxAcquireStatus {
 	s := v1alpha1.SandboxAcquireStatus{ClaimName: "claim", Created: !w.exists, Phase: v1alpha1.PhaseBound, Addresses: map[string]string{"mcp": "192.0.2.1:1", "web": "192.0.2.1:2"}}
 	s.LastDisruption = w.disruption
+	if w.reusableFor > 0 && !w.disruption.Unreported() {
+		s.ReusableForSeconds, s.AnsweredAt = w.reusableFor, &metav1.MicroTime{Time: w.clock.Now().Add(w.clockAhead)}
+	}
 	if s.WokenAt = w.wokenAt; !w.exists {
 		w.exists, w.claims = true, w.claims+1
 	}

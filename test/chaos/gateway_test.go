@@ -37,7 +37,7 @@ func TestGateway_ReplicasKilledAtRandom_NoCallRunsTwiceOrIsLostSilently(t *testi
 		t.Skip("only some faults are played")
 	}
 	c, ctx := framework.Get(t), t.Context()
-	agents := countersAtAGateway(t, c)
+	agents, _, _ := countersAtAGateway(t, c)
 	var working sync.WaitGroup
 	var results atomic.Int64
 	work, stop := context.WithCancel(ctx)
@@ -83,13 +83,13 @@ func TestGateway_ReplicasKilledAtRandom_NoCallRunsTwiceOrIsLostSilently(t *testi
 	assert.Positive(t, ranAndFailed, "a kill has hit a running call")
 }
 
-func countersAtAGateway(t *testing.T, c *framework.Cluster) (agents []*counter) {
+func countersAtAGateway(t *testing.T, c *framework.Cluster) (agents []*counter, namespace string, gateway *framework.Gateway) {
 	framework.StartServers(t, c, framework.ServerOptions{})
 	require.NoError(t, c.LoadToolImages(t.Context()))
 	gateway, stop, err := c.StartGateway(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, stop()) })
-	namespace := c.Namespace(t)
+	namespace = c.Namespace(t)
 	c.Create(t, framework.MakeClass("tools").OnRealNodes().With(framework.WithToolServer).In(namespace))
 	c.AgentWith(t, agentName, framework.MakeToolRegistry(registryName, namespace).SandboxOf("shell", v1alpha1.SandboxClassKind, "tools"))
 	token, err := c.GatewayToken(t.Context(), namespace, agentName+"-facade")
@@ -100,5 +100,5 @@ func countersAtAGateway(t *testing.T, c *framework.Cluster) (agents []*counter) 
 			ToolCaller: framework.ToolCaller{Client: client, Token: token}, url: fmt.Sprintf("http://%s/mcp/%s/%s/s%d", gateway.Address, namespace, agentName, i),
 		})
 	}
-	return agents
+	return agents, namespace, gateway
 }

@@ -22,7 +22,8 @@ const (
 	ofGateway  = "app.kubernetes.io/name=sandbox-gateway"
 	newSandbox = "This is a new sandbox"
 
-	deleteClaims  = "kubectl delete sbclaim -n $NS --all"
+	// deleteClaims waits for the pods, because a gateway may reach one until it has ended.
+	deleteClaims  = "kubectl delete sbclaim -n $NS --all --cascade=foreground"
 	pythonExample = `PYTHONPATH="$ROOT/clients/python" python3 -B "$ROOT/examples/agent/agent.py"`
 )
 

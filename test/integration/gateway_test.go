@@ -3,26 +3,26 @@ package integration
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/uuid"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
+	"github.com/altairalabs/omnia-sandboxes/test/framework/played"
 )
 
 func (w *world) gatewayToken(account string) string {
@@ -83,29 +83,36 @@ func (h hurried) NewTimer(time.Duration) clock.Timer {
 	return h.RealClock.NewTimer(5 * time.Millisecond)
 }
 
-// gateway serves a gateway with its own rights on the real API. Nothing listens on a fake node, so tool plays every sandbox.
-func (w *world) gateway(tool func(ctx context.Context, session string) error) (url string) {
-	config, err := w.AsGateway(w.t.Context())
-	require.NoError(w.t, err)
-	config.Wrap(gateway.PassCallerToken)
-	tools := mcp.NewServer(&mcp.Implementation{Name: "sandbox"}, nil)
-	mcp.AddTool(tools, &mcp.Tool{Name: "run_command"}, func(ctx context.Context, _ *mcp.CallToolRequest, in map[string]string) (*mcp.CallToolResult, struct{}, error) {
-		return nil, struct{}{}, tool(ctx, in["command"])
-	})
-	sandbox := httptest.NewServer(mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return tools },
-		&mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}))
-	g := gateway.New(gateway.Config{
-		API: versioned.NewForConfigOrDie(config).SandboxV1alpha1(), Reach: gateway.Directly(dials{sandbox}), Wait: gateway.DefaultWait, Clock: hurried{},
-	})
-	front := httptest.NewServer(g.Handler(func(context.Context, string) (string, error) { return "", nil }, gateway.DefaultMaxCalls))
-	w.t.Cleanup(func() { front.Close(); g.Close(); sandbox.Close() })
-	return front.URL + "/mcp/" + w.namespace + "/"
+func (w *world) gateway(tool played.Tool) (url string) {
+	url, _ = played.Gateway(w.t, w.Cluster, hurried{}, tool)
+	return url + "/mcp/" + w.namespace + "/"
 }
 
-type dials struct{ *httptest.Server }
-
-func (d dials) DialContext(_ context.Context, network, _ string) (net.Conn, error) {
-	return net.Dial(network, d.Listener.Addr().String())
+func TestGateway_ARightIsRevoked_CallsEndWithinTenSeconds(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, onFakeNodes)
+	w.bound("s")
+	role := &rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "acquirer"}, Rules: []rbacv1.PolicyRule{
+		{APIGroups: []string{omniav1alpha1.GroupName}, Resources: []string{"agentruntimes"}, Verbs: []string{"acquire"}},
+	}}
+	binding := framework.Binding(w.namespace, "guest", rbacv1.RoleRef{Kind: "Role", Name: role.Name})
+	w.Create(t, role, binding)
+	url, _ := played.Gateway(t, w.Cluster, clock.RealClock{}, func(context.Context, string) error { return nil })
+	guest := framework.ToolCaller{Client: &http.Client{}, Token: w.gatewayToken("guest")}
+	var lastServed time.Time
+	call := func(ctx context.Context) (string, error) {
+		began := time.Now()
+		said, err := guest.Run(ctx, url+"/mcp/"+w.namespace+"/agent/s", "true")
+		if err == nil {
+			lastServed = began
+		}
+		return said, nil
+	}
+	framework.Eventually(t, framework.PodTimeout, "the guest is served", call, func(string) bool { return !lastServed.IsZero() })
+	require.NoError(t, w.Client.Delete(t.Context(), binding))
+	revoked := time.Now()
+	framework.Eventually(t, framework.PodTimeout, "the guest is refused", call, func(said string) bool { return strings.Contains(said, "Forbidden") })
+	assert.Less(t, lastServed.Sub(revoked), 10*time.Second)
 }
 
 func TestGateway_ReleasedAtOneReplicaWhileACallRunsAtAnother_StaysScheduled(t *testing.T) {

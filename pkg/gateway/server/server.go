@@ -42,6 +42,8 @@ const (
 	drainTimeout = 30 * time.Second
 	// probeInterval is how often the Kubernetes API is asked whether it answers.
 	probeInterval = 5 * time.Second
+	// reviewAge is how long the review of a token is remembered. The server reviews it too, so this does not add to the time that a revocation takes.
+	reviewAge = 10 * time.Second
 	// connectionsPerCall is how many connections may be open for each of --max-calls. Most are idle.
 	connectionsPerCall = 8
 )
@@ -111,7 +113,7 @@ func (o *Options) Run(ctx context.Context) error {
 		running.Go(func() error { return files.Start(ctx) })
 	}
 	running.Go(func() error {
-		return o.serve(ctx, o.Addr, secure, g.Handler(reviewed(callertoken.NewReviewer(host.TokenReviews())), o.MaxCalls))
+		return o.serve(ctx, o.Addr, secure, g.Handler(reviewed(callertoken.NewReviewer(host.TokenReviews(), reviewAge)), o.MaxCalls))
 	})
 	running.Go(func() error { return o.serve(ctx, o.StatusAddr, nil, status(ctx, host.RESTClient())) })
 	return running.Wait()

@@ -40,7 +40,7 @@ func TestReviewed_OnlyTokensForTheGateway(t *testing.T) {
 		}
 		return true, review, nil
 	})
-	authenticate := reviewed(callertoken.NewReviewer(host.AuthenticationV1().TokenReviews()))
+	authenticate := reviewed(callertoken.NewReviewer(host.AuthenticationV1().TokenReviews(), reviewAge))
 	for range 2 {
 		for token, want := range map[string]string{"system:serviceaccount:team:a": "system:serviceaccounts:team", "ann": "ann", "": "", "forged": "", "without audience": ""} {
 			name, err := authenticate(t.Context(), token)

@@ -59,7 +59,7 @@ type Session struct {
 	stream       *sharedStream // nil unless the endpoint speaks SSE
 	calls        atomic.Int64
 	last         atomic.Pointer[lastCall]
-	isToolServer bool // it never closes an idle connection
+	isToolServer bool // it never closes an idle connection, and sends no pings
 	instructions string
 	pace         *pace
 	marked       *lru.Cache      // of a tool's name to its []marked
@@ -104,7 +104,7 @@ func Open(ctx context.Context, endpoint Endpoint, room Room) (*Session, error) {
 		s.Close()
 		return nil, err
 	}
-	if s.id != "" {
+	if s.id != "" && !s.isToolServer {
 		s.answerPings()
 	}
 	return s, nil
@@ -134,6 +134,9 @@ func (s *Session) initialize(ctx context.Context, room Room) error {
 	s.setInstructions(agreed.Instructions)
 	if s.stream == nil {
 		s.revision, s.isToolServer = fmt.Sprintf("%.10s", agreed.ProtocolVersion), agreed.ServerInfo.Name == "sandbox-tools"
+	}
+	if s.isToolServer { // it keeps no state, and a conversation's first call waits for each request
+		return nil
 	}
 	return s.send(ctx, &message{Method: "notifications/initialized"})
 }
