@@ -143,6 +143,7 @@ func TestInit_BadFlags_AreNamed(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--memory 512": `--memory is "512", which is less than 64Mi`, "--disk 1GB": `--disk is "1GB"`, "--workdir testbed": "--workdir: Invalid value",
 		"--allow 10.0.0.1": "must be a DNS name", "--secret s": "apply to named hosts",
+		"--pool -1": "--pool is -1: give a number from 1 to 1000", "--pool 1001": "--pool is 1001",
 	} {
 		w := newWorld(t)
 		_, said := w.run("init --apply " + flags)
@@ -157,4 +158,29 @@ func TestShell_InAPodThatOffersIt_HasTheEnvironmentOfAnAgent(t *testing.T) {
 	w.others = append(w.others, pod)
 	w.run("shell a -- git status")
 	assert.Contains(t, w.calls(), "box-0 -- /.omnia/sandbox-tools exec -- git status")
+}
+
+func TestShellAndCp_WaitUntilTheToolServerIsReady(t *testing.T) {
+	for _, line := range []string{"shell a -- true", "cp file a:file"} {
+		for phase, runs := range map[v1alpha1.SandboxPhase]bool{v1alpha1.SandboxReady: true, v1alpha1.SandboxPending: false} {
+			w, ended := newWorld(t), make(chan string, 1)
+			s := w.others[0].(*v1alpha1.Sandbox)
+			s.Spec.Class.ToolServer, s.Status.Phase = &v1alpha1.ToolServer{}, phase
+			go func() {
+				_, said := w.run(line)
+				ended <- said
+			}()
+			w.timePassesUntil(func() bool { return len(ended) > 0 })
+			assert.Equal(t, runs, strings.Contains(w.calls(), "kubectl"), line)
+			assert.Equal(t, !runs, strings.Contains(<-ended, "may not be isolated yet"), line)
+		}
+	}
+}
+
+func TestInit_WithAPool_LeavesRoomForIt(t *testing.T) {
+	_, said := newWorld(t).run("init --pool 3")
+	assert.Regexp(t, `(?s)maxConcurrent: 13\n.*kind: SandboxPool.*agentRuntimeRef: \{name: "my-agent"\}\n  sandbox: shell\n  replicas: 3\n$`, said)
+	_, said = newWorld(t).run("init")
+	assert.Contains(t, said, "maxConcurrent: 10\n")
+	assert.NotContains(t, said, "SandboxPool")
 }

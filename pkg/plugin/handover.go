@@ -19,6 +19,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
 
 const (
@@ -81,7 +83,40 @@ func (p *plugin) usePod(ctx context.Context, name, subresource string, use func(
 		fmt.Fprintln(p.ErrOut, "Warning: the sandbox may end while you use it, because its claim cannot be touched:", err)
 	}
 	defer p.repeat(ctx, touchInterval, func(ctx context.Context) { _ = p.touch(ctx, claim) })() // the terminal is kubectl's by now
+	if subresource == "exec" {
+		if pod, err = p.awaitToolServer(ctx, claim); err != nil {
+			return err
+		}
+	}
 	return use(pod)
+}
+
+// toolServerTimeout is how long a command waits for a sandbox's tool server.
+const toolServerTimeout = 2 * canary.Timeout
+
+// awaitToolServer returns a claim's pod once a command may run in it. A container with the tool server starts before its NetworkPolicy is enforced, and
+// only that server's readiness tells when it is.
+func (p *plugin) awaitToolServer(ctx context.Context, claim *v1alpha1.SandboxClaim) (pod string, err error) {
+	progress, began := p.newProgress(), p.clock.Now()
+	defer progress.show("")
+	for {
+		s, err := p.runningSandbox(ctx, claim)
+		if err != nil {
+			return "", err
+		}
+		if !hostobjects.ProbesToolServer(&s.Spec.Class) || s.Status.Phase == v1alpha1.SandboxReady {
+			return s.Status.PodName, nil
+		}
+		ready := v1alpha1.ReadyCondition(s.Status.Conditions)
+		if s.Status.Phase == v1alpha1.SandboxFailed || p.clock.Since(began) >= toolServerTimeout {
+			return "", fmt.Errorf("the sandbox of claim %s is not ready, so it may not be isolated yet (%s): %s\nSee kubectl sandbox why %[1]s -n %[4]s",
+				claim.Name, ready.Reason, oneLine(ready.Message), p.namespace)
+		}
+		progress.show("Waiting for the sandbox: " + ready.Message)
+		if err := p.sleep(ctx, progressInterval); err != nil {
+			return "", err
+		}
+	}
 }
 
 // touch is not cancelled with ctx: the server could still carry it out, and so withdraw a release that follows.

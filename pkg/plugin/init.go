@@ -40,6 +40,10 @@ and to the spec of the AgentRuntime that refers to it:
   sandbox:
     enabled: true
 {{- template "bindings" .}}
+{{- if .Pool}}
+
+The pool is for the AgentRuntime {{.Name}}. If yours has another name, give it as --name. Its maxConcurrent must leave room for {{.Pool}} free sandboxes.
+{{- end}}
 
 `
 
@@ -47,6 +51,13 @@ and to the spec of the AgentRuntime that refers to it:
 var requestedMemory = resource.MustParse("64Mi")
 
 var smallestDisk = resource.MustParse("1Mi")
+
+const (
+	// sandboxesInUse is how many sandboxes the runtime may use at once.
+	sandboxesInUse = 10
+	// maxPool is the most replicas that a SandboxPool may have.
+	maxPool = 1000
+)
 
 // registrationTime is how long kube-apiserver may take to list a group that was just installed.
 const registrationTime = 5 * time.Second
@@ -56,11 +67,15 @@ type initOptions struct {
 	Name, Image, Workdir string
 	Memory, Disk         string
 	Root, HasOmnia       bool
+	Pool                 int
 	Connections          []*v1alpha1.Connection
 	access               access
 	apply                bool
 	timeout              time.Duration
 }
+
+// MaxConcurrent returns the runtime's limit, against which free sandboxes count too.
+func (o initOptions) MaxConcurrent() int { return sandboxesInUse + o.Pool }
 
 func (p *plugin) initCommand() *cobra.Command {
 	var o initOptions
@@ -76,6 +91,7 @@ func (p *plugin) initCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, and not in the empty volume /work")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox")
 	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder")
+	cmd.Flags().IntVar(&o.Pool, "pool", 0, "Keep this many sandboxes started, so that a conversation need not wait for a pod")
 	cmd.Flags().StringSliceVar(&o.access.hosts, "allow", nil, "Let sandboxes reach these `HOSTS` outside the cluster, separated by commas")
 	o.access.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.apply, "apply", false, "Apply the objects, as soon as the server is available")
@@ -90,6 +106,9 @@ func (o *initOptions) complete() (err error) {
 	}
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
+	}
+	if o.Pool < 0 || o.Pool > maxPool {
+		return fmt.Errorf("--pool is %d: give a number from 1 to %d, or 0 for no pool", o.Pool, maxPool)
 	}
 	if errs := sandboxvalidation.ValidateWorkingDir(o.Workdir, field.NewPath("--workdir")); len(errs) > 0 {
 		return errs[0]

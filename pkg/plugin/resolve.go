@@ -56,14 +56,20 @@ func (p *plugin) podOf(ctx context.Context, name string) (*v1alpha1.SandboxClaim
 	if err != nil {
 		return nil, "", err
 	}
-	s, err := p.sandboxOf(ctx, claim, claim.Status.SandboxName)
+	s, err := p.runningSandbox(ctx, claim)
 	if err != nil {
 		return nil, "", err
 	}
-	if s == nil || s.Suspends() {
-		return nil, "", fmt.Errorf("claim %s has no pod. It is %s\nSee kubectl sandbox why %[1]s -n %[3]s", name, explain.Progress(explain.Facts{Claim: claim}), p.namespace)
-	}
 	return claim, s.Status.PodName, nil
+}
+
+// runningSandbox returns a claim's Sandbox, or an error if that has no pod.
+func (p *plugin) runningSandbox(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbox, error) {
+	s, err := p.sandboxOf(ctx, claim, claim.Status.SandboxName)
+	if err == nil && (s == nil || s.Suspends()) {
+		err = fmt.Errorf("claim %s has no pod. It is %s\nSee kubectl sandbox why %[1]s -n %[3]s", claim.Name, explain.Progress(explain.Facts{Claim: claim}), p.namespace)
+	}
+	return s, err
 }
 
 func (p *plugin) claimNames(ctx context.Context) (names []string, err error) {
