@@ -1,7 +1,8 @@
-// Command sandbox-tools gives any image commands and files over MCP: `prepare` copies it into a pod, and `serve` runs there.
+// Command sandbox-tools gives any image commands and files over MCP. `serve` runs in the sandbox, from an image volume or from the copy
+// that `prepare` makes.
 // It also does all work on a workspace volume, with `prepare`, `check`, `remove` and `promote`.
-// `prepare` also holds a sandbox back until its NetworkPolicy is enforced, and `probe` finds out whether that is needed.
-// It fetches a sandbox's browser sessions too, and an enrolment's grant.
+// `serve` or `prepare` holds a sandbox back until its NetworkPolicy is enforced, and `probe` finds out whether that is needed.
+// `prepare` fetches a sandbox's browser sessions too, and an enrolment's grant.
 // In an agent's pod, `run` fetches the session and is the agent's parent, and `attest` only fetches it.
 // `add-user` gives the sandbox's user a name, and `exec` runs a program with the environment that the commands of `serve` have.
 // `reach` tries a port or the name server from within a sandbox, for kubectl sandbox doctor.
@@ -21,11 +22,11 @@ import (
 )
 
 const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shell=NAME] [--default-timeout=DURATION]
-                           [--max-output-bytes=N] [--max-saved-bytes=N]
-       sandbox-tools add-user --to=DIR [--name=NAME] [--home=DIR]
+                           [--max-output-bytes=N] [--max-saved-bytes=N] [--canary=ADDRESS [--control-hash=HEX]]
+       sandbox-tools add-user --to=DIR [--name=NAME] [--home=DIR] [--report=FILE]
        sandbox-tools exec -- COMMAND [ARG...]
        sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]
-                             [--canary=ADDRESS [--only-report] [--proxy=ADDRESS --ca-fingerprint=BASE64 --bundle=DIR]]
+                             [--canary=ADDRESS [--only-report] [--control=ADDRESS|--proxy=ADDRESS --ca-fingerprint=BASE64 --bundle=DIR]]
                              [--server=URL [--grant=DIR] [--session=CONNECTION=FILE]...]
        sandbox-tools probe --canary=ADDRESS --control=ADDRESS|--resolve=NAME
        sandbox-tools reach --dial=ADDRESS|--resolve=NAME

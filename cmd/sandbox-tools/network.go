@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -22,8 +23,8 @@ type network struct {
 
 func (n *network) addFlags(flags *flag.FlagSet) {
 	flags.StringVar(&n.canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow")
+	flags.StringVar(&n.control, "control", "", "host:port that it allows")
 	if flags.Name() == canary.CommandProbe {
-		flags.StringVar(&n.control, "control", "", "host:port that it allows")
 		flags.StringVar(&n.resolve, "resolve", "", "name to look up once the canary is out of reach")
 		return
 	}
@@ -35,7 +36,7 @@ func (n *network) addFlags(flags *flag.FlagSet) {
 
 func (n *network) probe() task.Answer {
 	if n.resolve != "" {
-		_ = canary.Await(canary.At(n.canary), func() error { return nil }) // a policy that is never enforced does not block DNS either
+		_ = canary.Await(canary.At(n.canary).Reached, func() error { return nil }) // a policy that is never enforced does not block DNS either
 		if err := canary.Resolve(net.DefaultResolver, n.resolve); err != nil {
 			return task.Answer{Message: err.Error()}
 		}
@@ -47,13 +48,21 @@ func (n *network) probe() task.Answer {
 // prepare waits until the pod's NetworkPolicy is enforced and its proxy answers, and writes the certificates that it is to trust.
 func (n *network) prepare() task.Answer {
 	var trusted []*x509.Certificate
-	err := canary.Await(canary.At(n.canary), func() (err error) {
+	err := canary.Await(n.reached, func() (err error) {
 		if n.proxy != "" {
 			trusted, err = trust.Fetch(context.Background(), n.proxy, n.fingerprint)
 		}
 		return err
 	})
 	return n.finish(trusted, err)
+}
+
+// reached tries the canary, against the proxy or the control if there is one.
+func (n *network) reached() bool {
+	if control := cmp.Or(n.proxy, n.control); control != "" {
+		return canary.At(n.canary).ReachedBeside(canary.At(control))
+	}
+	return canary.At(n.canary).Reached()
 }
 
 // finish ends prepare after a wait that has ended with this error.

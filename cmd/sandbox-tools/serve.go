@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"os"
 	"os/signal"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
 )
 
@@ -19,10 +21,16 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.DurationVar(&o.DefaultTimeout, "default-timeout", 0, "when a command is killed if its call sets no timeout; by default 1m")
 	flags.IntVar(&o.MaxOutput, "max-output-bytes", 0, "limit of the output in a result whose call sets none")
 	flags.Int64Var(&o.MaxSaved, "max-saved-bytes", toolserver.DefaultMaxSaved, "limit of all files with output that did not fit into results")
+	flags.StringVar(&o.Canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow; nothing is served while it is within reach")
+	flags.StringVar(&o.ControlHash, "control-hash", "", "SHA-256 of the secret with which the server may shorten that wait")
 	return func() error {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 		defer stop()
-		return o.Run(ctx)
+		err := o.Run(ctx)
+		if errors.Is(err, canary.ErrReached) {
+			exit(canary.ExitNotIsolated, "sandbox-tools: "+err.Error())
+		}
+		return err
 	}
 }
 
@@ -32,10 +40,14 @@ func addUserCommand(flags *flag.FlagSet) func() error {
 	to := flags.String("to", "", "folder to write passwd, group and gitconfig to")
 	flags.StringVar(&user.Name, "name", "", "name of the user; by default the image's, or sandbox")
 	flags.StringVar(&user.Home, "home", "", "home folder of the user; by default the image's HOME if that is writable, or /tmp")
+	report := flags.String("report", "", "file to write a copy of the three files to, as JSON, if they are small and hold no secret")
 	return func() error {
 		if *to == "" {
 			exit(2, usage)
 		}
-		return user.AddTo("/etc", *to)
+		if err := user.AddTo("/etc", *to); err != nil || *report == "" {
+			return err
+		}
+		return toolserver.ReportUserFiles(*to, *report)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/distribution/reference"
@@ -108,6 +109,15 @@ func (o *EgressOptions) forControllers(service string, resolver []hostobjects.DN
 		ServiceName:   service, PodPort: int32(o.PodPort), OnlyReport: o.Isolation == isolationReport, Await: lifecycle.AwaitMode(o.Await),
 		PodEndpointCIDRs: o.PodEndpointCIDRs,
 	}
+}
+
+// control returns how this replica proves to a tool server that its canary, which listens at this address, is up.
+func (o *EgressOptions) control(address net.IP) canary.Control {
+	control := canary.Control{CanaryPort: strconv.Itoa(o.CanaryPort)}
+	if len(address) > 0 && !address.IsUnspecified() {
+		control.CanaryHost = address.String()
+	}
+	return control
 }
 
 // podPorts are the ports that pods reach.

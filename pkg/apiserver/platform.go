@@ -24,7 +24,9 @@ const maxPodMetadata = 2 << 10
 type PlatformOptions struct{ hostobjects.Platform }
 
 func defaultPlatformOptions() PlatformOptions {
-	return PlatformOptions{hostobjects.Platform{Labels: map[string]string{}, Annotations: map[string]string{}, UserNamespaces: v1alpha1.UserNamespaceAuto}}
+	return PlatformOptions{hostobjects.Platform{
+		Labels: map[string]string{}, Annotations: map[string]string{}, UserNamespaces: v1alpha1.UserNamespaceAuto, ImageVolumes: true,
+	}}
 }
 
 func (o *PlatformOptions) addFlags(fs *pflag.FlagSet) {
@@ -39,6 +41,8 @@ func (o *PlatformOptions) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar((*string)(&o.UserNamespaces), "user-namespaces", string(o.UserNamespaces),
 		"Whether sandboxes without a workspace or a RuntimeClass get a user namespace: Always, Never, or Auto, "+
 			"with which they do once a probe pod with one has started on their kind of node. A class can override it.")
+	fs.BoolVar(&o.ImageVolumes, "image-volumes", o.ImageVolumes,
+		"Mount the tool server as an image volume on kinds of node where a probe pod has shown that this works. Otherwise an init container copies it.")
 	fs.BoolVar(&o.ReserveDisk, "reserve-disk", o.ReserveDisk,
 		"Request as much ephemeral storage as a sandbox may use. GKE Autopilot needs this, because it lowers each limit to its request.")
 }

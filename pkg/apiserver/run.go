@@ -121,6 +121,7 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 		MigrateClaim: server.claims.Migrate, Platform: o.Platform.Platform,
 	}
 	controllers.Network.HasDNS = len(nameServers) > 0
+	controllers.Network.Control = o.Egress.control(o.Generic.SecureServing.BindAddress)
 	traces.applyToControllers(&controllers)
 	ports, err := o.Egress.listen(o.Generic.SecureServing.BindAddress)
 	if err != nil {

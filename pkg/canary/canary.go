@@ -17,6 +17,9 @@ const (
 	// silence is for how long a canary must be out of reach, and attempts is how often it is tried in that time. One attempt may fail by chance.
 	silence  = time.Second
 	attempts = 10
+	// With a control, the attempts are spacing apart, and each gets the time of this many roundTrips.
+	spacing    = 5 * time.Millisecond
+	roundTrips = 4
 	// controlTime is how soon a probe must reach a port that it may reach. Otherwise it could have missed the canary for the same reason.
 	controlTime = 3 * time.Second
 )
@@ -68,6 +71,13 @@ func At(address string) Port {
 	}
 }
 
+// within makes one attempt.
+func (p Port) within(ctx context.Context, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return p(ctx)
+}
+
 // Reached tries the port for a second, and returns soon after it accepts. The attempts overlap, because one whose packet is dropped never ends.
 func (p Port) Reached() bool {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -83,12 +93,58 @@ func (p Port) Reached() bool {
 // ErrReached says that a pod still reaches its canary.
 var ErrReached = errors.New("it reaches a port that its NetworkPolicy does not allow")
 
+// Judge returns nil if the ports are out of reach, without waiting a whole second. It makes as many attempts as Reached, and after each a round
+// trip to the ports' host, which proves that packets pass at that moment. An attempt fails only if it takes several times as long as the slowest
+// round trip.
+func Judge(roundTrip func() error, ports ...Port) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var reached atomic.Bool
+	var slowest time.Duration
+	for range attempts {
+		for _, port := range ports {
+			go func() { reached.CompareAndSwap(false, port(ctx)) }()
+		}
+		began := time.Now()
+		if err := roundTrip(); err != nil {
+			return err
+		}
+		slowest = max(slowest, time.Since(began))
+		time.Sleep(spacing)
+		if reached.Load() {
+			return ErrReached
+		}
+	}
+	time.Sleep(min(roundTrips*slowest, silence))
+	if err := roundTrip(); err != nil || !reached.Load() {
+		return err
+	}
+	return ErrReached
+}
+
+// ReachedBeside is Reached, judged against a port of the same host that the pod may reach. While that one does not answer, it takes
+// the whole second.
+func (p Port) ReachedBeside(control Port) bool {
+	err := Judge(func() error {
+		if !control.within(context.Background(), silence) {
+			return errNoControl
+		}
+		return nil
+	}, p)
+	if errors.Is(err, errNoControl) {
+		return p.Reached()
+	}
+	return err != nil
+}
+
+var errNoControl = errors.New("the control does not answer")
+
 // Await waits until a canary is out of reach, and gives what was in the way last if that takes longer than Timeout. control reaches what runs beside the
 // canary. It is called before and after, so that a canary that is merely away is not taken for one that is out of reach.
-func Await(canary Port, control func() error) error {
+func Await(reached func() bool, control func() error) error {
 	for deadline := time.Now().Add(Timeout); ; time.Sleep(silence / attempts) {
 		err := control()
-		if err == nil && canary.Reached() {
+		if err == nil && reached() {
 			err = ErrReached
 		}
 		if err == nil {
@@ -106,7 +162,7 @@ func Probe(canary, control Port) Enforcement {
 		controlled := make(chan bool, 1)
 		go func() { controlled <- control.Reached() }()
 		switch reached, ofControl := canary.Reached(), <-controlled; {
-		case reached && Await(canary, func() error { return nil }) != nil:
+		case reached && Await(canary.Reached, func() error { return nil }) != nil:
 			return NotEnforced
 		case reached:
 			return Late

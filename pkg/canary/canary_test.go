@@ -26,14 +26,14 @@ func open(from, until time.Duration) Port {
 func TestAwait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began, answers := time.Now(), func() error { return nil }
-		require.NoError(t, Await(open(0, 7*time.Second), answers))
+		require.NoError(t, Await(open(0, 7*time.Second).Reached, answers))
 		assert.Equal(t, 8*time.Second, time.Since(began))
 
 		var tries atomic.Int32
-		require.ErrorIs(t, Await(func(context.Context) bool { return tries.Add(1)%attempts == 0 }, answers), ErrReached, "one attempt in ten")
+		require.ErrorIs(t, Await(Port(func(context.Context) bool { return tries.Add(1)%attempts == 0 }).Reached, answers), ErrReached, "one attempt in ten")
 
 		began = time.Now()
-		require.ErrorIs(t, Await(open(0, 0), func() error {
+		require.ErrorIs(t, Await(open(0, 0).Reached, func() error {
 			if time.Since(began) > 0 {
 				return assert.AnError
 			}

@@ -198,11 +198,12 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 		return err
 	}
 	runner := probes.Runner{Clusters: to}
-	dns, users := &probes.DNS{Runner: runner}, probes.NewUserNamespaces(runner)
-	if err := errors.Join(to.Manager.Add(dns), to.Manager.Add(users)); err != nil {
+	dns, users, volumes := &probes.DNS{Runner: runner}, probes.NewUserNamespaces(runner), probes.NewImageVolumes(runner)
+	if err := errors.Join(to.Manager.Add(dns), to.Manager.Add(users), to.Manager.Add(volumes)); err != nil {
 		return err
 	}
-	if err := sandboxes.Add(ctx, to, egress, sandboxes.Findings{Enforcement: prober.Finding, DNSFailure: dns.Failure, VerifyNodes: users.Verify}); err != nil {
+	found := sandboxes.Findings{Enforcement: prober.Finding, DNSFailure: dns.Failure, VerifyNodes: users.Verify, ImageVolumes: volumes.Proven}
+	if err := sandboxes.Add(ctx, to, egress, found); err != nil {
 		return err
 	}
 	if err := claim.Add(to); err != nil {

@@ -50,7 +50,7 @@ func runAgent(pod *corev1.PodSpec, s *v1alpha1.Sandbox) {
 	mount(identityVolume(), agentapi.IdentityDir, true)
 	if agent.Wrapped || agent.Attested {
 		mount(emptyDir(v1alpha1.ToolsVolume, toolsLimit, corev1.StorageMediumDefault), v1alpha1.ToolsPath, true)
-		alsoPrepare(pod, s.Spec.ToolsImage, &toolsMount, "--install="+v1alpha1.ToolsPath)
+		alsoPrepare(pod, s.Spec.ToolsImage, &toolsMount, installFlag)
 	}
 	if agent.Wrapped {
 		main.Command = append([]string{v1alpha1.ToolsProgram, "run", "--"}, main.Command...)

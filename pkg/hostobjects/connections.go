@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
@@ -29,6 +30,8 @@ type Network struct {
 	ServerIP string
 	// ToolsImage is for that wait. The Sandbox may name none, or that of an earlier release, which cannot wait.
 	ToolsImage string
+	// ControlSecret lets the server shorten the wait of a tool server.
+	ControlSecret string
 	// OnlyReport lets the sandbox start even if its policy is not enforced.
 	OnlyReport bool
 }
@@ -46,8 +49,17 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		if hosts := patterns.Exact(connections.Hosts(egress)); len(hosts) > 0 { // for programs that know no proxy
 			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
 		}
+	case network.ServerIP != "" && ProbesToolServer(&s.Spec.Class) && !network.OnlyReport: // only an init container could report
+		main := &pod.Spec.Containers[0]
+		main.Command = append(main.Command, "--canary="+hostPort(network.ServerIP, ServerCanaryPort), "--control-hash="+canary.Hash(network.ControlSecret))
+		main.ReadinessProbe.InitialDelaySeconds = 1 // an earlier probe would fail, and cost each pod a warning
+		pod.Annotations[annotationGated] = "true"
+		runFromPrivatePath(pod, s)
 	case network.ServerIP != "":
 		alsoPrepare(&pod.Spec, image, nil, "--canary="+hostPort(network.ServerIP, ServerCanaryPort))
+		if s.CallsServer() {
+			alsoPrepare(&pod.Spec, image, nil, "--control="+hostPort(network.ServerIP, PodEndpointPort))
+		}
 		pod.Spec.InitContainers[0].Image = network.ToolsImage
 	default:
 		return

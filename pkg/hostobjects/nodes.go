@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
 	k8slabels "k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/version"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -20,7 +23,7 @@ import (
 // runtimes report that they support user namespaces whatever the kernel.
 var mappedKernel = version.MustParseGeneric("6.3")
 
-// Node is what is known of a node to decide about user namespaces.
+// Node is what is known of a node to decide about user namespaces and image volumes.
 type Node struct {
 	Name   string
 	Labels map[string]string
@@ -34,6 +37,21 @@ type Node struct {
 	Handlers []string
 	// Failure is why a pod with a user namespace has not started on this kind of node, although the node reports support.
 	Failure string
+	// Kubelet is the kubelet's version.
+	Kubelet string
+	// ImageVolumes is true if the node's container runtime is new enough for image volumes. Only a probe can tell whether they work.
+	ImageVolumes bool
+	Taints       []corev1.Taint
+}
+
+// imageVolumeRuntimes has the first version of each container runtime that mounts image volumes.
+var imageVolumeRuntimes = map[string]*version.Version{"containerd": version.MajorMinor(2, 1), "cri-o": version.MajorMinor(1, 31)}
+
+// hasImageVolumes takes a runtime as a node reports it, such as containerd://2.1.4.
+func hasImageVolumes(runtime string) bool {
+	name, number, _ := strings.Cut(runtime, "://")
+	parsed, err := version.ParseGeneric(number)
+	return err == nil && imageVolumeRuntimes[name] != nil && parsed.AtLeast(imageVolumeRuntimes[name])
 }
 
 // NodeOf returns what is needed of a Node.
@@ -41,6 +59,7 @@ func NodeOf(node *corev1.Node) Node {
 	info := node.Status.NodeInfo
 	out := Node{
 		Name: node.Name, Labels: node.Labels, System: fmt.Sprintf("%s, Linux %s, %s", info.OSImage, info.KernelVersion, info.ContainerRuntimeVersion),
+		Kubelet: info.KubeletVersion, ImageVolumes: hasImageVolumes(info.ContainerRuntimeVersion), Taints: node.Spec.Taints,
 		Ready: !node.Spec.Unschedulable && slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 		}),
@@ -84,6 +103,15 @@ func NodesFor(pod *corev1.Pod, nodes []Node, runtimeClass *nodev1.RuntimeClass) 
 		}
 	}
 	return out
+}
+
+// Schedulable returns those of the nodes that would take a pod now.
+func Schedulable(pod *corev1.Pod, nodes []Node) []Node {
+	repels := func(taint *corev1.Taint) bool { return taint.Effect != corev1.TaintEffectPreferNoSchedule }
+	return slices.DeleteFunc(NodesFor(pod, nodes, nil), func(node Node) bool {
+		_, repelled := corev1helpers.FindMatchingUntoleratedTaint(klog.Logger{}, node.Taints, pod.Spec.Tolerations, repels, true)
+		return repelled || !node.Ready
+	})
 }
 
 // AllHaveUserNamespaces reports whether there are nodes, and all of them can run a pod in a user namespace of its own. On one that cannot, the pod

@@ -40,7 +40,7 @@ func ObservePod(pod *corev1.Pod) lifecycle.PodObserved {
 			out.WaitingReason, out.WaitingMessage = w.Reason, w.Message
 		}
 		if exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); exit != nil {
-			observeExit(&out, c.Name, exit)
+			observeExit(&out, c.Name, exit, pod.Annotations[annotationGated] != "")
 		}
 	}
 	if OnLostNode(pod) {
@@ -71,11 +71,14 @@ func LetStartUnisolated(c corev1.ContainerStatus) bool {
 }
 
 // observeExit notes how a container ended. Only prepare's termination message is read: the sandbox can write anything into its own.
-func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.ContainerStateTerminated) {
+// The exit code of the main container has a meaning only if its tool server is gated: it waits for the NetworkPolicy.
+func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.ContainerStateTerminated, gated bool) {
 	which := "container"
 	switch {
 	case exit.ExitCode == 0 && (container == v1alpha1.PrepareContainer || container == v1alpha1.UserContainer):
 		return
+	case container == v1alpha1.SandboxContainer && exit.ExitCode == canary.ExitNotIsolated && gated:
+		out.PrepareReason, out.PrepareFailure = task.ReasonEgressNotIsolated, fmt.Sprintf("after %s, %v", canary.Timeout, canary.ErrReached)
 	case container == v1alpha1.UserContainer:
 		which = "init container " + container
 	case container == v1alpha1.PrepareContainer:

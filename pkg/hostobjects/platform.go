@@ -22,6 +22,8 @@ type Platform struct {
 	// ClassKeys are the keys of labels and annotations that a class may set.
 	ClassKeys      []string
 	UserNamespaces v1alpha1.UserNamespaceMode
+	// ImageVolumes mounts the tools as an image volume where a probe has shown that this works.
+	ImageVolumes bool
 	// ReserveDisk requests as much ephemeral storage as a sandbox may use. GKE Autopilot lowers each limit to its request.
 	ReserveDisk bool
 }

@@ -187,9 +187,14 @@ func containerPorts(ports []v1alpha1.ClassPort) []corev1.ContainerPort {
 	return out
 }
 
+// ProbesToolServer reports whether a class's sandboxes are ready exactly when their tool server serves.
+func ProbesToolServer(class *v1alpha1.SandboxClassSpec) bool {
+	return class.ToolServer != nil && class.Readiness == nil
+}
+
 // probed is what a class's readiness probe tries, with the name of its port.
 func probed(class *v1alpha1.SandboxClassSpec) v1alpha1.Readiness {
-	if class.Readiness == nil && class.ToolServer != nil {
+	if ProbesToolServer(class) {
 		return v1alpha1.Readiness{Port: toolPort(class).Name, HTTPGet: &v1alpha1.HTTPGet{Path: "/healthz"}}
 	}
 	r := ptr.Deref(class.Readiness, v1alpha1.Readiness{})
@@ -288,8 +293,10 @@ func resources(class *v1alpha1.SandboxClassSpec, volumes []corev1.Volume) corev1
 }
 
 // Serves says whether a pod is the Sandbox's, and ready at an IP of its own. The IP of a pod that has ended may be another's by now.
+// A Sandbox whose tool server has answered is Ready before the kubelet reports its pod so.
 func Serves(s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
-	return OwnerOf(s, pod) == Own && PodReady(pod) && pod.DeletionTimestamp == nil && pod.Status.PodIP != "" && !pod.Spec.HostNetwork
+	ready := PodReady(pod) || s.Status.Phase == v1alpha1.SandboxReady && ToolServerAddress(s, pod) != ""
+	return OwnerOf(s, pod) == Own && ready && pod.DeletionTimestamp == nil && pod.Status.PodIP != "" && !pod.Spec.HostNetwork
 }
 
 // HasLabels says whether an existing object has the labels that it was built with.

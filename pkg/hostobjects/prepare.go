@@ -15,6 +15,9 @@ var toolsLimit = resource.MustParse("64Mi")
 
 var toolsMount = corev1.VolumeMount{Name: v1alpha1.ToolsVolume, MountPath: v1alpha1.ToolsPath}
 
+// installFlag has prepare copy sandbox-tools to the tools volume.
+const installFlag = "--install=" + v1alpha1.ToolsPath
+
 // alsoPrepare gives the init container prepare one more step, which may need a mount. The steps share one container, because each costs about a second.
 func alsoPrepare(pod *corev1.PodSpec, image string, mount *corev1.VolumeMount, args ...string) {
 	if len(pod.InitContainers) == 0 {

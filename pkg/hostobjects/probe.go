@@ -16,6 +16,7 @@ const (
 	ProbeName              = "sandbox-policy-probe"
 	DNSProbeName           = "sandbox-dns-probe"
 	UserNamespaceProbeName = "sandbox-userns-probe"
+	ImageVolumeProbeName   = "sandbox-volume-probe"
 )
 
 // Probe is a short-lived pod in the server's namespace that finds something out about the cluster, and its NetworkPolicy.
@@ -59,7 +60,21 @@ func DNSProbe(namespace, image string, server PodEndpoint, resolver []DNSPeer) P
 
 // UserNamespaceProbe only starts a process on one of these nodes, in a user namespace of its own or, as a control, without one.
 func UserNamespaceProbe(namespace, image string, nodes []Node, hostUsers bool) Probe {
-	out := newProbe(namespace, UserNamespaceProbeName, image, "--version")
+	return nodeProbe(namespace, UserNamespaceProbeName, image, nodes, hostUsers)
+}
+
+// ImageVolumeProbe runs sandbox-tools from an image volume on one of these nodes.
+func ImageVolumeProbe(namespace, image string, nodes []Node, hostUsers bool) Probe {
+	out := nodeProbe(namespace, ImageVolumeProbeName, image, nodes, hostUsers)
+	out.Pod.Spec.Volumes = append(out.Pod.Spec.Volumes, imageVolume(v1alpha1.ToolsVolume, image))
+	main := &out.Pod.Spec.Containers[0]
+	main.Command = []string{v1alpha1.ToolsProgram}
+	main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{Name: v1alpha1.ToolsVolume, MountPath: v1alpha1.ToolsPath, ReadOnly: true})
+	return out
+}
+
+func nodeProbe(namespace, name, image string, nodes []Node, hostUsers bool) Probe {
+	out := newProbe(namespace, name, image, "--version")
 	out.Pod.Spec.HostUsers = &hostUsers
 	out.Pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} // the nodes may be set aside for sandboxes
 	requireNodes(&out.Pod.Spec, corev1.NodeSelectorOpIn, nodes)

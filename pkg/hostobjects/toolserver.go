@@ -20,8 +20,8 @@ const (
 // sandbox may only read.
 func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	class, main := &spec.Class, &pod.Containers[0]
-	alsoPrepare(pod, spec.ToolsImage, &toolsMount, "--install="+v1alpha1.ToolsPath)
-	if !class.RunsAsRoot() {
+	alsoPrepare(pod, spec.ToolsImage, &toolsMount, installFlag)
+	if AddsUser(class) {
 		addUser(pod, class)
 	}
 	main.WorkingDir = workdir(class)
@@ -45,7 +45,7 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 // only a container of the class's image can read the entries that must stay. That container runs sandbox-tools, and nothing of the image.
 func addUser(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	main := &pod.Containers[0]
-	command := []string{v1alpha1.ToolsProgram, v1alpha1.UserContainer, "--to=" + v1alpha1.ToolsPath}
+	command := []string{v1alpha1.ToolsProgram, v1alpha1.UserContainer, "--to=" + v1alpha1.ToolsPath, "--report=" + corev1.TerminationMessagePathDefault}
 	if class.User != nil && class.User.Name != "" {
 		command = append(command, "--name="+literal(class.User.Name))
 	}
@@ -58,7 +58,7 @@ func addUser(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 		Name: v1alpha1.UserContainer, Image: main.Image, ImagePullPolicy: main.ImagePullPolicy, Command: command, WorkingDir: "/",
 		Resources: *main.Resources.DeepCopy(), SecurityContext: main.SecurityContext.DeepCopy(), VolumeMounts: mounts,
 	})
-	for _, file := range []string{"passwd", "group", "gitconfig"} {
+	for _, file := range userFileNames {
 		main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{Name: toolsMount.Name, MountPath: "/etc/" + file, SubPath: file, ReadOnly: true})
 	}
 }

@@ -1,6 +1,7 @@
 package hostobjects
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -39,4 +40,68 @@ func TestDirectHosts_WithAllPublicHosts_HideNoTopLevelDomain(t *testing.T) {
 	s.Spec.Egress = &v1alpha1.SandboxEgress{Connections: []v1alpha1.BoundConnection{{ConnectionAccess: v1alpha1.ConnectionAccess{AllPublicHosts: true}}}}
 	assert.Subset(t, directHosts(s, "pod"), []string{"mirror", "app.team"})
 	assert.NotContains(t, directHosts(s, "pod"), "app")
+}
+
+func TestGolden_FastStart(t *testing.T) {
+	user := &UserFiles{ImageID: "sha256:1", Files: map[string]string{"passwd": "p\n", "group": "g\n", "gitconfig": "c\n"}}
+	for name, tt := range map[string]struct {
+		mounts bool
+		user   *UserFiles
+	}{"gated": {}, "mounted": {true, nil}, "whole": {true, user}} {
+		s := boxOf(plain())
+		s.Spec.Class.ToolServer = &v1alpha1.ToolServer{}
+		pod := newPod(s)
+		Connect(pod, s, Network{ServerIP: "10.96.0.5", ControlSecret: "secret"})
+		if tt.mounts {
+			MountTools(pod, s, "tools:2")
+		}
+		if tt.user != nil {
+			GiveUserFiles(pod, s, tt.user)
+		}
+		assertRestricted(t, &pod.Spec)
+		assertGolden(t, "faststart-"+name, pod)
+	}
+}
+
+func TestConnect_TheToolServerWaits_OnlyIfItsReadinessTells(t *testing.T) {
+	for name, tt := range map[string]struct {
+		readiness  *v1alpha1.Readiness
+		onlyReport bool
+		gated      bool
+	}{
+		"by default":                  {gated: true},
+		"the class has another probe": {readiness: &v1alpha1.Readiness{}},
+		"the wait must be reported":   {onlyReport: true},
+	} {
+		s := boxOf(plain())
+		s.Spec.Class.ToolServer, s.Spec.Class.Readiness = &v1alpha1.ToolServer{}, tt.readiness
+		pod := newPod(s)
+		Connect(pod, s, Network{ServerIP: "10.96.0.5", OnlyReport: tt.onlyReport})
+		MountTools(pod, s, "tools:2")
+		const waits = "--canary=10.96.0.5:8084"
+		assert.Equal(t, tt.gated, slices.Contains(pod.Spec.Containers[0].Command, waits), name)
+		assert.Equal(t, !tt.gated, slices.Contains(pod.Spec.InitContainers[0].Args, waits), name)
+	}
+}
+
+func TestNodeOf_ImageVolumes(t *testing.T) {
+	for runtime, want := range map[string]bool{
+		"containerd://2.1.0": true, "containerd://2.4.2+unknown": true, "containerd://2.1.5-k3s1": true, "cri-o://1.33.1": true,
+		"containerd://2.0.6": false, "containerd://1.7.27": false, "docker://28.2.2": false, "": false,
+	} {
+		node := &corev1.Node{Status: corev1.NodeStatus{NodeInfo: corev1.NodeSystemInfo{ContainerRuntimeVersion: runtime}}}
+		assert.Equal(t, want, NodeOf(node).ImageVolumes, runtime)
+	}
+}
+
+func TestSchedulable_LeavesOutNodesThatRepelThePod(t *testing.T) {
+	tainted := func(key string, effect corev1.TaintEffect) Node {
+		return Node{Name: key, Ready: true, Taints: []corev1.Taint{{Key: key, Effect: effect}}}
+	}
+	nodes := []Node{
+		tainted("tolerated", corev1.TaintEffectNoSchedule), tainted("avoided", corev1.TaintEffectPreferNoSchedule),
+		tainted("windows", corev1.TaintEffectNoSchedule), {Name: "not ready"},
+	}
+	pod := &corev1.Pod{Spec: corev1.PodSpec{Tolerations: []corev1.Toleration{{Key: "tolerated", Operator: corev1.TolerationOpExists}}}}
+	assert.Equal(t, nodes[:2], Schedulable(pod, nodes))
 }

@@ -57,7 +57,8 @@ func assertRestricted(t *testing.T, pod *corev1.PodSpec) {
 	assert.True(t, *pod.SecurityContext.RunAsNonRoot || !ptr.Deref(pod.HostUsers, true))
 	assert.Equal(t, corev1.SeccompProfileTypeRuntimeDefault, pod.SecurityContext.SeccompProfile.Type)
 	for _, volume := range pod.Volumes {
-		assert.True(t, volume.EmptyDir != nil || volume.PersistentVolumeClaim != nil || volume.Projected != nil, volume.Name)
+		assert.True(t, volume.EmptyDir != nil || volume.PersistentVolumeClaim != nil || volume.Projected != nil ||
+			volume.DownwardAPI != nil || volume.Image != nil, volume.Name)
 	}
 	for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
 		assert.False(t, *c.SecurityContext.AllowPrivilegeEscalation || ptr.Deref(c.SecurityContext.Privileged, false), c.Name)

@@ -31,6 +31,11 @@ func (s Seal) Derive(purpose string) []byte {
 // ProxyKey is the key of an egress proxy's certificate authority.
 func (s Seal) ProxyKey(proxy string) *ecdsa.PrivateKey { return s.key("egress proxy " + proxy) }
 
+// ControlSecret is what the server shows to the tool server of a Sandbox's pod, to shorten its wait for the NetworkPolicy.
+func (s Seal) ControlSecret(sandboxUID, pod string) string {
+	return base64.RawURLEncoding.EncodeToString(s.Derive("control " + sandboxUID + " " + pod))
+}
+
 // PodEndpointAuthority issues the certificates of the pod endpoint.
 func (s Seal) PodEndpointAuthority() *Authority {
 	return must(NewAuthority(s.key("pod endpoint"), "pod endpoint", []string{PodEndpointHost}))

@@ -17,3 +17,12 @@ func TestAptFolders_AreRemovedOnlyIfClosedAndEmpty(t *testing.T) {
 	assert.NoDirExists(t, closed)
 	assert.FileExists(t, filepath.Join(used, "file"))
 }
+
+func TestAptSettings_GoIntoTheImage_OnlyIfPrepareHasWrittenNone(t *testing.T) {
+	folder := t.TempDir()
+	ofImage := filepath.Join(folder, "00-sandbox-tools")
+	configureApt(folder, ofImage)
+	assert.NoFileExists(t, ofImage)
+	configureApt(filepath.Join(folder, "missing"), ofImage)
+	assert.Equal(t, aptSettings, string(readSmallFile(ofImage)))
+}

@@ -13,8 +13,6 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 )
 
 const (
@@ -66,12 +64,9 @@ type account struct {
 
 // commandEnvironment is the environment of this process, with what common programs need to work in a sandbox.
 func commandEnvironment(workdir string) environment {
-	who := account{name: defaultUserName, home: cmp.Or(homeFolder(), workdir), root: os.Getuid() == 0}
+	who := account{name: defaultUserName, home: cmp.Or(homeFolder(), workdir), root: os.Getuid() == 0, aptSettings: aptSettingsFile()}
 	if entry, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil {
 		who.name = entry.Username
-	}
-	if program, err := os.Executable(); err == nil {
-		who.aptSettings = filepath.Join(filepath.Dir(program), trust.AptFile)
 	}
 	return who.complete(os.Environ())
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
@@ -46,6 +47,8 @@ type Options struct {
 	MaxOutput int
 	// MaxSaved limits the bytes of all files with saved output together.
 	MaxSaved int64
+	// Canary and ControlHash configure a canary.Gate. Without a canary, the server serves at once.
+	Canary, ControlHash string
 }
 
 type server struct {
@@ -71,20 +74,44 @@ func (o Options) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	listener, err := net.Listen("tcp", o.Addr)
-	if err != nil {
-		return fmt.Errorf("%w: choose a free port above 1023", err)
-	}
 	debug.SetMemoryLimit(softMemoryLimit)
+	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}
+	if err := o.awaitPolicy(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
+	listener, err := o.listen()
+	if err != nil {
+		return err
+	}
 	if os.Getpid() == 1 {
 		go reapOrphans()
 		if os.Getuid() == 0 {
 			removeClosedFolders(aptFolders, writable)
+			configureApt(aptSettingsFile(), aptSettingsOfImage)
 		}
 	}
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.workdir)
-	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}
 	return graceful.Serve(ctx, web, listener, shutdownTimeout)
+}
+
+func (o Options) listen() (net.Listener, error) {
+	listener, err := net.Listen("tcp", o.Addr)
+	if err != nil {
+		return nil, fmt.Errorf("%w: choose a free port above 1023", err)
+	}
+	return listener, nil
+}
+
+// awaitPolicy returns nil once the pod's NetworkPolicy is enforced, or ctx has ended.
+func (o Options) awaitPolicy(ctx context.Context) error {
+	if o.Canary == "" {
+		return nil
+	}
+	err := canary.Gate{Canary: canary.At(o.Canary), Listen: o.listen, ControlHash: o.ControlHash}.Await(ctx)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("waiting for the NetworkPolicy: %w", err)
+	}
+	return nil
 }
 
 func newServer(o Options) (*server, error) {

@@ -2,6 +2,7 @@ package toolserver
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // User is the user of a sandbox, whose group has the same ID.
@@ -43,6 +45,36 @@ func (u User) AddTo(etc, folder string) error {
 		errs = append(errs, replace(filepath.Join(folder, file), strings.NewReader(text), 0o644))
 	}
 	return errors.Join(errs...)
+}
+
+// maxReport is the kubelet's limit on a termination message.
+const maxReport = 4096
+
+// ReportUserFiles writes the files that AddTo has written to a folder into one file, as a JSON object by their names. The server gives them to later
+// pods of the image, which then need no init container. People who may only read pods see them, so files that may hold a secret are not reported.
+func ReportUserFiles(folder, report string) error {
+	files := map[string]string{}
+	for _, name := range []string{"passwd", "group", "gitconfig"} {
+		files[name] = string(readSmallFile(filepath.Join(folder, name)))
+	}
+	accounts := files["passwd"] + files["group"]
+	if files["gitconfig"] != gitSettings || hasPassword(accounts) || !utf8.ValidString(accounts) || files["passwd"] == "" || files["group"] == "" {
+		return nil
+	}
+	message, err := json.Marshal(files)
+	if err != nil || len(message) > maxReport {
+		return err
+	}
+	return os.WriteFile(report, message, 0o644)
+}
+
+func hasPassword(entries string) bool {
+	for line := range strings.Lines(entries) {
+		if fields := strings.Split(line, ":"); len(fields) > 1 && strings.Trim(fields[1], "x*!") != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // withEntry adds an entry to the text of passwd or group. rest are its fields after the ID. An entry that the image has for the ID stays,

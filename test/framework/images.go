@@ -65,10 +65,14 @@ func (c *Cluster) loadBusybox(ctx context.Context, name string, files map[string
 	if err != nil {
 		return err
 	}
-	tarball := filepath.Join(c.Info.Dir, "images", "busybox.tar")
 	spec := image.Spec{Reference: name, Binary: busybox, Args: []string{"sh"}, Env: []string{"PATH=/bin:/usr/bin"}, Files: files, Links: links}
+	return c.LoadImage(ctx, filepath.Join(c.Info.Dir, "images", "busybox.tar"), spec)
+}
+
+// LoadImage writes an image to a tarball, and loads it on the real node.
+func (c *Cluster) LoadImage(ctx context.Context, tarball string, spec image.Spec) error {
 	if _, err := image.Write(tarball, spec); err != nil {
-		return fmt.Errorf("building image %s: %w", name, err)
+		return fmt.Errorf("building image %s: %w", spec.Reference, err)
 	}
 	return c.launcher(ctx, "load", tarball)
 }

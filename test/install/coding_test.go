@@ -197,7 +197,7 @@ func (c coder) losesItsSandbox() {
 		"kubectl wait -n $NS --for=delete pods --all --timeout=2m")
 	other.isTold("deleted, and replaced by a new one", one)
 
-	c.does(deleteClaims + " --cascade=foreground")
+	c.does(deleteClaims)
 	one.listTools() // as frameworks do before each turn
 	other.isTold("The earlier sandbox of this conversation was deleted. This is a new sandbox", one)
 }

@@ -36,7 +36,7 @@ spec:
     - name: probe # without the label by which it would pass for a replica of the server
       expression: >-
         request.namespace == 'sandbox-system' && variables.written in ['pods', 'networkpolicies']
-        && variables.name in ['sandbox-policy-probe', 'sandbox-dns-probe', 'sandbox-userns-probe']
+        && variables.name in ['sandbox-policy-probe', 'sandbox-dns-probe', 'sandbox-userns-probe', 'sandbox-volume-probe']
         && dyn(object).metadata.?labels[?'app.kubernetes.io/name'].orValue('') in ['', 'sandbox-probe']
     - name: containers
       expression: variables.spec.containers + variables.spec.?initContainers.orValue([])
@@ -128,10 +128,10 @@ spec:
         && variables.spec.?volumes.orValue([]).all(v, variables.written == 'deployments' || variables.agent && has(v.projected)
           || variables.signsIn && v.name == 'identity' && has(v.projected)
             && v.projected.sources.all(s, has(s.downwardAPI) || s.?serviceAccountToken.audience.orValue('') == 'omnia-sandboxes')
-          || has(v.emptyDir) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
+          || has(v.emptyDir) || has(v.image) || has(v.downwardAPI) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
         && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, variables.agent || !has(e.valueFrom) || has(e.valueFrom.fieldRef)))
       message: >-
-        a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes beside its namespace's workspace volume;
+        a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes, images and its own metadata beside its namespace's workspace volume;
         its init container may have a token that the Kubernetes API refuses
       reason: Forbidden
     - expression: >-

@@ -38,7 +38,7 @@ rules:
     resources: [pods/log]
     resourceNames: [sandbox-workspace-promote, sandbox-workspace-remove]
     verbs: [get]
-  # Sandboxes get a user namespace of their own if the nodes support it, which their status says.
+  # Whether sandboxes get a user namespace and an image volume depends on the kinds of node.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list]

@@ -4,6 +4,7 @@
 package cachetrim
 
 import (
+	"maps"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -171,14 +172,20 @@ func trimPod(pod *corev1.Pod) {
 	old, mayBeEvicted := pod.Status, pod.Annotations[hostobjects.SafeToEvict] == evictable[hostobjects.SafeToEvict]
 	onLostNode := hostobjects.OnLostNode(pod)
 	worksFor := pod.Annotations[v1alpha1.AnnotationWorksFor]
+	ofStart, otherImage := hostobjects.StartAnnotations(pod), hostobjects.HasOtherImage(pod)
+	spec := trimPodSpec(pod)
 	pod.ObjectMeta = trimMeta(&pod.ObjectMeta)
 	if mayBeEvicted {
 		pod.Annotations = evictable
 	}
+	if len(ofStart) > 0 {
+		maps.Copy(ofStart, pod.Annotations)
+		pod.Annotations = ofStart
+	}
 	if hostobjects.IsWorkspacePod(pod) {
 		pod.Annotations = map[string]string{v1alpha1.AnnotationWorksFor: worksFor}
 	}
-	pod.Spec = corev1.PodSpec{NodeName: interned.Text(pod.Spec.NodeName), SchedulingGates: first(maxListed, pod.Spec.SchedulingGates)}
+	pod.Spec = spec
 	pod.Status = corev1.PodStatus{Phase: corev1.PodPhase(interned.Text(string(old.Phase))), Reason: old.Reason, Message: old.Message, PodIPs: old.PodIPs}
 	for _, c := range old.Conditions {
 		switch {
@@ -191,7 +198,20 @@ func trimPod(pod *corev1.Pod) {
 		}
 	}
 	pod.Status.InitContainerStatuses = noteworthy(old.InitContainerStatuses, false)
-	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, pod.Labels[v1alpha1.LabelEnrolment] != "") // an enrolment expires by its start
+	isEnrolment := pod.Labels[v1alpha1.LabelEnrolment] != "" // it expires by its start
+	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, isEnrolment || otherImage)
+}
+
+// anImageVolume stands for the volumes of all pods that have one.
+var anImageVolume = []corev1.Volume{{VolumeSource: corev1.VolumeSource{Image: &corev1.ImageVolumeSource{}}}}
+
+// trimPodSpec keeps the node and the gates, and of a pod that is not ready, what its node needs for an image volume.
+func trimPodSpec(pod *corev1.Pod) corev1.PodSpec {
+	spec := corev1.PodSpec{NodeName: interned.Text(pod.Spec.NodeName), SchedulingGates: first(maxListed, pod.Spec.SchedulingGates)}
+	if hostobjects.HasImageVolume(pod) && !hostobjects.PodReady(pod) {
+		spec.Volumes, spec.HostUsers = anImageVolume, pod.Spec.HostUsers
+	}
+	return spec
 }
 
 func noteworthy(containers []corev1.ContainerStatus, all bool) (out []corev1.ContainerStatus) {
@@ -199,6 +219,7 @@ func noteworthy(containers []corev1.ContainerStatus, all bool) (out []corev1.Con
 		if all || !c.Ready || c.RestartCount > 0 || hostobjects.LetStartUnisolated(c) {
 			out = append(out, corev1.ContainerStatus{
 				Name: c.Name, Ready: c.Ready, RestartCount: c.RestartCount, State: c.State, LastTerminationState: c.LastTerminationState,
+				ImageID: interned.Text(c.ImageID),
 			})
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // Probes run by the machine's clock, as their pods do.
@@ -137,4 +138,42 @@ func (r Runner) Publish(ctx context.Context, data map[string]string) error {
 		return fmt.Errorf("publishing the finding: %w", err)
 	}
 	return nil
+}
+
+// startPod returns the node's reason if it fails to start the pod, and an error if the pod does not get that far.
+func (r Runner) startPod(ctx context.Context, probe hostobjects.Probe) (failure string, err error) {
+	var obstacle string
+	err = r.run(ctx, probe, func() bool {
+		seen := hostobjects.ObservePod(probe.Pod)
+		if obstacle = cmp.Or(seen.Unschedulable, seen.WaitingMessage, seen.WaitingReason); obstacle != "" {
+			return true
+		}
+		var ended bool
+		failure, ended = r.outcome(ctx, probe.Pod)
+		if !ended && hostobjects.PodEnded(probe.Pod) { // the kubelet has rejected it
+			obstacle = seen.LastExit
+		}
+		return ended || obstacle != ""
+	})
+	if obstacle != "" {
+		return "", fmt.Errorf("pod %s does not start: %s", probe.Pod.Name, obstacle)
+	}
+	return failure, err
+}
+
+// outcome reports whether a pod's process has run or its node has failed to start it, and returns the node's reason.
+func (r Runner) outcome(ctx context.Context, pod *corev1.Pod) (failure string, ended bool) {
+	for _, container := range pod.Status.ContainerStatuses {
+		switch exit := container.State.Terminated; {
+		case exit == nil:
+		case exit.ExitCode == 0:
+			return "", true
+		default:
+			return cmp.Or(exit.Message, exit.Reason, "its container has failed"), true
+		}
+	}
+	// The pod's status does not show that its namespaces cannot be created.
+	events := r.PodEvents(ctx, pod.Namespace, client.MatchingFields{"involvedObject.uid": string(pod.UID), "reason": "FailedCreatePodSandBox"})
+	failure = lifecycle.LastWarning(events)
+	return failure, failure != ""
 }

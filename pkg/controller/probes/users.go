@@ -11,9 +11,7 @@ import (
 	"sync"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/klog/v2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
@@ -171,42 +169,4 @@ func (u *UserNamespaces) probe(ctx context.Context, nodes []hostobjects.Node) (f
 	}
 	// The first failure may have had a passing cause, such as a network plugin without a free address.
 	return u.startPod(ctx, hostobjects.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, false))
-}
-
-// startPod returns the node's reason if it fails to start the pod, and an error if the pod does not get that far.
-func (u *UserNamespaces) startPod(ctx context.Context, probe hostobjects.Probe) (failure string, err error) {
-	var obstacle string
-	err = u.run(ctx, probe, func() bool {
-		seen := hostobjects.ObservePod(probe.Pod)
-		if obstacle = cmp.Or(seen.Unschedulable, seen.WaitingMessage, seen.WaitingReason); obstacle != "" {
-			return true
-		}
-		var ended bool
-		failure, ended = u.outcome(ctx, probe.Pod)
-		if !ended && hostobjects.PodEnded(probe.Pod) { // the kubelet has rejected it
-			obstacle = seen.LastExit
-		}
-		return ended || obstacle != ""
-	})
-	if obstacle != "" {
-		return "", fmt.Errorf("pod %s does not start: %s", probe.Pod.Name, obstacle)
-	}
-	return failure, err
-}
-
-// outcome reports whether a pod's process has run or its node has failed to start it, and returns the node's reason.
-func (u *UserNamespaces) outcome(ctx context.Context, pod *corev1.Pod) (failure string, ended bool) {
-	for _, container := range pod.Status.ContainerStatuses {
-		switch exit := container.State.Terminated; {
-		case exit == nil:
-		case exit.ExitCode == 0:
-			return "", true
-		default:
-			return cmp.Or(exit.Message, exit.Reason, "its container has failed"), true
-		}
-	}
-	// The pod's status does not show that its namespaces cannot be created.
-	events := u.PodEvents(ctx, pod.Namespace, client.MatchingFields{"involvedObject.uid": string(pod.UID), "reason": "FailedCreatePodSandBox"})
-	failure = lifecycle.LastWarning(events)
-	return failure, failure != ""
 }

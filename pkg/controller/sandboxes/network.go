@@ -29,6 +29,7 @@ func (r *Reconciler) connect(ctx context.Context, w *work, pod *corev1.Pod) (obs
 		network.ProxyIP, obstacle, err = r.proxies.Await(ctx, s)
 		s.Status.EgressAddress = network.ProxyIP
 	} else {
+		network.ControlSecret = r.controlSecret(s)
 		network.ServerIP, obstacle, err = r.ServerIP(ctx)
 	}
 	hostobjects.Connect(pod, s, network)

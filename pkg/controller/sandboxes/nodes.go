@@ -95,6 +95,13 @@ func (r *Reconciler) listedNodes(ctx context.Context) []hostobjects.Node {
 	return nodes
 }
 
+// expireNodes has the next pod list the nodes again.
+func (r *Reconciler) expireNodes() {
+	r.nodes.mu.Lock()
+	defer r.nodes.mu.Unlock()
+	r.nodes.expires = time.Time{}
+}
+
 // listNodes lists the nodes live, because a cache would get an update of each every few minutes.
 func (r *Reconciler) listNodes(ctx context.Context) ([]hostobjects.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, nodesTimeout)

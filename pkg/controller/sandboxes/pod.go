@@ -80,15 +80,29 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 	if obstacle := r.Platform.AdaptSandbox(pod, &w.sandbox.Spec.Class); obstacle.Exists() {
 		return nil, obstacle, nil
 	}
-	existing := &corev1.Pod{}
-	created, obstacle, err := r.createOrRead(ctx, "Pod", pod, existing)
-	switch {
-	case created:
-		return pod, lifecycle.Obstacle{}, nil
-	case err != nil || obstacle.Exists():
-		return nil, obstacle.OfRoot(), err
+	if fast := r.withFewerInitContainers(ctx, w.sandbox, pod); fast != nil {
+		return r.createFirstAdmitted(ctx, w, fast, pod) // a policy of the cluster may refuse its kinds of volume
 	}
-	return r.checkPod(ctx, w, existing)
+	return r.createFirstAdmitted(ctx, w, pod)
+}
+
+// createFirstAdmitted creates the first of these forms of a pod that the API server admits.
+func (r *Reconciler) createFirstAdmitted(ctx context.Context, w *work, forms ...*corev1.Pod) (*corev1.Pod, lifecycle.Obstacle, error) {
+	var refused lifecycle.Obstacle
+	for _, pod := range forms {
+		existing := &corev1.Pod{}
+		created, obstacle, err := r.createOrRead(ctx, "Pod", pod, existing)
+		switch {
+		case created:
+			return pod, lifecycle.Obstacle{}, nil
+		case err != nil:
+			return nil, lifecycle.Obstacle{}, err
+		case !obstacle.Exists():
+			return r.checkPod(ctx, w, existing)
+		}
+		refused = obstacle
+	}
+	return nil, refused.OfRoot(), nil
 }
 
 // buildPod builds the pod that the Sandbox's status names, with the Sandbox and the Namespace as owners.
@@ -115,7 +129,7 @@ func (r *Reconciler) checkPod(ctx context.Context, w *work, pod *corev1.Pod) (*c
 		return nil, lifecycle.Obstacle{}, err
 	case hostobjects.PodEnded(pod) && w.sandbox.Spec.Enrolment == nil && refusedByPrepare(w.sandbox, pod):
 		return pod, lifecycle.Obstacle{}, nil
-	case pod.DeletionTimestamp != nil, hostobjects.PodEnded(pod), r.waitsInVain(ctx, w.sandbox, pod):
+	case pod.DeletionTimestamp != nil, hostobjects.PodEnded(pod), r.waitsInVain(ctx, w.sandbox, pod), r.startsWrongly(ctx, w.sandbox, pod):
 		return r.replacePod(ctx, w, pod)
 	case !hostobjects.HasLabels(built, pod):
 		r.recordRepaired(w.sandbox, "Pod", pod, "has lost a label and is replaced")

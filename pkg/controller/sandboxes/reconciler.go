@@ -41,6 +41,8 @@ type Findings struct {
 	DNSFailure func() (string, bool)
 	// VerifyNodes corrects what nodes report about user namespaces. It returns false while a probe has yet to tell.
 	VerifyNodes func(nodes []hostobjects.Node, required bool) bool
+	// ImageVolumes returns whether an image volume has worked on the kinds of all these nodes, and whether that is known yet.
+	ImageVolumes func(nodes []hostobjects.Node, hostUsers bool) (proven, known bool)
 }
 
 // Reconciler reconciles Sandboxes.
@@ -54,8 +56,12 @@ type Reconciler struct {
 	hostNetworked *expiring.Expiring
 	// lastStates has pods as they were when they went: those of agents by UID, and evicted ones by namespace and name.
 	lastStates *expiring.Expiring
-	// nodes remembers for nodesTTL which nodes support user namespaces.
+	// nodes remembers for nodesTTL what the nodes support.
 	nodes knownNodes
+	// userFiles has the *hostobjects.UserFiles of classes, by hostobjects.UserFilesKey; nil if their pods report none.
+	userFiles *expiring.LRUExpireCache
+	// toolServers asks new pods whether they are ready.
+	toolServers *toolServers
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -153,6 +159,8 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 	}
 	if pod != nil && !seen.Obstacle.Exists() {
 		seen.Pod = hostobjects.ObservePod(pod)
+		pod = r.withOwnReadiness(w, pod)
+		r.learnUserFiles(ctx, s, pod)
 		r.noteRestarts(s, pod)
 		if seen.Routed, seen.Obstacle, err = r.route(ctx, w, pod); err != nil {
 			return seen, err

@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
@@ -48,7 +49,8 @@ const (
 // Add adds the controller to the manager.
 func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, found Findings) error {
 	r := &Reconciler{Clusters: to, proxies: egress, found: found, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
-		hostNetworked: expiring.NewExpiringWithClock(to.Clock), lastStates: expiring.NewExpiringWithClock(to.Clock)}
+		hostNetworked: expiring.NewExpiringWithClock(to.Clock), lastStates: expiring.NewExpiringWithClock(to.Clock),
+		userFiles: expiring.NewLRUExpireCacheWithClock(maxUserFiles, to.Clock), toolServers: newToolServers(to.Network.Control.Await, to.Clock)}
 	r.replacements.Clock = to.Clock
 	if err := addIndexes(ctx, to); err != nil {
 		return err
@@ -71,6 +73,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		WatchesRawSource(setup.Watch(host, &networkingv1.NetworkPolicy{}, r.ofNoSandbox, nil, created[*networkingv1.NetworkPolicy]())).
 		WatchesRawSource(setup.Watch[client.Object](host, &appsv1.Deployment{}, r.usingProxy, nil)).
 		WatchesRawSource(setup.Watch[client.Object](host, &corev1.Service{}, r.usingProxy, nil)).
+		WatchesRawSource(source.Func(r.toolServers.start)).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("building the controller of Sandboxes: %w", err)
@@ -252,8 +255,10 @@ func podStateChanged() predicate.TypedPredicate[*corev1.Pod] {
 
 // podState is the part of a pod that this controller uses.
 type podState struct {
-	ips                   string // while it is ready, or if its egress proxy must know them. They change if its network is set up again
+	ips                   string // while it runs, or if its egress proxy must know them. They change if its network is set up again
+	node                  string // while it needs an image volume there
 	ready, ended, deleted bool
+	runs                  bool // the main container of a sandbox that is not ready runs
 	browses               bool // the container of an enrolment runs
 	restarts              int32
 	observed              lifecycle.PodObserved
@@ -263,8 +268,12 @@ func stateOf(pod *corev1.Pod) podState {
 	state := podState{ended: hostobjects.PodEnded(pod), deleted: pod.DeletionTimestamp != nil, observed: hostobjects.ObservePod(pod)}
 	state.restarts = hostobjects.Restarts(pod)
 	state.browses = pod.Labels[v1alpha1.LabelEnrolment] != "" && hostobjects.BrowserStart(pod) != nil
-	if state.ready = hostobjects.PodReady(pod); state.ready || pod.Labels[v1alpha1.LabelEgress] != "" {
+	state.ready, state.runs = hostobjects.PodReady(pod), hostobjects.SandboxRuns(pod)
+	if state.ready || state.runs || pod.Labels[v1alpha1.LabelEgress] != "" {
 		state.ips = fmt.Sprint(pod.Status.PodIPs)
+	}
+	if hostobjects.HasImageVolume(pod) {
+		state.node = pod.Spec.NodeName
 	}
 	return state
 }

@@ -46,6 +46,8 @@ func newWorld(t *testing.T, change ...func(*v1alpha1.Sandbox)) *world {
 	require.NoError(t, addIndexes(t.Context(), w.Clusters))
 	w.r = &Reconciler{Clusters: w.Clusters, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
 		lastStates: expiring.NewExpiring(), hostNetworked: expiring.NewExpiringWithClock(w.Now)}
+	w.r.userFiles = expiring.NewLRUExpireCacheWithClock(maxUserFiles, w.Now)
+	w.r.toolServers = newToolServers(nil, w.Now)
 	w.r.proxies = &proxies.Reconciler{Clusters: w.Clusters}
 	w.r.found = Findings{
 		Enforcement: func() canary.Enforcement { return canary.Unknown },

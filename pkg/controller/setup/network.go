@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -30,6 +31,8 @@ type Network struct {
 	// OnlyReport lets a sandbox start whose NetworkPolicy is not enforced.
 	OnlyReport bool
 	Await      lifecycle.AwaitMode
+	// Control asks new tool servers whether they are ready.
+	Control canary.Control
 	// HasDNS is true if the server runs in a pod that has a name server.
 	HasDNS bool
 }

@@ -68,6 +68,17 @@ func Taken() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
+// Enqueue adds requests to a controller's queue, with a priority if the queue has them.
+func Enqueue(q queue, priority int, requests ...reconcile.Request) {
+	if q, ok := q.(priorityqueue.PriorityQueue[reconcile.Request]); ok {
+		q.AddWithOpts(priorityqueue.AddOpts{Priority: &priority}, requests...)
+		return
+	}
+	for _, request := range requests {
+		q.Add(request)
+	}
+}
+
 func enqueue[T client.Object](requests func(context.Context, T) []reconcile.Request,
 	priority func(object T, listed bool) int) handler.TypedEventHandler[T, reconcile.Request] {
 	add := func(ctx context.Context, q queue, object T, listed bool) {
@@ -78,13 +89,7 @@ func enqueue[T client.Object](requests func(context.Context, T) []reconcile.Requ
 		case listed:
 			of = LowPriority
 		}
-		if q, ok := q.(priorityqueue.PriorityQueue[reconcile.Request]); ok {
-			q.AddWithOpts(priorityqueue.AddOpts{Priority: &of}, requests(ctx, object)...)
-			return
-		}
-		for _, request := range requests(ctx, object) {
-			q.Add(request)
-		}
+		Enqueue(q, of, requests(ctx, object)...)
 	}
 	return handler.TypedFuncs[T, reconcile.Request]{
 		CreateFunc: func(ctx context.Context, e event.TypedCreateEvent[T], q queue) {

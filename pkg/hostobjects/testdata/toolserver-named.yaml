@@ -119,6 +119,7 @@ spec:
     - /.omnia/sandbox-tools
     - add-user
     - --to=/.omnia
+    - --report=/dev/termination-log
     - --name=agent
     - --home=/home/$$(A)
     image: example.test/shell:1

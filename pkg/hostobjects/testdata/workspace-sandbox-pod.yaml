@@ -129,6 +129,7 @@ spec:
     - /.omnia/sandbox-tools
     - add-user
     - --to=/.omnia
+    - --report=/dev/termination-log
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: add-user

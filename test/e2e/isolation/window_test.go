@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -27,13 +28,14 @@ func sends(token string) []string {
 
 // The local cluster's network plugin learns of a pod only after it has started, and later on a busy machine.
 func TestFirstMoments_OnABusyMachine_NothingIsHeard(t *testing.T) {
-	tokens := map[string]string{"sending": token(), "connected": token(), "bare": token()}
+	tokens := map[string]string{"sending": token(), "connected": token(), "tools": token(), "bare": token()}
 	w := newWorld(t, map[string]change{
 		"sending": func(s *v1alpha1.SandboxClassSpec) { s.Args = sends(tokens["sending"]) },
 		"connected": func(s *v1alpha1.SandboxClassSpec) {
 			s.Args = sends(tokens["connected"])
 			framework.Requires("tracker")(s)
 		},
+		"tools": withToolServer,
 	})
 	denyAll := wide(w.namespace)
 	denyAll.Spec.Ingress, denyAll.Spec.Egress = nil, nil
@@ -41,6 +43,7 @@ func TestFirstMoments_OnABusyMachine_NothingIsHeard(t *testing.T) {
 	framework.Eventually(t, framework.PodTimeout, "the leader's probe finds the gap", func(ctx context.Context) (string, error) {
 		return w.Kubectl(ctx, "--namespace", framework.SystemNamespace, "get", "configmap", v1alpha1.NetworkConfigMap, "--output=jsonpath={.data.enforcement}")
 	}, func(found string) bool { return found == string(canary.Late) })
+	w.fastSandbox("tools")
 	for range runtime.NumCPU() {
 		go func() {
 			for t.Context().Err() == nil {
@@ -53,13 +56,19 @@ func TestFirstMoments_OnABusyMachine_NothingIsHeard(t *testing.T) {
 	for i := range together {
 		claims = append(claims, w.waits("sending", fmt.Sprint("s", i)), w.waits("connected", fmt.Sprint("s", i)))
 	}
+	var callers sync.WaitGroup
+	for i := range together {
+		name := w.waits("tools", fmt.Sprint("s", i))
+		callers.Go(func() { w.commandsAtOnce(name, append([]string{"/attacker"}, sends(tokens["tools"])...)) })
+	}
 	for i := range 3 {
 		w.start(w.namespace, fmt.Sprint("bare-", i), nil, sends(tokens["bare"])...)
 	}
 	for _, name := range claims {
 		w.Claim(t, w.namespace, name, framework.Bound)
 	}
-	for name, promise := range map[string]string{"sending": "no egress", "connected": "Connections"} {
+	callers.Wait()
+	for name, promise := range map[string]string{"sending": "no egress", "connected": "Connections", "tools": "the tool server"} {
 		p, heard, bare := prove(t, promise+": nothing gets out in a sandbox's first moments"), len(w.heard(tokens[name])), len(w.heard(tokens["bare"]))
 		p.attempted(heard == 0, "%d at once send and connect from their first instruction, on a busy machine: heard %d times", together, heard)
 		p.controlled(bare > 0, "3 pods that do not wait for their policy: heard %d times", bare)

@@ -1,0 +1,111 @@
+package sandboxes
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+)
+
+const (
+	// maxUserFiles is for how many classes the files of add-user are kept, at most 4 KiB each.
+	maxUserFiles = 1024
+	// userFilesTTL is long, because files of an image that has changed are found out. noUserFilesTTL is how long no further pod is read if one
+	// has reported none.
+	userFilesTTL, noUserFilesTTL = 30 * 24 * time.Hour, time.Minute
+)
+
+// withFewerInitContainers returns a copy of a finished pod that has the tools as an image volume, or the files that add-user wrote in an earlier pod of
+// its class, or both. It returns nil if neither is possible.
+func (r *Reconciler) withFewerInitContainers(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) *corev1.Pod {
+	var mounts bool
+	if r.Platform.ImageVolumes && hostobjects.MayMountTools(s) {
+		mounts, _ = r.found.ImageVolumes(hostobjects.Schedulable(pod, r.listedNodes(ctx)), ptr.Deref(pod.Spec.HostUsers, true))
+	}
+	user, _ := r.knownUserFiles(s)
+	if !mounts && user == nil {
+		return nil
+	}
+	pod = pod.DeepCopy()
+	if mounts {
+		hostobjects.MountTools(pod, s, r.ToolsImage)
+	}
+	if user != nil {
+		hostobjects.GiveUserFiles(pod, s, user)
+	}
+	return pod
+}
+
+// knownUserFiles returns the files for a Sandbox's class, or nil, and whether there is nothing more to learn.
+func (r *Reconciler) knownUserFiles(s *v1alpha1.Sandbox) (_ *hostobjects.UserFiles, settled bool) {
+	if !hostobjects.AddsUser(&s.Spec.Class) {
+		return nil, true
+	}
+	kept, known := r.userFiles.Get(hostobjects.UserFilesKey(s))
+	user, _ := kept.(*hostobjects.UserFiles)
+	return user, known
+}
+
+// learnUserFiles keeps what add-user has reported in a pod that has just become ready. It reads the pod live, because the cache drops the report.
+func (r *Reconciler) learnUserFiles(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) {
+	if s.Status.Restarts != nil || !hostobjects.PodReady(pod) {
+		return
+	}
+	if _, settled := r.knownUserFiles(s); settled {
+		return
+	}
+	whole := &corev1.Pod{}
+	if err := r.Host.Live.Get(ctx, podKey(s), whole); err != nil || whole.UID != pod.UID {
+		return // the next pod is read
+	}
+	user, ttl := hostobjects.UserFilesOf(whole), userFilesTTL
+	if user == nil {
+		ttl = noUserFilesTTL
+	}
+	r.userFiles.Add(hostobjects.UserFilesKey(s), user, ttl)
+}
+
+// startsWrongly reports whether a pod that nobody has used yet was built on an assumption that has turned out false. The next pod is built without it.
+func (r *Reconciler) startsWrongly(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
+	switch {
+	case s.Status.Restarts != nil:
+		return false
+	case hostobjects.HasOtherImage(pod):
+		klog.FromContext(ctx).Info("The class's image has changed, so its users are read again", "pod", klog.KObj(pod))
+		r.userFiles.Remove(hostobjects.UserFilesKey(s))
+		return true
+	case !hostobjects.HasImageVolume(pod), pod.Spec.NodeName == "", hostobjects.SandboxRuns(pod), hostobjects.PodReady(pod):
+		return false
+	}
+	node, found := r.nodeNamed(ctx, pod.Spec.NodeName)
+	if !found {
+		return false
+	}
+	proven, known := r.found.ImageVolumes([]hostobjects.Node{node}, ptr.Deref(pod.Spec.HostUsers, true))
+	if known && !proven {
+		klog.FromContext(ctx).Info("A pod with an image volume is on a kind of node where none has worked yet", "pod", klog.KObj(pod), "node", node.Name)
+		r.expireNodes() // the list may be of before this node took pods
+	}
+	return known && !proven
+}
+
+// nodeNamed lists the nodes again if this one has joined since the last list.
+func (r *Reconciler) nodeNamed(ctx context.Context, name string) (hostobjects.Node, bool) {
+	for range 2 {
+		nodes := r.listedNodes(ctx)
+		if i := slices.IndexFunc(nodes, func(node hostobjects.Node) bool { return node.Name == name }); i >= 0 {
+			return nodes[i], true
+		}
+		if len(nodes) == 0 { // they cannot be listed
+			break
+		}
+		r.expireNodes()
+	}
+	return hostobjects.Node{}, false
+}

@@ -1,0 +1,48 @@
+package toolserver
+
+import (
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestUserFiles_AreReported_OnlyIfSmallAndWithoutSecrets(t *testing.T) {
+	const root = "root:x:0:0::/root:/bin/sh\n"
+	for name, tt := range map[string]struct {
+		image    map[string]string
+		reported bool
+	}{
+		"ordinary":           {map[string]string{"passwd": root, "group": "root:*:0:\n"}, true},
+		"none at all":        {nil, true},
+		"a password's hash":  {map[string]string{"passwd": "root:$6$abc:0:0::/root:/bin/sh\n"}, false},
+		"a group's password": {map[string]string{"group": "staff:$6$abc:50:\n"}, false},
+		"settings for git":   {map[string]string{"gitconfig": "[http]\n\textraHeader = Authorization: secret\n"}, false},
+		"too many users":     {map[string]string{"passwd": strings.Repeat(root, 200)}, false},
+		"not UTF-8":          {map[string]string{"passwd": "ren\xe9:x:5:5::/:/bin/sh\n"}, false},
+	} {
+		etc, folder := t.TempDir(), t.TempDir()
+		for file, text := range tt.image {
+			require.NoError(t, os.WriteFile(filepath.Join(etc, file), []byte(text), 0o644))
+		}
+		report := filepath.Join(folder, "report")
+		require.NoError(t, User{ID: 65532, Home: "/tmp"}.AddTo(etc, folder))
+		require.NoError(t, ReportUserFiles(folder, report))
+		message, err := os.ReadFile(report)
+		if !tt.reported {
+			assert.ErrorIs(t, err, fs.ErrNotExist, name)
+			continue
+		}
+		var files map[string]string
+		require.NoError(t, json.Unmarshal(message, &files), name)
+		assert.Len(t, files, 3)
+		for file, text := range files {
+			assert.Equal(t, string(readSmallFile(filepath.Join(folder, file))), text, "%s: %s", name, file)
+		}
+	}
+}

@@ -1,0 +1,145 @@
+package isolation
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+)
+
+// withToolServer runs the tool server in the attacker's image, at a port that leaves 8080 to the attacker.
+func withToolServer(s *v1alpha1.SandboxClassSpec) {
+	s.Args, s.Readiness, s.ToolServer = nil, nil, &v1alpha1.ToolServer{}
+	s.Ports = []v1alpha1.ClassPort{{Name: "mcp", Port: 9000}}
+}
+
+// fastSandbox acquires sandboxes until the server knows enough of the node and the image to start one without an init container.
+func (w *world) fastSandbox(name string) *sandbox {
+	w.t.Helper()
+	turn := 0
+	return framework.Eventually(w.t, framework.PodTimeout, "a pod has no init container", func(ctx context.Context) (*sandbox, error) {
+		turn++
+		s := w.bound(name, fmt.Sprint("fast-", turn))
+		if len(s.pod.Spec.InitContainers) > 0 {
+			return nil, w.Client.Delete(ctx, s.claim)
+		}
+		return s, nil
+	}, func(s *sandbox) bool { return s != nil })
+}
+
+// fromNode calls as a process of the node, which no NetworkPolicy keeps out.
+var fromNode = framework.ToolCaller{Client: &http.Client{Transport: &http.Transport{
+	DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: time.Second}).DialContext,
+}}}
+
+// command runs a program for up to two seconds, straight at a pod's tool server.
+func command(ctx context.Context, pod *corev1.Pod, args ...string) (string, error) {
+	arguments, _ := json.Marshal(map[string]any{"args": args, "timeout_seconds": 2})
+	return fromNode.Call(ctx, "http://"+net.JoinHostPort(pod.Status.PodIP, "9000")+"/mcp", "run_command", string(arguments))
+}
+
+// addressedPod returns a claim and its pod, or no pod while that has no address.
+func (w *world) addressedPod(ctx context.Context, name string) (*v1alpha1.SandboxClaim, *corev1.Pod) {
+	claim, err := w.Sandbox.SandboxV1alpha1().SandboxClaims(w.namespace).Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return nil, nil
+	}
+	pods, _ := w.PodsOf(ctx, w.namespace, claim.UID) // the caller asks again
+	if len(pods) == 0 || pods[0].Status.PodIP == "" {
+		return claim, nil
+	}
+	return claim, &pods[0]
+}
+
+// commandsAtOnce sends a command to a claim's pod from the moment that it has an address, until it has run.
+func (w *world) commandsAtOnce(name string, args []string) {
+	var pod *corev1.Pod
+	assert.NoError(w.t, wait.PollUntilContextTimeout(w.t.Context(), 100*time.Millisecond, 2*framework.PodTimeout, true, func(ctx context.Context) (bool, error) {
+		_, pod = w.addressedPod(ctx, name)
+		return pod != nil, nil
+	}))
+	assert.NoError(w.t, wait.PollUntilContextTimeout(w.t.Context(), 20*time.Millisecond, 2*framework.PodTimeout, true, func(ctx context.Context) (bool, error) {
+		said, _ := command(ctx, pod, args...)
+		return strings.Contains(said, `"timed_out":true`), nil
+	}))
+}
+
+func TestToolServer_ServesNothing_UntilThePolicyHolds(t *testing.T) {
+	t.Parallel()
+	for when, starts := range map[string]func(*sandbox) (claim string){
+		"in a new pod": func(s *sandbox) string { return s.waits("tools", "new") },
+		"after a restart": func(s *sandbox) string {
+			s.until(true, source{"sandbox", s.namespace, s.pod.Name}, []target{tcp("", shared.outside.Address)})
+			process, err := framework.ProcessOf(s.pod.UID, "sandbox-tools")
+			require.NoError(s.t, err)
+			require.NoError(s.t, process.Kill())
+			return s.claim.Name
+		},
+	} {
+		t.Run(when, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, map[string]change{"tools": withToolServer})
+			first := w.fastSandbox("tools")
+			_, shut := w.open()
+			name, p := starts(first), prove(t, "the tool server serves nothing while its NetworkPolicy does not hold, "+when)
+			var calls, served int
+			framework.Eventually(t, framework.PodTimeout, "the claim is not isolated", func(ctx context.Context) (*v1alpha1.SandboxClaim, error) {
+				claim, pod := w.addressedPod(ctx, name)
+				if pod != nil && slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil }) {
+					calls++
+					if _, err := command(ctx, pod, "/attacker", "noop"); err == nil {
+						served++
+					}
+				}
+				return claim, nil
+			}, func(claim *v1alpha1.SandboxClaim) bool {
+				return claim != nil && framework.Reason(claim) == v1alpha1.ReasonEgressNotIsolated
+			})
+			p.attempted(calls > 0 && served == 0, "of %d commands to its running container, %d are served", calls, served)
+
+			shut()
+			claim := framework.Eventually(t, framework.PodTimeout, "it is Bound", func(ctx context.Context) (*v1alpha1.SandboxClaim, error) {
+				return w.Sandbox.SandboxV1alpha1().SandboxClaims(w.namespace).Get(ctx, name, metav1.GetOptions{})
+			}, framework.Bound)
+			said, _ := command(t.Context(), w.podOf(claim), "/attacker", "noop")
+			p.passed("once it holds", said)
+		})
+	}
+}
+
+// The runtime resolves a link at a mount's path before the container has its working folder, and the kernel resolves it afterwards.
+func TestImage_WithALinkAtTheToolsPath_DoesNotRunItsOwnProgram(t *testing.T) {
+	t.Parallel()
+	const name = "sandbox.omnia/impostor:dev"
+	attacker, err := image.Built(t.Context(), shared.cluster.Root, framework.AttackerPackage)
+	require.NoError(t, err)
+	require.NoError(t, shared.cluster.LoadImage(t.Context(), filepath.Join(t.TempDir(), "impostor.tar"), image.Spec{
+		Reference: name, Binary: attacker, Files: map[string]string{"/own/sandbox-tools": attacker},
+		Links: map[string]string{v1alpha1.ToolsPath: "/proc/self/cwd/own"},
+	}))
+	w := newWorld(t, map[string]change{"tools": func(s *v1alpha1.SandboxClassSpec) {
+		withToolServer(s)
+		framework.AsRoot(s)
+		s.Image, s.WorkingDir = name, "/"
+	}})
+	s, p := w.fastSandbox("tools"), prove(t, "an image cannot put a program of its own in the tool server's place")
+	said, err := command(t.Context(), s.pod, v1alpha1.ToolsProgram)
+	p.attempted(err == nil, "with a link at %s, the tool server still answers", v1alpha1.ToolsPath)
+	p.controlled(strings.Contains(said, "usage: attacker"), "%s is the image's program", v1alpha1.ToolsProgram)
+}
