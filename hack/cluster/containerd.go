@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
 )
 
 const (
@@ -62,10 +65,19 @@ func (n node) writePodNetwork() error {
 
 // importImage puts an image tarball where the kubelet finds it.
 func (n node) importImage(tarball string) error {
-	err := runCommand(n.bin("ctr"), "--address", n.containerdSocket(), "--namespace", containerdNamespace,
-		"images", "import", "--local", tarball)
-	if err != nil {
+	images := func(args ...string) error {
+		return runCommand(n.bin("ctr"), append([]string{"--address", n.containerdSocket(), "--namespace", containerdNamespace, "images"}, args...)...)
+	}
+	if err := images("import", "--local", tarball); err != nil {
 		return fmt.Errorf("importing %s on node %s: %w", tarball, n.name, err)
+	}
+	// containerd looks an image volume up by its ID. It gives an image that name when it is pulled, but not when an import moves a tag.
+	ids, _ := image.IDs(tarball) // a tarball of another format has none
+	for reference, id := range ids {
+		err := images("tag", "--local", "--skip-reference-check", reference, id.String())
+		if err != nil && !strings.Contains(err.Error(), "already exists") {
+			return fmt.Errorf("naming %s by its ID on node %s: %w", reference, n.name, err)
+		}
 	}
 	return nil
 }

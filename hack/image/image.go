@@ -123,6 +123,21 @@ func Write(file string, spec Spec) (v1.Hash, error) {
 	return img.Digest()
 }
 
+// IDs returns the ID of each image in a tarball that Write has made, by one of its references.
+func IDs(file string) (map[string]v1.Hash, error) {
+	manifest, err := tarball.LoadManifest(func() (io.ReadCloser, error) { return os.Open(file) })
+	if err != nil {
+		return nil, fmt.Errorf("reading image tarball %s: %w", file, err)
+	}
+	ids := map[string]v1.Hash{}
+	for _, img := range manifest {
+		if id, err := v1.NewHash(img.Config); err == nil && len(img.RepoTags) > 0 {
+			ids[img.RepoTags[0]] = id
+		}
+	}
+	return ids, nil
+}
+
 // WritePackage compiles the Go main package pkg, a folder below dir, as a static binary and writes its image to file.
 // The binary, and so the entrypoint, is named after the package's folder. It gives the image's digest.
 func WritePackage(ctx context.Context, dir, pkg, file string, spec Spec) (v1.Hash, error) {

@@ -202,7 +202,9 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 	if err := errors.Join(to.Manager.Add(dns), to.Manager.Add(users), to.Manager.Add(volumes)); err != nil {
 		return err
 	}
-	found := sandboxes.Findings{Enforcement: prober.Finding, DNSFailure: dns.Failure, VerifyNodes: users.Verify, ImageVolumes: volumes.Proven}
+	found := sandboxes.Findings{
+		Enforcement: prober.Finding, DNSFailure: dns.Failure, VerifyNodes: users.Verify, ImageVolumes: volumes.Proven, ImageVolumeFailed: volumes.Disprove,
+	}
 	if err := sandboxes.Add(ctx, to, egress, found); err != nil {
 		return err
 	}

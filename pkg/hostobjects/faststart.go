@@ -88,6 +88,14 @@ func HasImageVolume(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Image != nil })
 }
 
+// ImageVolumeFailure returns the container runtime's message if it has failed to mount a pod's image volume. CRI defines the word.
+func ImageVolumeFailure(pod *corev1.Pod) string {
+	if seen := ObservePod(pod); strings.Contains(seen.WaitingReason+seen.WaitingMessage, "ImageVolumeMountFailed") {
+		return cmp.Or(seen.WaitingMessage, seen.WaitingReason)
+	}
+	return ""
+}
+
 // UserFiles are what the init container add-user has written in an image: passwd, group and gitconfig.
 type UserFiles struct {
 	ImageID string

@@ -80,6 +80,19 @@ func (v *ImageVolumes) Proven(nodes []hostobjects.Node, hostUsers bool) (proven,
 	return proven, v.loaded
 }
 
+// Disprove records that a sandbox's image volume has failed on a node. Its kind is probed again after a pause.
+func (v *ImageVolumes) Disprove(node hostobjects.Node, hostUsers bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.failed(volumeKind(node, hostUsers))
+}
+
+// failed needs the lock.
+func (v *ImageVolumes) failed(kind string) {
+	delete(v.proven, kind)
+	v.due[kind] = time.Now().Add(volumeRetry)
+}
+
 // Start probes what Proven asks for, until ctx ends. It trusts what an earlier leader has proven until its own probe disagrees.
 func (v *ImageVolumes) Start(ctx context.Context) error {
 	published, err := v.Published(ctx)
@@ -117,8 +130,7 @@ func (v *ImageVolumes) refresh(ctx context.Context, probe volumeProbe) error {
 	if err == nil {
 		v.proven[probe.kind] = true
 	} else {
-		delete(v.proven, probe.kind)
-		v.due[probe.kind] = time.Now().Add(volumeRetry)
+		v.failed(probe.kind)
 	}
 	kinds := strings.Join(slices.Sorted(maps.Keys(v.proven)), "\n")
 	v.mu.Unlock()

@@ -46,6 +46,12 @@ func TestImageVolumes_AreProvenForOneKindOfNodeAndPod_UntilAProbeFails(t *testin
 		assert.Equal(t, 2, probes)
 		assert.False(t, proven(true, debian, hostobjects.Node{System: "Debian", Kubelet: "v1.34.0", ImageVolumes: true}))
 
+		v.Disprove(debian, true)
+		assert.False(t, proven(true, debian), "a sandbox's volume has failed")
+		time.Sleep(volumeRetry)
+		assert.False(t, proven(true, debian))
+		assert.True(t, proven(true, debian), "after the next probe")
+
 		broken = true
 		v = lead()
 		assert.True(t, proven(true, debian), "the next leader")

@@ -87,7 +87,13 @@ func (r *Reconciler) startsWrongly(ctx context.Context, s *v1alpha1.Sandbox, pod
 	if !found {
 		return false
 	}
-	proven, known := r.found.ImageVolumes([]hostobjects.Node{node}, ptr.Deref(pod.Spec.HostUsers, true))
+	hostUsers := ptr.Deref(pod.Spec.HostUsers, true)
+	if failure := hostobjects.ImageVolumeFailure(pod); failure != "" {
+		klog.FromContext(ctx).Info("A node cannot mount the tools, so they are copied", "pod", klog.KObj(pod), "node", node.Name, "failure", failure)
+		r.found.ImageVolumeFailed(node, hostUsers)
+		return true
+	}
+	proven, known := r.found.ImageVolumes([]hostobjects.Node{node}, hostUsers)
 	if known && !proven {
 		klog.FromContext(ctx).Info("A pod with an image volume is on a kind of node where none has worked yet", "pod", klog.KObj(pod), "node", node.Name)
 		r.expireNodes() // the list may be of before this node took pods

@@ -125,6 +125,21 @@ func TestImageVolume_IsGivenUp(t *testing.T) {
 		assert.Equal(t, copies, w.initContainers("-0"))
 		assert.Equal(t, v1alpha1.ReasonCreating, w.ready().Reason)
 	})
+	t.Run("if its node fails to mount it", func(t *testing.T) {
+		w := newToolWorld(t)
+		w.r.found.ImageVolumeFailed = func(node hostobjects.Node, _ bool) {
+			assert.Equal(t, "node-1", node.Name)
+			w.r.found.ImageVolumes = func([]hostobjects.Node, bool) (bool, bool) { return false, true }
+		}
+		w.settle()
+		w.pod("-0", func(pod *corev1.Pod) {
+			waiting := &corev1.ContainerStateWaiting{Reason: "CreateContainerError", Message: "ImageVolumeMountFailed: not found"}
+			pod.Spec.NodeName = "node-1"
+			pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: v1alpha1.UserContainer, State: corev1.ContainerState{Waiting: waiting}}}
+		})
+		w.settle()
+		assert.Equal(t, copies, w.initContainers("-1"))
+	})
 	t.Run("if the pod lands on a new kind of node", func(t *testing.T) {
 		w := newToolWorld(t)
 		w.settle()

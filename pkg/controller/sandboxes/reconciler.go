@@ -43,6 +43,8 @@ type Findings struct {
 	VerifyNodes func(nodes []hostobjects.Node, required bool) bool
 	// ImageVolumes returns whether an image volume has worked on the kinds of all these nodes, and whether that is known yet.
 	ImageVolumes func(nodes []hostobjects.Node, hostUsers bool) (proven, known bool)
+	// ImageVolumeFailed revokes that for the kind of a node.
+	ImageVolumeFailed func(node hostobjects.Node, hostUsers bool)
 }
 
 // Reconciler reconciles Sandboxes.
