@@ -46,14 +46,14 @@ func newAnswers(api sandboxv1alpha1.SandboxV1alpha1Interface, clock clock.Clock)
 }
 
 // reuse returns the answer that is kept for a key, and notes the call for the next report. It returns nil if the call must acquire.
-func (r *answers) reuse(key answerKey) *answer {
+func (r *answers) reuse(ctx context.Context, key answerKey) *answer {
 	r.mu.Lock()
 	a := r.kept[key]
 	r.mu.Unlock()
-	if a == nil || !a.use() {
-		return nil
+	if a != nil && (a.use() || a.awaitLateRenewal(ctx) && a.use()) {
+		return a
 	}
-	return a
+	return nil
 }
 
 // keep stores the answer to an acquire that was sent at this time, in place of an earlier one. It returns nil if the answer may not be reused.

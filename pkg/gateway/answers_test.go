@@ -30,6 +30,11 @@ func (w *world) succeeds(headers ...string) string {
 	return said
 }
 
+func (w *world) reuse() *answer {
+	ctx := withToken(w.t.Context(), goodToken)
+	return w.answers.reuse(ctx, answerKeyOf(ctx, Route{Namespace: "team", Runtime: "agent", Session: "s"}))
+}
+
 func (w *world) reports() int { return strings.Count(w.heard(), `"usedAt"`) }
 
 func (w *world) acquires() int { return strings.Count(w.heard(), "acquire ") - w.reports() }
@@ -105,7 +110,7 @@ func TestRevocation_EndsTheReuse(t *testing.T) {
 
 func TestRenewalThatHangs_DoesNotProlongTheAnswer(t *testing.T) {
 	w := reusingWorld(t, 0)
-	kept := w.answers.reuse(answerKeyOf(withToken(t.Context(), goodToken), Route{Namespace: "team", Runtime: "agent", Session: "s"}))
+	kept := w.reuse()
 	require.NotNil(t, kept)
 	w.with(func() { // the played server needs this lock
 		w.clock.Step(4*time.Second - time.Microsecond)
@@ -113,6 +118,26 @@ func TestRenewalThatHangs_DoesNotProlongTheAnswer(t *testing.T) {
 		w.clock.Step(time.Microsecond)
 		assert.False(t, kept.use())
 	})
+}
+
+func TestRenewalThatIsLate_TheCallWaitsForIt_InPlaceOfAnAcquire(t *testing.T) {
+	w := reusingWorld(t, 0)
+	kept, reused := w.reuse(), make(chan *answer, 1)
+	require.NotNil(t, kept)
+	w.with(func() { // the played server needs this lock
+		w.clock.Step(3 * time.Second)
+		require.Eventually(t, func() bool {
+			w.clock.Step(0)
+			kept.mu.Lock()
+			defer kept.mu.Unlock()
+			return kept.renewed != nil
+		}, patience, time.Millisecond)
+		w.clock.Step(time.Second)
+		timers := w.clock.Waiters()
+		go func() { reused <- w.reuse() }()
+		require.Eventually(t, func() bool { return w.clock.Waiters() > timers }, patience, time.Millisecond)
+	})
+	assert.Same(t, kept, <-reused)
 }
 
 func TestReportThatFails_IsSentAgain(t *testing.T) {

@@ -113,7 +113,7 @@ func (c *call) forward(ofSDK context.Context, asked upstream.Call) (*sandboxResu
 func (c *call) sendOnce(ctx context.Context, asked upstream.Call) (*sandboxResult, error) {
 	deadline, delay := c.Clock.Now().Add(c.Wait), connectBackoff
 	key := answerKeyOf(ctx, c.route)
-	if kept := c.answers.reuse(key); kept != nil {
+	if kept := c.answers.reuse(ctx, key); kept != nil {
 		c.loss.note(false, kept.sandbox.Mount, kept.sandbox.LastDisruption)
 		if result, err := c.sendOrDiscard(ctx, kept.sandbox, kept, asked); !isNotSent(err) {
 			return result, err

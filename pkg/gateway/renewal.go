@@ -21,6 +21,9 @@ import (
 // reportBackoff is the delay between tries to report calls. It outlasts a restart of the API server. Step changes it, so each report uses a copy.
 var reportBackoff = wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8}
 
+// lateRenewalWait is how long a call waits for a renewal that has not come back in time.
+const lateRenewalWait = 2 * time.Second
+
 // answer is the result of an acquire that further calls reuse.
 type answer struct {
 	sandbox *sandboxclient.Sandbox
@@ -34,6 +37,8 @@ type answer struct {
 
 	mu             sync.Mutex
 	renewAt, until time.Time
+	// renewed is closed when the last renewal has ended; nil before the first.
+	renewed chan struct{}
 	// offset is how far the server's clock is ahead.
 	offset time.Duration
 	// unreported is when the last call began that the server does not know of, by the server's clock; zero if there is none.
@@ -106,13 +111,8 @@ func clockOffset(sent, answered, received time.Time) time.Duration {
 // maintain renews the answer for as long as calls reuse it, by one request at a time.
 func (a *answer) maintain(ctx context.Context) {
 	defer close(a.ended)
-	for a.awaitRenewal() {
-		sent := a.clock.Now()
-		status, err := a.report(ctx)
-		if err != nil || !a.isConfirmedBy(status) {
-			break
-		}
-		a.extend(status, sent)
+	for goesOn := true; goesOn; {
+		goesOn = a.awaitRenewal(ctx) && a.renew(ctx)
 	}
 	a.discard()
 	for delay := reportBackoff; ; {
@@ -128,17 +128,42 @@ func (a *answer) maintain(ctx context.Context) {
 	}
 }
 
+// renew reports the calls so far, and returns whether the server has extended the answer.
+func (a *answer) renew(ctx context.Context) bool {
+	renewed := make(chan struct{})
+	defer close(renewed)
+	a.mu.Lock()
+	a.renewed = renewed
+	a.mu.Unlock()
+	sent := a.clock.Now()
+	status, err := a.report(ctx)
+	if err != nil || !a.isConfirmedBy(status) {
+		return false
+	}
+	a.extend(status, sent)
+	return true
+}
+
+// awaitLateRenewal waits for a renewal that is under way, so that a slow API server does not get a second request for the same answer.
+// It returns false if that has not ended soon.
+func (a *answer) awaitLateRenewal(ctx context.Context) bool {
+	a.mu.Lock()
+	renewed := a.renewed
+	a.mu.Unlock()
+	return renewed != nil && a.await(ctx, a.clock.Now().Add(lateRenewalWait), renewed)
+}
+
 // awaitRenewal returns true when a renewal is due and a call has reused the answer, and false when the answer has expired or was discarded.
-func (a *answer) awaitRenewal() bool {
+func (a *answer) awaitRenewal(ctx context.Context) bool {
 	a.mu.Lock()
 	renewAt, until := a.renewAt, a.until
 	a.mu.Unlock()
-	a.await(renewAt, nil)
-	return !a.isDiscarded() && a.await(until, a.used)
+	a.await(ctx, renewAt, nil)
+	return !a.isDiscarded() && a.await(ctx, until, a.used)
 }
 
 // await waits until a time, until the answer is discarded, or for an event. It reports whether the event came.
-func (a *answer) await(until time.Time, event <-chan struct{}) bool {
+func (a *answer) await(ctx context.Context, until time.Time, event <-chan struct{}) bool {
 	timer := a.clock.NewTimer(until.Sub(a.clock.Now()))
 	defer timer.Stop()
 	select {
@@ -146,6 +171,7 @@ func (a *answer) await(until time.Time, event <-chan struct{}) bool {
 		return true
 	case <-timer.C():
 	case <-a.discarded:
+	case <-ctx.Done():
 	}
 	return false
 }
