@@ -65,8 +65,13 @@ func Open(ctx context.Context, options Options) (*Bench, error) {
 	if err := b.look(ctx); err != nil {
 		return nil, err
 	}
-	b.Servers, err = b.StartServers(ctx, framework.ServerOptions{})
-	return b, err
+	return b, b.startServer(ctx)
+}
+
+// startServer starts the benchmark's own server. It mounts no image volume, so that a class with toolServer is a floor for others with an init container.
+func (b *Bench) startServer(ctx context.Context) (err error) {
+	b.Servers, err = b.StartServers(ctx, framework.ServerOptions{ExtraArgs: []string{"--image-volumes=false"}})
+	return err
 }
 
 // Close ends what Open started.
@@ -105,11 +110,15 @@ func (b *Bench) setControllerQPS(ctx context.Context, qps int) error {
 	if b.Servers == nil {
 		return errors.New("kube-controller-manager of another cluster is not the benchmark's to change")
 	}
+	return b.changeCluster(ctx, b.Info.FakeNodes, qps)
+}
+
+func (b *Bench) changeCluster(ctx context.Context, fakeNodes, qps int) error {
 	cmd := exec.CommandContext(ctx, "go", "run", "./hack/cluster", "up",
-		"--fake-nodes="+strconv.Itoa(b.Info.FakeNodes), fmt.Sprintf("--real-node=%t", b.Info.RealNode), "--controller-qps="+strconv.Itoa(qps))
+		"--fake-nodes="+strconv.Itoa(fakeNodes), fmt.Sprintf("--real-node=%t", b.Info.RealNode), "--controller-qps="+strconv.Itoa(qps))
 	cmd.Dir = b.Root
 	if output, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("restarting kube-controller-manager: %w\n%s", err, output)
+		return fmt.Errorf("changing the cluster: %w\n%s", err, output)
 	}
 	return nil
 }

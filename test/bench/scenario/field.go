@@ -29,10 +29,9 @@ const (
 	builderName = "builder"
 
 	// The sandboxes that a field's ToolRegistry lists, by where they run.
-	onFake    = "fake"
-	onReal    = "real"
-	onNoNode  = "nowhere"
-	withTools = "tools" // on the real node
+	onFake   = "fake"
+	onReal   = "real"
+	onNoNode = "nowhere"
 	// withPrepare has toolServer and runs as root, so that prepare is its only init container.
 	withPrepare = "prepare"
 
@@ -71,6 +70,11 @@ type field struct {
 
 // openField makes a field whose runtime may hold so many sandboxes at once. Close it.
 func (b *Bench) openField(ctx context.Context, maxConcurrent int32) (*field, error) {
+	return b.openFieldWith(ctx, func(f *field) error { return f.furnish(ctx, maxConcurrent) })
+}
+
+// openFieldWith makes a field whose namespaces furnish fills.
+func (b *Bench) openFieldWith(ctx context.Context, furnish func(*field) error) (*field, error) {
 	if err := b.cleared(ctx); err != nil {
 		return nil, err
 	}
@@ -83,7 +87,7 @@ func (b *Bench) openField(ctx context.Context, maxConcurrent int32) (*field, err
 		}
 		*name = namespace.Name
 	}
-	if err := f.furnish(ctx, maxConcurrent); err != nil {
+	if err := furnish(f); err != nil {
 		return nil, errors.Join(err, f.close(ctx))
 	}
 	var err error
@@ -104,7 +108,6 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 	}
 	for name, class := range map[string]*framework.ClassWrapper{
 		onFake: framework.MakeClass(onFake).OnFakeNodes(), onReal: framework.MakeClass(onReal).OnRealNodes(), onNoNode: nowhere,
-		withTools:       framework.MakeClass(withTools).OnRealNodes().With(servesTools),
 		withPrepare:     framework.MakeClass(withPrepare).OnRealNodes().With(servesTools).With(framework.AsRoot),
 		workspaceOnFake: framework.MakeClass(workspaceOnFake).OnFakeNodes().Workspace(),
 		workspaceOnReal: framework.MakeClass(workspaceOnReal).OnRealNodes().Workspace(),
@@ -131,14 +134,7 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 		rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"services", "pods"}, Verbs: []string{"create", "delete"}},
 		rbacv1.PolicyRule{APIGroups: []string{appsv1.GroupName}, Resources: []string{"deployments"}, Verbs: []string{"create", "delete"}},
 		rbacv1.PolicyRule{APIGroups: []string{networkingv1.GroupName}, Resources: []string{"networkpolicies"}, Verbs: []string{"create", "delete"}})...)
-	err := f.create(ctx, objects)
-	if err != nil {
-		return err
-	}
-	if f.agentConfig, err = f.AsServiceAccount(ctx, f.namespace, runtimeName+"-facade"); err != nil {
-		return err
-	}
-	if f.agent, err = versioned.NewForConfig(f.agentConfig); err != nil {
+	if err := errors.Join(f.create(ctx, objects), f.connectAgent(ctx)); err != nil {
 		return err
 	}
 	builder, err := f.AsServiceAccount(ctx, f.bareNamespace, builderName)
@@ -146,6 +142,17 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 		return err
 	}
 	f.builder, err = kubernetes.NewForConfig(builder)
+	return err
+}
+
+func servesTools(s *v1alpha1.SandboxClassSpec) { s.ToolServer = &v1alpha1.ToolServer{} }
+
+// connectAgent makes the client of the runtime's ServiceAccount.
+func (f *field) connectAgent(ctx context.Context) (err error) {
+	if f.agentConfig, err = f.AsServiceAccount(ctx, f.namespace, f.runtime+"-facade"); err != nil {
+		return err
+	}
+	f.agent, err = versioned.NewForConfig(f.agentConfig)
 	return err
 }
 

@@ -60,7 +60,7 @@ func playPeer(ctx context.Context, b *Bench) (out []report.Section, err error) {
 	if ours.pool, err = f.makePool(ctx); err != nil {
 		return nil, err
 	}
-	p, err := f.furnishPeer(ctx)
+	p, err := f.furnishPeer(ctx, f.newBare(peerName, f.place()).pod().Spec)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -31,11 +32,12 @@ type peerField struct {
 	*field
 	pool   pool
 	caller client.Client
+	pod    corev1.PodSpec
 }
 
 // furnishPeer creates that, and watches the peer's claims and Sandboxes until ctx ends.
-func (f *field) furnishPeer(ctx context.Context) (*peerField, error) {
-	p := &peerField{field: f, pool: pool{f.Bench, newObject(peerExtensions.WithKind("SandboxWarmPool"), f.bareNamespace, peerName,
+func (f *field) furnishPeer(ctx context.Context, pod corev1.PodSpec) (*peerField, error) {
+	p := &peerField{field: f, pod: pod, pool: pool{f.Bench, newObject(peerExtensions.WithKind("SandboxWarmPool"), f.bareNamespace, peerName,
 		map[string]any{"replicas": 0, "sandboxTemplateRef": map[string]any{"name": peerName}})}}
 	objects := []framework.Object{
 		serviceAccount(f.bareNamespace, peerName), newObject(peerExtensions.WithKind("SandboxTemplate"), f.bareNamespace, peerName, p.blueprint(true)), p.pool.object,
@@ -65,7 +67,7 @@ func (f *field) furnishPeer(ctx context.Context) (*peerField, error) {
 
 // blueprint is the spec of the peer's template and of its Sandbox. Only with a Service does a sandbox keep its address when its pod is replaced.
 func (p *peerField) blueprint(service bool) map[string]any {
-	return map[string]any{"service": service, "podTemplate": map[string]any{"spec": p.newBare(peerName, p.place()).pod().Spec}}
+	return map[string]any{"service": service, "podTemplate": map[string]any{"spec": p.pod}}
 }
 
 // claims makes the peer's SandboxClaims. They start cold while its pool is empty.

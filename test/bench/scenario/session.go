@@ -74,13 +74,19 @@ func (b *Bench) withAgents(ctx context.Context, play func(withAgents) error) (er
 		tier := framework.MakeTier(f.namespace+"-"+agent, changes...) // it goes with the store of the benchmark's server
 		objects = append(objects, tier, framework.MakeAgent(agent, f.namespace, tier.Name, framework.Bootstraps))
 	}
-	sessions := externalversions.NewSharedInformerFactoryWithOptions(f.Sandbox, 0, externalversions.WithNamespace(f.namespace))
-	if err := errors.Join(f.create(ctx, objects), f.timelines.follow(sessions.Sandbox().V1alpha1().AgentSessions().Informer())); err != nil {
+	if err := errors.Join(f.create(ctx, objects), f.followSessions(ctx)); err != nil {
 		return err
 	}
+	return play(withAgents{f})
+}
+
+// followSessions adds the field's sessions to its timelines, until ctx ends.
+func (f *field) followSessions(ctx context.Context) error {
+	sessions := externalversions.NewSharedInformerFactoryWithOptions(f.Sandbox, 0, externalversions.WithNamespace(f.namespace))
+	err := f.timelines.follow(sessions.Sandbox().V1alpha1().AgentSessions().Informer())
 	sessions.Start(ctx.Done())
 	sessions.WaitForCacheSync(ctx.Done())
-	return play(withAgents{f})
+	return err
 }
 
 // start creates a session, and says how long it took until a watch showed it as wanted.
@@ -107,7 +113,8 @@ func (f withAgents) life(ctx context.Context, agent string, turn int) (time.Dura
 	return took, f.remove(ctx, s.Name, s)
 }
 
-func (f withAgents) remove(ctx context.Context, key string, objects ...framework.Object) error {
+// remove deletes objects, and waits until nothing of their timeline is left.
+func (f *field) remove(ctx context.Context, key string, objects ...framework.Object) error {
 	for _, object := range objects {
 		if err := f.Client.Delete(ctx, object); err != nil {
 			return err

@@ -27,7 +27,7 @@ func (v onVolume) wakes(ctx context.Context) (report.Section, error) {
 	if _, err := take(ctx, "sleeper"); err != nil {
 		return section, err
 	}
-	times, err := measure.InTurns(ctx, freshWarmUp, v.turns(toolsTurns),
+	times, err := measure.InTurns(ctx, freshWarmUp, v.turns(realTurns),
 		measure.Path{Name: "wake", Take: func(ctx context.Context, _ int) (time.Duration, error) { return take(ctx, "sleeper") }},
 		measure.Path{Name: "cold", Take: func(ctx context.Context, turn int) (time.Duration, error) { return take(ctx, numbered("cold", turn)) }})
 	if err != nil {

@@ -15,6 +15,8 @@ const (
 	theWorkspace, theNoWorkspace = "with a workspace", "without a workspace"
 	// theSame is the ratio up to which two medians count as equal.
 	theSame = 1.1
+	// realTurns is how often a sandbox is started on the real node.
+	realTurns = 6
 	// mostColdTurns keeps the sandboxes of all turns within what one node holds.
 	mostColdTurns = 18
 )
@@ -70,7 +72,7 @@ func (v onVolume) coldAcquires(ctx context.Context) (report.Section, error) {
 			return time.Since(began), err
 		}})
 	}
-	times, err := measure.InTurns(ctx, freshWarmUp, min(v.turns(toolsTurns), mostColdTurns), paths...)
+	times, err := measure.InTurns(ctx, freshWarmUp, min(v.turns(realTurns), mostColdTurns), paths...)
 	if err != nil {
 		return section, err
 	}
