@@ -61,6 +61,8 @@ type Spec struct {
 	Files map[string]string
 	// Links are symbolic links: from the absolute path in the image to the target.
 	Links map[string]string
+	// Volumes are the paths of a Dockerfile's VOLUME.
+	Volumes map[string]struct{}
 	// Setuid makes the executable run as its owner, root, wherever that is let happen: for trying whether it is.
 	Setuid bool
 }
@@ -77,6 +79,7 @@ func Build(spec Spec) (v1.Image, error) {
 		Env:        spec.Env,
 		User:       User,
 		WorkingDir: "/",
+		Volumes:    spec.Volumes,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("building %s: %w", spec.Reference, err)

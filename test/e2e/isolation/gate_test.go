@@ -123,20 +123,20 @@ func TestToolServer_ServesNothing_UntilThePolicyHolds(t *testing.T) {
 	}
 }
 
-// The runtime resolves a link at a mount's path before the container has its working folder, and the kernel resolves it afterwards.
+// The runtime mounts the tools where the image's link leads, and then covers them with the image's own volume.
 func TestImage_WithALinkAtTheToolsPath_DoesNotRunItsOwnProgram(t *testing.T) {
 	t.Parallel()
-	const name = "sandbox.omnia/impostor:dev"
+	const name, own = "sandbox.omnia/impostor:dev", "/opt/own"
 	attacker, err := image.Built(t.Context(), shared.cluster.Root, framework.AttackerPackage)
 	require.NoError(t, err)
 	require.NoError(t, shared.cluster.LoadImage(t.Context(), filepath.Join(t.TempDir(), "impostor.tar"), image.Spec{
-		Reference: name, Binary: attacker, Files: map[string]string{"/own/sandbox-tools": attacker},
-		Links: map[string]string{v1alpha1.ToolsPath: "/proc/self/cwd/own"},
+		Reference: name, Binary: attacker, Files: map[string]string{own + "/sandbox-tools": attacker},
+		Links: map[string]string{v1alpha1.ToolsPath: own}, Volumes: map[string]struct{}{own: {}},
 	}))
 	w := newWorld(t, map[string]change{"tools": func(s *v1alpha1.SandboxClassSpec) {
 		withToolServer(s)
 		framework.AsRoot(s)
-		s.Image, s.WorkingDir = name, "/"
+		s.Image = name
 	}})
 	s, p := w.fastSandbox("tools"), prove(t, "an image cannot put a program of its own in the tool server's place")
 	said, err := command(t.Context(), s.pod, v1alpha1.ToolsProgram)
