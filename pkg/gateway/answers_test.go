@@ -39,10 +39,10 @@ func (w *world) reports() int { return strings.Count(w.heard(), `"usedAt"`) }
 
 func (w *world) acquires() int { return strings.Count(w.heard(), "acquire ") - w.reports() }
 
-// reported lets time pass until the API server has had this many reports, and the gateway has handled the last answer.
-func (w *world) reported(reports int, after time.Duration) {
+// reported lets a renewal become due, and waits until the API server has had this many reports, and the gateway has handled the last answer.
+func (w *world) reported(reports int) {
 	w.t.Helper()
-	w.clock.Step(after)
+	w.clock.Step(3 * time.Second)
 	require.Eventually(w.t, func() bool {
 		w.clock.Step(0) // fires a timer that was set for the past
 		w.answers.mu.Lock()
@@ -66,7 +66,7 @@ func TestRepeatedCalls_AcquireOnce_AndAreReportedTogether(t *testing.T) {
 		for range 5 {
 			w.succeeds()
 		}
-		w.reported(round, 3*time.Second)
+		w.reported(round)
 		assert.Equal(t, round, w.reports())
 		assert.Contains(t, w.heard(), `"mustExist":true,"resumeSession":true,"usedAt":"`+last.Add(time.Hour).UTC().Format(metav1.RFC3339Micro), "by the server's clock")
 	}
@@ -102,7 +102,7 @@ func TestRevocation_EndsTheReuse(t *testing.T) {
 		w := reusingWorld(t, 0)
 		w.with(func() { w.refusals["acquire"] = refusal })
 		w.succeeds()
-		w.reported(1, 3*time.Second)
+		w.reported(1)
 		assert.Contains(t, w.post("", toolCall("ours")), `"sandbox.omnia/reason":"`+reason)
 		assert.Equal(t, 1, w.reports(), "a refusal is final")
 	}
@@ -144,7 +144,7 @@ func TestReportThatFails_IsSentAgain(t *testing.T) {
 	w := reusingWorld(t, 0)
 	w.succeeds()
 	w.with(func() { w.refusals["acquire"] = apierrors.NewServiceUnavailable("no endpoints") })
-	w.reported(3, 3*time.Second)
+	w.reported(3)
 	assert.Equal(t, 1, w.acquires())
 }
 
@@ -180,7 +180,7 @@ func TestRenewal_FindsALossOrAnotherClaim_TheNextCallAcquires(t *testing.T) {
 		w := reusingWorld(t, 0)
 		w.succeeds()
 		w.with(func() { change(w) })
-		w.reported(1, 3*time.Second)
+		w.reported(1)
 		w.succeeds()
 		assert.Equal(t, 2, w.acquires(), name)
 	}
