@@ -68,7 +68,8 @@ func TestRepeatedCalls_AcquireOnce_AndAreReportedTogether(t *testing.T) {
 		}
 		w.reported(round)
 		assert.Equal(t, round, w.reports())
-		assert.Contains(t, w.heard(), `"mustExist":true,"resumeSession":true,"usedAt":"`+last.Add(time.Hour).UTC().Format(metav1.RFC3339Micro), "by the server's clock")
+		usedAt := last.Add(time.Hour).UTC().Format(metav1.RFC3339Micro)
+		assert.Contains(t, w.heard(), `"mustExist":true,"resumeSession":true,"usedAt":"`+usedAt, "by the server's clock")
 	}
 	assert.Equal(t, 1, w.acquires())
 

@@ -67,7 +67,8 @@ func (p *plugin) podOf(ctx context.Context, name string) (*v1alpha1.SandboxClaim
 func (p *plugin) runningSandbox(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbox, error) {
 	s, err := p.sandboxOf(ctx, claim, claim.Status.SandboxName)
 	if err == nil && (s == nil || s.Suspends()) {
-		err = fmt.Errorf("claim %s has no pod. It is %s\nSee kubectl sandbox why %[1]s -n %[3]s", claim.Name, explain.Progress(explain.Facts{Claim: claim}), p.namespace)
+		err = fmt.Errorf("claim %s has no pod. It is %s\nSee kubectl sandbox why %[1]s -n %[3]s",
+			claim.Name, explain.Progress(explain.Facts{Claim: claim}), p.namespace)
 	}
 	return s, err
 }

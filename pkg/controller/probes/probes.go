@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -120,6 +121,18 @@ func (r Runner) Published(ctx context.Context) (map[string]string, error) {
 		return nil, fmt.Errorf("reading the last findings: %w", err)
 	}
 	return published.Data, nil
+}
+
+// provenKinds returns the kinds of node that an earlier leader has published under a key, one on each line. If they cannot be read, there are none.
+func (r Runner) provenKinds(ctx context.Context, key, what string) (kinds []string) {
+	published, err := r.Published(ctx)
+	if err != nil {
+		klog.FromContext(ctx).Error(err, "Probing all kinds of node for "+what+" again")
+	}
+	for line := range strings.Lines(published[key]) {
+		kinds = append(kinds, strings.TrimSuffix(line, "\n"))
+	}
+	return kinds
 }
 
 // Publish writes these findings, and keeps those of other probes.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -95,13 +94,10 @@ func (u *UserNamespaces) enqueue(system string, nodes []hostobjects.Node, now ti
 
 // Start probes what Verify asks for, until ctx ends. It trusts what an earlier leader has proven until its own probe disagrees.
 func (u *UserNamespaces) Start(ctx context.Context) error {
-	published, err := u.Published(ctx)
-	if err != nil {
-		klog.FromContext(ctx).Error(err, "Probing all kinds of node for user namespaces again")
-	}
+	proven := u.provenKinds(ctx, provenKey, "user namespaces")
 	u.mu.Lock()
-	for system := range strings.Lines(published[provenKey]) {
-		u.kinds[strings.TrimSuffix(system, "\n")] = verdict{proven: true}
+	for _, system := range proven {
+		u.kinds[system] = verdict{proven: true}
 	}
 	u.mu.Unlock()
 	for {

@@ -95,13 +95,10 @@ func (v *ImageVolumes) failed(kind string) {
 
 // Start probes what Proven asks for, until ctx ends. It trusts what an earlier leader has proven until its own probe disagrees.
 func (v *ImageVolumes) Start(ctx context.Context) error {
-	published, err := v.Published(ctx)
-	if err != nil {
-		klog.FromContext(ctx).Error(err, "Probing all kinds of node for image volumes again")
-	}
+	proven := v.provenKinds(ctx, imageVolumesKey, "image volumes")
 	v.mu.Lock()
-	for kind := range strings.Lines(published[imageVolumesKey]) {
-		v.proven[strings.TrimSuffix(kind, "\n")] = true
+	for _, kind := range proven {
+		v.proven[kind] = true
 	}
 	v.loaded = true
 	v.mu.Unlock()

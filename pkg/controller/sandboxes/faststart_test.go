@@ -192,7 +192,10 @@ func TestToolServerAnswers_TheSandboxIsReady_UntilTheKubeletDisagrees(t *testing
 }
 
 func TestToolServerGivesUp_TheSandboxIsNotIsolated(t *testing.T) {
-	for await, want := range map[lifecycle.AwaitMode]string{lifecycle.AwaitAlways: v1alpha1.ReasonEgressNotIsolated, lifecycle.AwaitNever: v1alpha1.ReasonPodNotReady} {
+	for await, want := range map[lifecycle.AwaitMode]string{
+		lifecycle.AwaitAlways: v1alpha1.ReasonEgressNotIsolated,
+		lifecycle.AwaitNever:  v1alpha1.ReasonPodNotReady,
+	} {
 		w := newToolWorld(t)
 		w.r.Network.Await = await
 		w.settle()

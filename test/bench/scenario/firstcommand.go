@@ -76,7 +76,8 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 		return section, err
 	}
 	bare, ours, theirs := times[0], times[1], times[2]
-	section.Rows = append(beside("no pool", ours, theBareStart, bare, targets{p50: report.AtMost(2.5)}), beside("no pool, beside "+thePeer, ours, thePeer, theirs, targets{})...)
+	section.Rows = append(beside("no pool", ours, theBareStart, bare, targets{p50: report.AtMost(2.5)}),
+		beside("no pool, beside "+thePeer, ours, thePeer, theirs, targets{})...)
 	for i, path := range paths[3:] {
 		section.Rows = append(section.Rows, beside(path.Name, times[i+3], theBareStart, bare, targets{})...)
 	}

@@ -27,9 +27,10 @@ func Gateway(t testing.TB, c *framework.Cluster, clock clock.WithDelayedExecutio
 	require.NoError(t, err)
 	config.Wrap(gateway.PassCallerToken)
 	tools := mcp.NewServer(&mcp.Implementation{Name: "sandbox"}, nil)
-	mcp.AddTool(tools, &mcp.Tool{Name: "run_command"}, func(ctx context.Context, _ *mcp.CallToolRequest, in map[string]string) (*mcp.CallToolResult, struct{}, error) {
+	run := func(ctx context.Context, _ *mcp.CallToolRequest, in map[string]string) (*mcp.CallToolResult, struct{}, error) {
 		return nil, struct{}{}, tool(ctx, in["command"])
-	})
+	}
+	mcp.AddTool(tools, &mcp.Tool{Name: "run_command"}, run)
 	sandbox := httptest.NewServer(mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return tools },
 		&mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}))
 	g := gateway.New(gateway.Config{
