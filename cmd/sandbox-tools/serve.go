@@ -15,7 +15,7 @@ import (
 // serveCommand declares the flags of serve, and returns what runs it.
 func serveCommand(flags *flag.FlagSet) func() error {
 	var o toolserver.Options
-	flags.StringVar(&o.Addr, "addr", ":8080", "address to serve /mcp and /healthz on")
+	flags.StringVar(&o.Addr, "addr", ":8080", "address to serve on")
 	flags.StringVar(&o.Workdir, "workdir", os.TempDir(), "folder where commands and relative paths start")
 	flags.StringVar(&o.Shell, "shell", "", "shell for command lines, if the image has it; otherwise /bin/sh")
 	flags.DurationVar(&o.DefaultTimeout, "default-timeout", 0, "when a command is killed if its call sets no timeout; by default 1m")
@@ -23,6 +23,7 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.Int64Var(&o.MaxSaved, "max-saved-bytes", toolserver.DefaultMaxSaved, "limit of all files with output that did not fit into results")
 	flags.StringVar(&o.Canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow; nothing is served while it is within reach")
 	flags.StringVar(&o.ControlHash, "control-hash", "", "SHA-256 of the secret with which the server may shorten that wait")
+	flags.BoolVar(&o.AwaitVariables, "await-variables", false, "refuse commands until the server has sent the variables of the claim")
 	return func() error {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 		defer stop()

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 // aptFolders are where apt downloads. An image in which apt has run has them empty, and they belong to the user _apt.
@@ -45,7 +46,7 @@ func configureApt(prepared, ofImage string) {
 	if _, err := os.Stat(prepared); err == nil {
 		return
 	}
-	if err := replace(ofImage, strings.NewReader(aptSettings), 0o644); err != nil && !errors.Is(err, fs.ErrNotExist) { // an image without apt
+	if err := filesystem.Replace(ofImage, strings.NewReader(aptSettings), 0o644); err != nil && !errors.Is(err, fs.ErrNotExist) { // an image without apt
 		log.Printf("apt will fail, because its settings cannot be written: %v", err)
 	}
 }

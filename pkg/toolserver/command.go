@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
 
@@ -23,8 +23,6 @@ const (
 	defaultTimeout    = time.Minute
 	maxTimeoutSeconds = 3600
 	defaultShell      = "/bin/sh"
-	// outputGrace is how long a command's children, such as a tee, may still add to its output after it has ended.
-	outputGrace = 100 * time.Millisecond
 )
 
 type commandInput struct {
@@ -44,6 +42,10 @@ func (commandInput) Rewrite(arguments toolschema.Arguments) error {
 		arguments["args"] = list
 		delete(arguments, "command")
 	}
+	return rewriteEnv(arguments)
+}
+
+func rewriteEnv(arguments toolschema.Arguments) error {
 	variables, ok := toolschema.Unquoted(arguments["env"]).(map[string]any)
 	if !ok {
 		return nil
@@ -85,12 +87,12 @@ func (s *server) describeRunCommand() string {
 	if s.maxOutput > 0 {
 		text += fmt.Sprintf(" Of more than %d bytes of output, you get the beginning, the end, and a file to search.", s.maxOutput)
 	}
-	return text + " What it starts in the background keeps running; redirect that output to a file to read it later."
+	return text + " For a server or a long job, use start_process."
 }
 
 func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*commandResult, error) {
 	if in.TimeoutSeconds < 0 || in.TimeoutSeconds > maxTimeoutSeconds {
-		return nil, fmt.Errorf("timeout_seconds must be between 0 and %d: start longer work in the background", maxTimeoutSeconds)
+		return nil, fmt.Errorf("timeout_seconds must be between 0 and %d: use start_process for longer work, or start it in the background", maxTimeoutSeconds)
 	}
 	limit, err := s.outputLimit(c, in.MaxOutputBytes)
 	if err != nil {
@@ -122,12 +124,12 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	return result, nil
 }
 
-// command builds the process. A session of its own leaves it no terminal to wait at.
+// command builds the process.
 func (s *server) command(in commandInput) (*exec.Cmd, error) {
 	if (in.Command == "") == (len(in.Args) == 0) {
 		return nil, errors.New("give either command or args")
 	}
-	cmd := &exec.Cmd{Args: in.Args, Dir: s.resolve(in.Cwd), SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
+	cmd := &exec.Cmd{Args: in.Args, Dir: s.resolve(in.Cwd)}
 	if info, err := os.Stat(cmd.Dir); err != nil || !info.IsDir() {
 		return nil, fmt.Errorf("cwd %s is not a folder: make it first, or give another", cmd.Dir)
 	}
@@ -136,10 +138,13 @@ func (s *server) command(in commandInput) (*exec.Cmd, error) {
 			return nil, fmt.Errorf("env has the entry %.100q: write each as NAME=value", variable)
 		}
 	}
-	cmd.Env = slices.Concat(s.env, []string{"PWD=" + cmd.Dir}, in.Env)
-	var err error
+	own, err := s.variables.get()
+	if err != nil {
+		return nil, err
+	}
+	cmd.Env = slices.Concat(s.env, own, []string{"PWD=" + cmd.Dir}, in.Env)
 	if in.Command == "" {
-		cmd.Path, err = lookPath(in.Args[0], cmp.Or(environment(in.Env).get("PATH"), s.env.get("PATH")), cmd.Dir)
+		cmd.Path, err = lookPath(in.Args[0], cmp.Or(environment(cmd.Env).get("PATH"), s.env.get("PATH")), cmd.Dir)
 		return cmd, err
 	}
 	if cmd.Path, err = exec.LookPath(s.shell); err != nil {
@@ -187,23 +192,23 @@ func execute(ctx context.Context, cmd *exec.Cmd, stdin string, stdout, stderr *o
 		*field = writer
 		collecting.Go(func() { out.collect(reader) })
 		defer func() {
-			_ = reader.SetReadDeadline(time.Now().Add(outputGrace))
+			_ = reader.SetReadDeadline(time.Now().Add(process.OutputGrace))
 			_ = writer.Close()
 		}()
 	}
 	if stdin != "" {
-		cmd.Stdin, cmd.WaitDelay = strings.NewReader(stdin), outputGrace
+		cmd.Stdin, cmd.WaitDelay = strings.NewReader(stdin), process.OutputGrace
 	}
-	started, err := start(cmd)
+	started, err := process.StartChild(cmd)
 	if err != nil {
 		return 0, false, err
 	}
-	pid, allKilled := cmd.Process.Pid, make(chan struct{})
+	allKilled := make(chan struct{})
 	spare := context.AfterFunc(ctx, func() {
 		defer close(allKilled)
-		killFamily(pid, started.mark)
+		started.Kill()
 	})
-	code = started.wait()
+	code = started.Wait()
 	if killed = !spare(); killed {
 		<-allKilled
 	}

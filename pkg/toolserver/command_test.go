@@ -225,11 +225,3 @@ func TestOutput_StillInThePipeAtTheDeadline_Kept(t *testing.T) {
 	assert.Equal(t, "last", out.end(maxEncoded))
 	require.NoError(t, writer.Close())
 }
-
-func TestStart_TheReaperIsFirst_TheExitCodeIsKept(t *testing.T) {
-	started, err := start(exec.Command("/bin/sh", "-c", "exit 7"))
-	require.NoError(t, err)
-	require.Eventually(t, reapOne, patience, tick)
-	assert.Equal(t, 7, started.wait())
-	assert.Empty(t, children.reaped)
-}

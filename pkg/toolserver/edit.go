@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 // maxEdited is the size of the largest file that can be edited. It is held in memory twice.
@@ -25,9 +27,8 @@ type editResult struct {
 func (s *server) editFile(_ context.Context, _ call, in editInput) (editResult, error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	path := followLinks(s.resolve(in.Path))
-	info, err := statRegular(path)
-	if err != nil {
+	path := filesystem.FollowLinks(s.resolve(in.Path))
+	if _, err := filesystem.StatRegular(path); err != nil {
 		return editResult{}, err
 	}
 	content, err := readRange(path, 0, maxEdited+1)
@@ -42,7 +43,7 @@ func (s *server) editFile(_ context.Context, _ call, in editInput) (editResult, 
 		return editResult{}, fmt.Errorf("%s was not changed: %w", path, err)
 	}
 	edited := slices.Concat(content[:at], []byte(in.NewText), content[at+len(in.OldText):])
-	if err := overwrite(path, info, edited, info.Mode().Perm()); err != nil {
+	if err := filesystem.Write(path, bytes.NewReader(edited), nil); err != nil {
 		return editResult{}, fmt.Errorf("writing %s: %w", path, err)
 	}
 	return editResult{Line: lineOf(content, at), Size: int64(len(edited))}, nil

@@ -142,6 +142,11 @@ func Exec(args []string) error {
 		return err
 	}
 	env := commandEnvironment(workdir)
+	own, _ := loadVariables(variablesFile, false).get() // it fails only if they are awaited
+	for _, variable := range own {
+		name, value, _ := strings.Cut(variable, "=")
+		env.set(name, value)
+	}
 	program, err := lookPath(args[0], env.get("PATH"), workdir)
 	if err != nil {
 		return err

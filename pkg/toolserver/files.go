@@ -7,12 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"unicode/utf8"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 const (
@@ -61,20 +62,6 @@ func (s *server) writableFolder() string {
 	return s.env.get("HOME")
 }
 
-// statRegular refuses all but regular files: a FIFO or a device could keep a call waiting for ever.
-func statRegular(path string) (fs.FileInfo, error) {
-	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return nil, err
-	case info.IsDir():
-		return nil, fmt.Errorf("%s is a folder: name a file in it", path)
-	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is not a regular file: use run_command for pipes and devices", path)
-	}
-	return info, nil
-}
-
 // readRange reads up to length bytes of a regular file.
 func readRange(path string, offset int64, length int) ([]byte, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
@@ -87,7 +74,7 @@ func readRange(path string, offset int64, length int) ([]byte, error) {
 
 // readSmallFile returns up to maxContent bytes of a file of settings; nothing if it cannot be read.
 func readSmallFile(path string) []byte {
-	if _, err := statRegular(path); err != nil {
+	if _, err := filesystem.StatRegular(path); err != nil {
 		return nil
 	}
 	data, _ := readRange(path, 0, maxContent)
@@ -118,7 +105,7 @@ func (s *server) readFile(_ context.Context, c call, in readInput) (readResult, 
 		return readResult{}, err
 	}
 	path, length := s.resolve(in.Path), min(cmp.Or(in.Length, maxContent), cmp.Or(limit, maxContent))
-	info, err := statRegular(path)
+	info, err := filesystem.StatRegular(path)
 	if err != nil {
 		return readResult{}, err
 	}
@@ -161,27 +148,20 @@ type removeInput struct {
 
 func (s *server) removeFile(_ context.Context, _ call, in removeInput) (struct{}, error) {
 	path := s.resolve(in.Path)
-	if path == "/" || strings.HasPrefix(s.workdir+"/", path+"/") {
-		return struct{}{}, fmt.Errorf("removing %s would remove the working folder: name something in it", path)
+	if err := s.CheckRemovable(path); err != nil {
+		return struct{}{}, err
 	}
 	err := os.Remove(path)
 	if in.Recursive && errors.Is(err, syscall.ENOTEMPTY) {
-		err = removeTree(path)
+		err = filesystem.RemoveTree(path)
 	}
 	return struct{}{}, err
 }
 
-// removeTree also removes read-only folders, such as those of Go's module cache.
-func removeTree(root string) error {
-	if err := os.RemoveAll(root); !errors.Is(err, fs.ErrPermission) {
-		return err
+// CheckRemovable refuses the working folder, and the folders above it.
+func (s *server) CheckRemovable(path string) error {
+	if path == "/" || strings.HasPrefix(s.workdir+"/", path+"/") {
+		return filesystem.RequestError(fmt.Sprintf("removing %s would remove the working folder: name something in it", path))
 	}
-	// WalkDir follows no link, and visits a folder before it reads it. What stays in the way is reported by RemoveAll.
-	_ = filepath.WalkDir(root, func(path string, entry fs.DirEntry, _ error) error {
-		if entry != nil && entry.IsDir() {
-			_ = os.Chmod(path, 0o700)
-		}
-		return nil
-	})
-	return os.RemoveAll(root)
+	return nil
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 func TestReadFile(t *testing.T) {
@@ -147,7 +149,7 @@ func TestPaths_ATilde_IsTheHome(t *testing.T) {
 func TestReplace_Fails_OnlyTheOldFileIsLeft(t *testing.T) {
 	s := newSandbox(t)
 	s.sh("echo old > a")
-	require.ErrorIs(t, replace(filepath.Join(s.workdir, "a"), iotest.ErrReader(io.ErrNoProgress), 0o644), io.ErrNoProgress)
+	require.ErrorIs(t, filesystem.Replace(filepath.Join(s.workdir, "a"), iotest.ErrReader(io.ErrNoProgress), 0o644), io.ErrNoProgress)
 	assert.Equal(t, "a\nold\n", s.sh("ls -A; cat a"))
 }
 

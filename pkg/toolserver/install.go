@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 // reasonPrepareFailed is spelled here because the API's package would bring Kubernetes' libraries with it.
@@ -30,7 +31,7 @@ func Prepare(folder, terminationLog string) error {
 }
 
 func install(folder string) error {
-	if err := replace(filepath.Join(folder, trust.AptFile), strings.NewReader(aptSettings), 0o644); err != nil {
+	if err := filesystem.Replace(filepath.Join(folder, trust.AptFile), strings.NewReader(aptSettings), 0o644); err != nil {
 		return err
 	}
 	path, err := os.Executable()
@@ -41,5 +42,5 @@ func install(folder string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(replace(filepath.Join(folder, "sandbox-tools"), program, 0o755), program.Close())
+	return errors.Join(filesystem.Replace(filepath.Join(folder, "sandbox-tools"), program, 0o755), program.Close())
 }

@@ -3,12 +3,11 @@ package toolserver
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"os"
 	"strings"
-	"syscall"
-	"time"
 	"unicode/utf8"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 const (
@@ -19,8 +18,6 @@ const (
 	maxEncoded = maxContent * 3 / 2
 	// minLimit is the smallest limit of output that is applied. It has room for the lines that say what is missing.
 	minLimit = 1 << 10
-	// maxPipeSize is the most that a pipe of an unprivileged process holds.
-	maxPipeSize = 1 << 20
 
 	// metaFullOutput, if it is true in a call's _meta, lifts the class's limit. Our packages use it and not an argument, which the tool
 	// server of an earlier release would refuse.
@@ -64,27 +61,10 @@ func (o *output) close() {
 	}
 }
 
-// collect reads the pipe until its end or its deadline. What a background child writes later is discarded: a closed pipe would kill
-// that child, and a full one would stop it.
+// collect reads the pipe until its end or its deadline.
 func (o *output) collect(pipe *os.File) {
-	if _, err := io.Copy(o, pipe); err != nil {
-		_, _ = o.Write(buffered(pipe)) // With a slow client, the command's own last output is still there.
-	}
+	process.Collect(o, pipe)
 	o.add(o.partial)
-	go func() {
-		_ = pipe.SetReadDeadline(time.Time{})
-		_, _ = io.Copy(io.Discard, pipe)
-		_ = pipe.Close()
-	}()
-}
-
-// buffered reads what is in the pipe now, without waiting for more.
-func buffered(pipe *os.File) []byte {
-	data, n := make([]byte, maxPipeSize), 0
-	if raw, err := pipe.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { n, _ = syscall.Read(int(fd), data) })
-	}
-	return data[:max(n, 0)]
 }
 
 // Write never fails.

@@ -1,4 +1,4 @@
-// Package toolserver serves commands and files over MCP, as the first process of any image.
+// Package toolserver serves commands, files and code as the first process of any image: over MCP for models, and through package front for programs.
 //
 // It is not a jail and does not ask who calls: the pod is the jail, and its NetworkPolicy says who may call. It imports nothing of
 // Kubernetes, because every sandbox gets a copy of it.
@@ -7,6 +7,7 @@ package toolserver
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
@@ -16,6 +17,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -23,6 +25,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
@@ -49,6 +54,8 @@ type Options struct {
 	MaxSaved int64
 	// Canary and ControlHash configure a canary.Gate. Without a canary, the server serves at once.
 	Canary, ControlHash string
+	// AwaitVariables refuses commands until the API server has sent the claim's variables.
+	AwaitVariables bool
 }
 
 type server struct {
@@ -60,6 +67,9 @@ type server struct {
 	heartbeat      time.Duration
 	saved          *savedOutputs
 	memory         *memoryWatch
+	variables      *variables
+	processes      *process.Table
+	interpreter    *interpreter.Interpreter
 	// writing is held while a file is written, so that edits of one file that a model sends at once do not undo each other.
 	writing sync.Mutex
 	// calls holds a token for each running call, and largeMessage one for the request whose turn it is.
@@ -67,7 +77,7 @@ type server struct {
 	requests            stateless.Requests
 }
 
-// Run serves /mcp and /healthz until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
+// Run serves until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
 // a soft memory limit, and as PID 1 it reaps orphans and prepares apt for root.
 func (o Options) Run(ctx context.Context) error {
 	s, err := newServer(o)
@@ -84,14 +94,23 @@ func (o Options) Run(ctx context.Context) error {
 		return err
 	}
 	if os.Getpid() == 1 {
-		go reapOrphans()
+		go process.ReapOrphans()
 		if os.Getuid() == 0 {
 			removeClosedFolders(aptFolders, writable)
 			configureApt(aptSettingsFile(), aptSettingsOfImage)
 		}
 	}
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.workdir)
+	defer s.stop()
 	return graceful.Serve(ctx, web, listener, shutdownTimeout)
+}
+
+// stop kills the background processes and the code contexts.
+func (s *server) stop() {
+	s.interpreter.Close()
+	for _, p := range s.processes.Running() {
+		_ = p.Signal(syscall.SIGKILL) // it may have ended
+	}
 }
 
 func (o Options) listen() (net.Listener, error) {
@@ -123,7 +142,12 @@ func newServer(o Options) (*server, error) {
 		return nil, fmt.Errorf("making the working folder: %w: give --workdir a folder on a writable volume", err)
 	}
 	env := commandEnvironment(workdir)
-	return &server{
+	storedIn := ""
+	if os.Getpid() == 1 { // outside a sandbox, the file would be shared with other servers
+		storedIn = variablesFile
+	}
+	s := &server{
+		variables:      loadVariables(storedIn, o.AwaitVariables),
 		workdir:        workdir,
 		shell:          findShell(o.Shell, env, workdir),
 		env:            env,
@@ -134,7 +158,10 @@ func newServer(o Options) (*server, error) {
 		memory:         newMemoryWatch(os.DirFS("/sys/fs/cgroup")),
 		calls:          make(chan struct{}, maxCalls),
 		largeMessage:   make(chan struct{}, 1),
-	}, nil
+	}
+	s.processes = &process.Table{MemoryKills: func() int { return s.memory.kills() }}
+	s.interpreter = interpreter.New(s.python)
+	return s, nil
 }
 
 // tools returns the MCP server. Its calls are cancelled when serving ends.
@@ -159,17 +186,33 @@ func (s *server) tools(serving context.Context) *mcp.Server {
 		Name: "list_files", Annotations: readOnly, Description: "List a folder. A file lists itself.",
 	}, tool(serving, s, s.listFiles))
 	toolschema.Add(tools, &mcp.Tool{Name: "remove_file", Description: "Remove a file or a folder."}, tool(serving, s, s.removeFile))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "start_process", Description: "Start a server or a long job in the background. It runs until it ends, you stop it, or the sandbox is idle.",
+	}, tool(serving, s, s.startProcess))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "check_process", Description: "Get the new output and the exit code of a background process, or write to its input. Without a pid, list them.",
+	}, tool(serving, s, s.checkProcess))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "stop_process", Description: "Stop a background process and everything that it has started.",
+	}, tool(serving, s, s.stopProcess))
+	if _, err := s.findPython(); err == nil {
+		toolschema.Add(tools, &mcp.Tool{Name: "run_code", Description: describeRunCode}, tool(serving, s, s.runCode))
+	} else {
+		tools.Withhold("run_code", err)
+	}
 	return tools.Server
 }
 
 func (s *server) handler(serving context.Context) http.Handler {
 	tools := s.tools(serving)
-	// The SDK's check of the Host header would refuse a proxy that dials localhost. admit refuses web pages in its place.
+	// The SDK's check of the Host header would refuse a proxy that dials localhost. refuseWebPages takes its place.
 	options := &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}
 	mux := http.NewServeMux()
 	mux.Handle("/mcp", s.admit(mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return tools }, options)))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	return mux
+	mux.Handle("PUT /variables", s.variables)
+	front.New(front.Config{Sandbox: s, Processes: s.processes, Interpreter: s.interpreter}).Register(mux)
+	return refuseWebPages(mux)
 }
 
 // call is what a tool has beside its arguments.
@@ -193,6 +236,13 @@ func tool[In, Out any](serving context.Context, s *server, run func(context.Cont
 		defer context.AfterFunc(c.ctx, func() { cancel(nil) })()
 		defer context.AfterFunc(serving, func() { cancel(errors.New("the sandbox is ending")) })()
 		out, err = run(ctx, c, in)
+		if attaches, ok := any(out).(attacher); ok && err == nil && len(attaches.attachments()) > 0 {
+			text, err := json.Marshal(out) // the SDK adds this only to a result without content
+			return &mcp.CallToolResult{Content: append([]mcp.Content{&mcp.TextContent{Text: string(text)}}, attaches.attachments()...)}, out, err
+		}
 		return nil, out, s.withRemedy(err)
 	}
 }
+
+// attacher is a tool's result that has more content than its JSON, such as images.
+type attacher interface{ attachments() []mcp.Content }

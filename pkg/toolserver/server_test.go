@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -146,7 +147,8 @@ func TestClient_OfEachRevision_SeesTheTools(t *testing.T) {
 			require.NoError(t, err)
 			names = append(names, tool.Name)
 		}
-		assert.ElementsMatch(t, []string{"run_command", "read_file", "write_file", "edit_file", "list_files", "remove_file"}, names)
+		assert.ElementsMatch(t, []string{"run_command", "read_file", "write_file", "edit_file", "list_files", "remove_file",
+			"start_process", "check_process", "stop_process"}, slices.DeleteFunc(names, func(name string) bool { return name == "run_code" }))
 		assert.NoError(t, session.Close())
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 // User is the user of a sandbox, whose group has the same ID.
@@ -42,7 +44,7 @@ func (u User) AddTo(etc, folder string) error {
 		"group":     u.withEntry(ofImage("group"), ""),
 		"gitconfig": gitSettings + ofImage("gitconfig"),
 	} {
-		errs = append(errs, replace(filepath.Join(folder, file), strings.NewReader(text), 0o644))
+		errs = append(errs, filesystem.Replace(filepath.Join(folder, file), strings.NewReader(text), 0o644))
 	}
 	return errors.Join(errs...)
 }

@@ -18,12 +18,13 @@ const NoticeField = "sandbox_notice"
 // Server is an MCP server whose tools are added by Add.
 type Server struct {
 	*mcp.Server
-	inputs map[string]input // by the tool's name
+	inputs   map[string]input // by the tool's name
+	withheld map[string]error
 }
 
 // Wrap returns a Server for an MCP server that has no tools yet.
 func Wrap(server *mcp.Server) *Server {
-	s := &Server{Server: server, inputs: map[string]input{}}
+	s := &Server{Server: server, inputs: map[string]input{}, withheld: map[string]error{}}
 	server.AddReceivingMiddleware(s.normalizeArguments)
 	return s
 }
@@ -39,6 +40,9 @@ func Add[In, Out any](s *Server, tool *mcp.Tool, handler mcp.ToolHandlerFor[In, 
 	}
 	mcp.AddTool(s.Server, tool, handler)
 }
+
+// Withhold makes a call of a tool that is not listed fail with this error, which says why.
+func (s *Server) Withhold(tool string, why error) { s.withheld[tool] = why }
 
 func schemaOf(t reflect.Type) *jsonschema.Schema {
 	schema, err := jsonschema.ForType(t, nil)
@@ -82,17 +86,24 @@ func (s *Server) normalizeArguments(next mcp.MethodHandler) mcp.MethodHandler {
 		if !isCall || call.Params == nil {
 			return next(ctx, method, request)
 		}
+		if why := s.withheld[call.Params.Name]; why != nil {
+			return refusal(why), nil
+		}
 		in, known := s.inputs[call.Params.Name]
 		if !known {
 			return next(ctx, method, request)
 		}
 		arguments, err := in.normalize(call.Params.Arguments)
 		if err != nil {
-			refusal := &mcp.CallToolResult{}
-			refusal.SetError(err)
-			return refusal, nil
+			return refusal(err), nil
 		}
 		call.Params.Arguments = arguments
 		return next(ctx, method, request)
 	}
+}
+
+func refusal(err error) *mcp.CallToolResult {
+	result := &mcp.CallToolResult{}
+	result.SetError(err)
+	return result
 }

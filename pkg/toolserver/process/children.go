@@ -1,4 +1,4 @@
-package toolserver
+package process
 
 import (
 	"os"
@@ -15,19 +15,28 @@ var children = struct {
 	reaped map[int]chan syscall.WaitStatus
 }{reaped: map[int]chan syscall.WaitStatus{}}
 
-// child is a command that was started.
-type child struct {
-	// wait returns its exit code as a shell does: 128 plus the number of a signal that ended it.
-	wait func() int
+// Child is a command that was started. It leads a session of its own.
+type Child struct {
+	PID int
+	// Wait returns its exit code as a shell does: 128 plus the number of a signal that ended it. Call it once.
+	Wait func() int
 	mark mark
 }
 
-func start(cmd *exec.Cmd) (child, error) {
+// Kill kills the command and all its descendants, also those in another process group or session.
+func (c Child) Kill() { killFamily(c.PID, c.mark) }
+
+// StartChild starts a command in a new session, which leaves it no terminal to wait at unless it is given one.
+func StartChild(cmd *exec.Cmd) (Child, error) {
+	if cmd.SysProcAttr == nil {
+		cmd.SysProcAttr = &syscall.SysProcAttr{}
+	}
+	cmd.SysProcAttr.Setsid = true
 	children.Lock()
 	defer children.Unlock()
 	mark := markNextChild()
 	if err := cmd.Start(); err != nil {
-		return child{}, err
+		return Child{}, err
 	}
 	pid, reaped := cmd.Process.Pid, make(chan syscall.WaitStatus, 1)
 	children.reaped[pid] = reaped
@@ -41,7 +50,7 @@ func start(cmd *exec.Cmd) (child, error) {
 		delete(children.reaped, pid)
 		return exitCode(cmd.ProcessState.Sys().(syscall.WaitStatus))
 	}
-	return child{wait: wait, mark: mark}, nil
+	return Child{PID: pid, Wait: wait, mark: mark}, nil
 }
 
 func exitCode(status syscall.WaitStatus) int {
@@ -51,8 +60,8 @@ func exitCode(status syscall.WaitStatus) int {
 	return status.ExitStatus()
 }
 
-// reapOrphans does the duty of PID 1 for as long as the process lives.
-func reapOrphans() {
+// ReapOrphans does the duty of PID 1 for as long as the process lives.
+func ReapOrphans() {
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGCHLD)
 	for {

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package toolserver
+package process
 
 import "syscall"
 

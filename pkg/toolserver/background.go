@@ -1,0 +1,153 @@
+package toolserver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
+)
+
+const (
+	// startWait lets a process that fails at once say so in the result that starts it.
+	startWait = time.Second
+	// maxWaitSeconds is below the minute after which most clients give up.
+	maxWaitSeconds = 50
+	// stopGrace is how long a process gets between SIGTERM and SIGKILL.
+	stopGrace = 2 * time.Second
+	// maxListedCommand is how much of a command a list shows.
+	maxListedCommand = 200
+)
+
+type startInput struct {
+	Command string   `json:"command" jsonschema:"a command line for the shell"`
+	Cwd     string   `json:"cwd,omitempty" jsonschema:"the folder to run in; by default the working folder"`
+	Env     []string `json:"env,omitempty" jsonschema:"environment variables to add or replace, each as NAME=value"`
+}
+
+// Rewrite accepts env as an object, as run_command does.
+func (startInput) Rewrite(arguments toolschema.Arguments) error { return rewriteEnv(arguments) }
+
+type checkInput struct {
+	PID         int     `json:"pid,omitempty" jsonschema:"from start_process; leave it out to list the processes that run"`
+	Input       string  `json:"input,omitempty" jsonschema:"text to write to its standard input first; end a line with a line break"`
+	WaitSeconds float64 `json:"wait_seconds,omitempty" jsonschema:"how long to wait for it to end; at most 50"`
+}
+
+type stopInput struct {
+	PID int `json:"pid" jsonschema:"from start_process"`
+}
+
+type processResult struct {
+	PID       int             `json:"pid,omitempty"`
+	Running   bool            `json:"running"`
+	ExitCode  *int            `json:"exit_code,omitempty" jsonschema:"set once it has ended; 128 plus the signal's number if a signal ended it"`
+	Output    string          `json:"output" jsonschema:"what it has written to stdout and stderr since the last call"`
+	LeftOut   int64           `json:"left_out_bytes,omitempty" jsonschema:"how much was written before output, and is not shown"`
+	Processes []listedProcess `json:"processes,omitempty" jsonschema:"those that run, if no pid was given"`
+	Notice    string          `json:"sandbox_notice,omitempty"`
+}
+
+type listedProcess struct {
+	PID     int    `json:"pid"`
+	Command string `json:"command"`
+}
+
+func (s *server) startProcess(ctx context.Context, c call, in startInput) (*processResult, error) {
+	if in.Command == "" {
+		return nil, errors.New("command is empty: give a command line")
+	}
+	cmd, err := s.command(commandInput{Command: in.Command, Cwd: in.Cwd, Env: in.Env})
+	if err != nil {
+		return nil, err
+	}
+	asked := process.Description{Program: cmd.Args[0], Args: cmd.Args[1:], Dir: in.Cwd}
+	p, reader, err := s.processes.Start(process.Spec{Cmd: cmd, Asked: asked, Input: true})
+	if err != nil {
+		return nil, err
+	}
+	return s.report(ctx, c, p, reader, startWait)
+}
+
+func (s *server) checkProcess(ctx context.Context, c call, in checkInput) (*processResult, error) {
+	if in.WaitSeconds < 0 || in.WaitSeconds > maxWaitSeconds {
+		return nil, fmt.Errorf("wait_seconds must be between 0 and %d: call again to wait longer", maxWaitSeconds)
+	}
+	if in.PID == 0 {
+		if in.Input != "" {
+			return nil, errors.New("input needs a pid: give the one that start_process returned")
+		}
+		return s.listProcesses(), nil
+	}
+	p, err := s.processes.Find(in.PID)
+	if err != nil {
+		return nil, err
+	}
+	wait := time.Duration(in.WaitSeconds * float64(time.Second))
+	if in.Input != "" {
+		writing, cancel := context.WithTimeout(ctx, stopGrace)
+		defer cancel()
+		if err := p.Write(writing, []byte(in.Input)); err != nil {
+			return nil, err
+		}
+		wait = cmp.Or(wait, startWait)
+	}
+	return s.report(ctx, c, p, p.Attach(process.Unread), wait)
+}
+
+func (s *server) listProcesses() *processResult {
+	result := &processResult{}
+	for _, p := range s.processes.Running() {
+		command := strings.Join(append([]string{p.Asked.Program}, p.Asked.Args...), " ")
+		result.Processes = append(result.Processes, listedProcess{p.PID, prefixWithin(command, maxListedCommand)})
+		result.Running = true
+	}
+	return result
+}
+
+func (s *server) stopProcess(ctx context.Context, c call, in stopInput) (*processResult, error) {
+	p, err := s.processes.Find(in.PID)
+	if err != nil {
+		return nil, err
+	}
+	p.Stop(stopGrace)
+	return s.report(ctx, c, p, p.Attach(process.Unread), stopGrace)
+}
+
+// report reads output until the process ends or the wait is over, keeps its end, and closes the reader.
+func (s *server) report(ctx context.Context, c call, p *process.Process, reader *process.Reader, wait time.Duration) (*processResult, error) {
+	defer reader.Close()
+	limit, err := s.outputLimit(c, 0)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	out := &output{send: func(string, string) {}, limit: limit}
+	// A process that never pauses would keep Next from waiting, so at most one more buffer is read after the wait.
+	for late := 0; err == nil && late < process.BufferSize; {
+		var chunk process.Chunk
+		chunk, err = reader.Next(ctx)
+		_, _ = out.Write(chunk.Data)
+		if ctx.Err() != nil {
+			late += len(chunk.Data)
+		}
+	}
+	out.add(out.partial)
+	result := &processResult{PID: p.PID, Running: !errors.Is(err, io.EOF), Output: out.end(cmp.Or(limit, maxEncoded))}
+	result.LeftOut = reader.Missed + int64(out.written-len(result.Output))
+	if !result.Running {
+		exit := p.Exit()
+		result.ExitCode = &exit.Code
+		if exit.OutOfMemory {
+			result.Notice = "A process was killed because " + s.memory.cause()
+		}
+	}
+	c.awaitTurn(len(result.Output))
+	return result, nil
+}

@@ -1,0 +1,107 @@
+package toolserver
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
+)
+
+const (
+	// A result has at most this many images, with this many bytes in all. Model APIs refuse much more.
+	maxImages, maxImageBytes = 8, 4 << 20
+
+	describeRunCode = "Run Python code, as in a notebook. Variables and imports stay from one call to the next. " +
+		"You get its output, the value of its last expression, and matplotlib figures as images."
+)
+
+type codeInput struct {
+	Code           string  `json:"code" jsonschema:"Python code"`
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty" jsonschema:"when the code is interrupted, which keeps its variables; at most 3600"`
+}
+
+type codeResult struct {
+	Stdout    string `json:"stdout"`
+	Stderr    string `json:"stderr"`
+	Result    string `json:"result,omitempty" jsonschema:"what the code displayed, and the value of its last expression"`
+	Error     string `json:"error,omitempty" jsonschema:"the traceback, if the code raised an exception"`
+	Images    int    `json:"images,omitempty" jsonschema:"how many images follow this result"`
+	Truncated bool   `json:"truncated" jsonschema:"a part of the output or an image is missing"`
+	TimedOut  bool   `json:"timed_out"`
+
+	images     []mcp.Content
+	imageBytes int
+}
+
+// attachments makes a codeResult an attacher.
+func (r *codeResult) attachments() []mcp.Content { return r.images }
+
+func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult, error) {
+	if in.TimeoutSeconds < 0 || in.TimeoutSeconds > maxTimeoutSeconds {
+		return nil, fmt.Errorf("timeout_seconds must be between 0 and %d: use start_process for longer work", maxTimeoutSeconds)
+	}
+	limit, err := s.outputLimit(c, 0)
+	if err != nil {
+		return nil, err
+	}
+	limit = cmp.Or(limit, maxContent)
+	send, stopProgress := startProgress(ctx, c.CallToolRequest, s.heartbeat)
+	defer stopProgress()
+	silent := func(string, string) {}
+	stdout, stderr := &output{stream: "stdout", send: send, limit: limit}, &output{stream: "stderr", send: send, limit: limit}
+	shown, failure := &output{send: silent, limit: limit}, &output{send: silent, limit: limit}
+	result := &codeResult{}
+	timeout := cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.defaultTimeout)
+	err = s.interpreter.Run(ctx, interpreter.Request{Code: in.Code, Timeout: timeout}, func(event interpreter.Event) {
+		switch event.Type {
+		case interpreter.EventStdout:
+			stdout.add(event.Text)
+		case interpreter.EventStderr:
+			stderr.add(event.Text)
+		case interpreter.EventResult:
+			shown.add(event.Text + "\n")
+			result.addImage("image/png", event.PNG)
+			result.addImage("image/jpeg", event.JPEG)
+		case interpreter.EventError:
+			failure.add(cmp.Or(event.Traceback, event.Name+": "+event.Value))
+			result.TimedOut = event.TimedOut
+		}
+	})
+	if errors.Is(err, context.Canceled) {
+		return nil, fmt.Errorf("the code was interrupted and may have run in part: %w", context.Cause(ctx))
+	} else if err != nil {
+		return nil, err
+	}
+	// The error comes first, and each later part gets what the earlier ones have left of the limit.
+	parts := []*string{&result.Error, &result.Result, &result.Stderr, &result.Stdout}
+	for i, out := range []*output{failure, shown, stderr, stdout} {
+		share := limit / 2
+		if out == stdout {
+			share = limit
+		}
+		*parts[i] = out.end(share)
+		limit -= encodedSize(*parts[i])
+		result.Truncated = result.Truncated || len(*parts[i]) < out.written
+	}
+	c.awaitTurn(stdout.written + result.imageBytes)
+	return result, nil
+}
+
+func (r *codeResult) addImage(mimeType, encoded string) {
+	data, err := base64.StdEncoding.DecodeString(encoded)
+	switch {
+	case encoded == "":
+	case err != nil || r.Images == maxImages || r.imageBytes+len(data) > maxImageBytes:
+		r.Truncated = true
+	default:
+		r.images = append(r.images, &mcp.ImageContent{MIMEType: mimeType, Data: data})
+		r.Images++
+		r.imageBytes += len(data)
+	}
+}

@@ -1,0 +1,112 @@
+package filesystem
+
+import (
+	"archive/tar"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+// errorRecord is in the last header of an archive that could not be completed, and says why.
+const errorRecord = "SANDBOX.error"
+
+// Pack writes what is in a folder as a tar archive: files with their modes, folders and symbolic links. It follows no link within the folder,
+// and leaves out pipes, sockets and devices.
+func Pack(to io.Writer, folder string) error {
+	archive, buffer := tar.NewWriter(to), make([]byte, 32<<10)
+	var add func(path string, info fs.FileInfo) error
+	add = func(path string, info fs.FileInfo) (err error) {
+		header := &tar.Header{Mode: int64(info.Mode().Perm()), ModTime: info.ModTime().Truncate(time.Second), Format: tar.FormatPAX}
+		if header.Name, err = filepath.Rel(folder, path); err != nil {
+			return err
+		}
+		switch info.Mode().Type() {
+		case 0:
+			header.Typeflag, header.Size = tar.TypeReg, info.Size()
+			return packFile(archive, header, path, buffer)
+		case fs.ModeDir:
+			header.Typeflag = tar.TypeDir
+			if err := archive.WriteHeader(header); err != nil {
+				return err
+			}
+			return eachEntry(path, add)
+		case fs.ModeSymlink:
+			header.Typeflag = tar.TypeSymlink
+			if header.Linkname, err = os.Readlink(path); err != nil {
+				return err
+			}
+			return archive.WriteHeader(header)
+		}
+		return nil
+	}
+	if err := eachEntry(folder, add); err != nil {
+		_ = archive.WriteHeader(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{errorRecord: err.Error()}})
+		_ = archive.Flush() // Both fail in the middle of a file, and the archive then just breaks off.
+		return err
+	}
+	return archive.Close()
+}
+
+func packFile(archive *tar.Writer, header *tar.Header, path string, buffer []byte) error {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	if err := archive.WriteHeader(header); err != nil {
+		return err
+	}
+	n, err := io.CopyBuffer(archive, io.LimitReader(file, header.Size), buffer)
+	if err == nil && n < header.Size {
+		return fmt.Errorf("%s became shorter while it was read", path)
+	}
+	return err
+}
+
+// Unpack writes the entries of a tar archive into a folder, which it makes if necessary. Each file is written as by Write, so an archive that
+// breaks off leaves whole files only.
+func Unpack(from io.Reader, folder string) error {
+	if err := os.MkdirAll(folder, 0o755); err != nil {
+		return err
+	}
+	for archive := tar.NewReader(from); ; {
+		header, err := archive.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case errors.Is(err, tar.ErrHeader):
+			return refuse("the body is not a tar archive: send one without compression, or set Content-Encoding")
+		case err != nil:
+			return err
+		case !filepath.IsLocal(header.Name):
+			return refuse("the archive has the path %.200q: use relative paths without ..", header.Name)
+		}
+		if err := unpackEntry(filepath.Join(folder, header.Name), header, archive); err != nil {
+			return err
+		}
+	}
+}
+
+func unpackEntry(path string, header *tar.Header, content io.Reader) error {
+	mode := header.FileInfo().Mode().Perm()
+	switch header.Typeflag {
+	case tar.TypeReg:
+		return Write(path, content, &mode)
+	case tar.TypeDir:
+		return os.MkdirAll(path, mode|0o700)
+	case tar.TypeSymlink:
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		_ = syscall.Unlink(path) // what cannot be removed makes Symlink fail
+		return os.Symlink(header.Linkname, path)
+	case tar.TypeXGlobalHeader:
+		return nil
+	}
+	return refuse("%.200q in the archive is not a file, a folder or a symbolic link: leave it out", header.Name)
+}

@@ -1,0 +1,80 @@
+package front
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"syscall"
+
+	"connectrpc.com/connect"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+)
+
+// invalidError is a request that cannot succeed as it stands.
+type invalidError struct{ error }
+
+func invalid(format string, args ...any) error { return invalidError{fmt.Errorf(format, args...)} }
+
+// errPortClosed has the words that E2B's SDKs look for.
+var errPortClosed = errors.New("the sandbox is running, but the port is not open")
+
+// kinds says how each kind of error is reported: as a code of Connect, and as a status of plain HTTP. The first match counts.
+var kinds = []struct {
+	errs   []error
+	code   connect.Code
+	status int
+}{
+	{[]error{fs.ErrNotExist, syscall.ENOTDIR, process.ErrNotFound, interpreter.ErrNotFound, errNoWatcher}, connect.CodeNotFound, http.StatusNotFound},
+	{[]error{fs.ErrExist}, connect.CodeAlreadyExists, http.StatusConflict},
+	{[]error{fs.ErrPermission, syscall.EROFS}, connect.CodePermissionDenied, http.StatusForbidden},
+	{[]error{syscall.ENOSPC, syscall.EDQUOT}, connect.CodeResourceExhausted, http.StatusInsufficientStorage},
+	{[]error{errTooManyRequests, process.ErrTooMany, filesystem.ErrTooManyWatchers, interpreter.ErrTooMany}, connect.CodeResourceExhausted, http.StatusTooManyRequests},
+	{[]error{process.ErrNoInput, process.ErrNoTerminal}, connect.CodeFailedPrecondition, http.StatusConflict},
+	{[]error{process.ErrTooSlow, filesystem.ErrEventsLost}, connect.CodeDataLoss, http.StatusConflict},
+	{[]error{io.ErrUnexpectedEOF, syscall.EINVAL, syscall.EISDIR, syscall.ENAMETOOLONG, syscall.ELOOP}, connect.CodeInvalidArgument, http.StatusBadRequest},
+	{[]error{errPortClosed}, connect.CodeUnavailable, http.StatusBadGateway},
+	{[]error{context.DeadlineExceeded}, connect.CodeDeadlineExceeded, http.StatusGatewayTimeout},
+	{[]error{context.Canceled}, connect.CodeCanceled, http.StatusBadRequest},
+}
+
+func classify(err error) (connect.Code, int) {
+	_, ofFront := errors.AsType[invalidError](err)
+	_, ofFiles := errors.AsType[filesystem.RequestError](err)
+	if ofFront || ofFiles {
+		return connect.CodeInvalidArgument, http.StatusBadRequest
+	}
+	for _, kind := range kinds {
+		for _, known := range kind.errs {
+			if errors.Is(err, known) {
+				return kind.code, kind.status
+			}
+		}
+	}
+	return connect.CodeInternal, http.StatusInternalServerError
+}
+
+func rpcError(err error) error {
+	if _, classified := errors.AsType[*connect.Error](err); err == nil || classified {
+		return err
+	}
+	code, _ := classify(err)
+	return connect.NewError(code, err)
+}
+
+func writeError(w http.ResponseWriter, err error) {
+	_, status := classify(err)
+	writeJSON(w, status, map[string]any{"code": status, "message": err.Error()})
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body) // the caller has gone
+}

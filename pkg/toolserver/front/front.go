@@ -1,0 +1,184 @@
+// Package front serves a sandbox's processes, files, code and ports to programs, in the protocol that E2B's SDKs speak to a sandbox: Connect RPC
+// with JSON, and some plain HTTP. Our own packages use it too, with a few more fields. It does not ask who calls.
+package front
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"strconv"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+)
+
+const (
+	// maxRequests is how many requests may be open at once. Streams, uploads, downloads and tunnels all count.
+	maxRequests = 256
+	// maxMessage is the limit of a message that is read as a whole.
+	maxMessage = 4 << 20
+	// maxKeepAlive is the longest silence on a stream. Proxies end silent connections.
+	maxKeepAlive = 20 * time.Second
+	// sandboxUser is the name by which E2B's SDKs mean the sandbox's user.
+	sandboxUser = "user"
+)
+
+var errTooManyRequests = fmt.Errorf("%d streams and requests are open in this sandbox, which is the limit: close some", maxRequests)
+
+// Sandbox is what the front needs to know of the tool server's settings.
+type Sandbox interface {
+	// Command builds a process with the sandbox's environment.
+	Command(process.Description) (*exec.Cmd, error)
+	// Resolve returns the absolute form of a path.
+	Resolve(path string) string
+	// CheckRemovable refuses an absolute path that must not be removed.
+	CheckRemovable(path string) error
+	// User returns the name of the sandbox's user.
+	User() string
+}
+
+// Config is the core that a Front serves.
+type Config struct {
+	Sandbox     Sandbox
+	Processes   *process.Table
+	Interpreter *interpreter.Interpreter
+}
+
+// Front serves the routes that Register adds.
+type Front struct {
+	Config
+	open     chan struct{} // has an element for each open request
+	watchers filesystem.Watchers
+	polled   polledWatchers
+}
+
+// New returns a Front.
+func New(config Config) *Front {
+	return &Front{Config: config, open: make(chan struct{}, maxRequests)}
+}
+
+// Register adds the front's routes to a mux.
+func (f *Front) Register(mux *http.ServeMux) {
+	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	for pattern, serve := range map[string]func(http.ResponseWriter, *http.Request) error{
+		"GET /files": f.download, "POST /files": f.upload, "GET /archive": f.downloadFolder, "POST /archive": f.uploadFolder,
+		"POST /execute": f.execute, "GET /contexts": f.listContexts, "POST /contexts": f.createContext,
+		"DELETE /contexts/{id}": f.removeContext, "POST /contexts/{id}/restart": f.restartContext,
+		"GET /tunnel/{port}": tunnel,
+	} {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			if err := f.admit(r, func() error { return serve(w, r) }); err != nil {
+				writeError(w, err)
+			}
+		})
+	}
+	refusals := connect.NewErrorWriter()
+	for procedure, handler := range f.procedures() {
+		mux.HandleFunc("POST "+procedure, func(w http.ResponseWriter, r *http.Request) {
+			if err := f.admit(r, func() error { handler.ServeHTTP(w, r); return nil }); err != nil {
+				_ = refusals.Write(w, r, rpcError(err))
+			}
+		})
+	}
+}
+
+func (f *Front) procedures() map[string]http.Handler {
+	const processes, files = "/process.Process/", "/filesystem.Filesystem/"
+	all := map[string]http.Handler{}
+	addStream(all, processes+"Start", f.start)
+	addStream(all, processes+"Connect", f.attach)
+	addUnary(all, processes+"List", f.listProcesses)
+	addUnary(all, processes+"SendInput", f.sendInput)
+	addUnary(all, processes+"SendSignal", f.sendSignal)
+	addUnary(all, processes+"CloseStdin", f.closeInput)
+	addUnary(all, processes+"Update", f.resize)
+	all[processes+"StreamInput"] = connect.NewClientStreamHandlerSimple(processes+"StreamInput", f.streamInput, rpcOptions...)
+	addUnary(all, files+"Stat", f.stat)
+	addUnary(all, files+"MakeDir", f.makeDir)
+	addUnary(all, files+"Move", f.move)
+	addUnary(all, files+"ListDir", f.listDir)
+	addUnary(all, files+"Remove", f.remove)
+	addStream(all, files+"WatchDir", f.watch)
+	addUnary(all, files+"CreateWatcher", f.createWatcher)
+	addUnary(all, files+"GetWatcherEvents", f.watcherEvents)
+	addUnary(all, files+"RemoveWatcher", f.removeWatcher)
+	return all
+}
+
+// admit serves a request, unless too many are open or it asks for another user.
+func (f *Front) admit(r *http.Request, serve func() error) error {
+	asked, _, _ := r.BasicAuth()
+	for _, user := range []string{asked, r.URL.Query().Get("username")} {
+		if own := f.Sandbox.User(); user != "" && user != sandboxUser && user != own {
+			return invalid("this sandbox runs everything as %s, and cannot become %.40q: leave the user out, or use a class with that user "+
+				"(kubectl sandbox init --root writes one for root)", own, user)
+		}
+	}
+	select {
+	case f.open <- struct{}{}:
+		defer func() { <-f.open }()
+		return serve()
+	default:
+		return errTooManyRequests
+	}
+}
+
+// jsonCodec takes the place of Connect's own, which needs protobuf messages.
+type jsonCodec struct{}
+
+func (jsonCodec) Name() string                        { return "json" }
+func (jsonCodec) Marshal(message any) ([]byte, error) { return json.Marshal(message) }
+func (jsonCodec) Unmarshal(data []byte, message any) error {
+	return json.Unmarshal(data, message)
+}
+
+var rpcOptions = []connect.HandlerOption{
+	connect.WithCodec(jsonCodec{}), connect.WithReadMaxBytes(maxMessage),
+	connect.WithCompressMinBytes(1 << 30), // never: a compressor takes a megabyte of the commands' memory
+}
+
+type empty struct{}
+
+func addUnary[In, Out any](to map[string]http.Handler, procedure string, serve func(context.Context, *In) (*Out, error)) {
+	to[procedure] = connect.NewUnaryHandlerSimple(procedure, func(ctx context.Context, in *In) (*Out, error) {
+		out, err := serve(ctx, in)
+		return out, rpcError(err)
+	}, rpcOptions...)
+}
+
+func addStream[In, Out any](to map[string]http.Handler, procedure string,
+	serve func(context.Context, *connect.Request[In], *connect.ServerStream[Out]) error) {
+	to[procedure] = connect.NewServerStreamHandler(procedure, func(ctx context.Context, in *connect.Request[In], out *connect.ServerStream[Out]) error {
+		return rpcError(serve(ctx, in, out))
+	}, rpcOptions...)
+}
+
+// relay sends what next returns, until that or ctx ends. After each silence of the interval that the caller asks for, it calls keepAlive.
+func relay[T any](ctx context.Context, header http.Header, next func(context.Context) (T, error), send func(T) error, keepAlive func() error) error {
+	interval := maxKeepAlive
+	if seconds, err := strconv.ParseInt(header.Get("Keepalive-Ping-Interval"), 10, 32); err == nil && seconds > 0 {
+		interval = min(interval, time.Duration(seconds)*time.Second)
+	}
+	for ctx.Err() == nil {
+		waiting, cancel := context.WithTimeout(ctx, interval)
+		item, err := next(waiting)
+		cancel()
+		switch {
+		case err == nil:
+			err = send(item)
+		case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil:
+			err = keepAlive()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}

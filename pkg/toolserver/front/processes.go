@@ -1,0 +1,258 @@
+package front
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"connectrpc.com/connect"
+	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+)
+
+type processConfig struct {
+	Cmd  string            `json:"cmd"`
+	Args []string          `json:"args,omitempty"`
+	Envs map[string]string `json:"envs,omitempty"`
+	Cwd  string            `json:"cwd,omitempty"`
+}
+
+type terminalConfig struct {
+	Size struct{ Cols, Rows uint16 }
+}
+
+func (t *terminalConfig) size() *process.Size {
+	if t == nil {
+		return nil
+	}
+	return &process.Size{Columns: cmp.Or(t.Size.Cols, 80), Rows: cmp.Or(t.Size.Rows, 24)}
+}
+
+type startRequest struct {
+	Process processConfig
+	PTY     *terminalConfig
+	Tag     string
+	// Stdin is true if it is left out, as for E2B's older SDKs.
+	Stdin *bool
+	// TimeoutMs is ours. Unlike Connect-Timeout-Ms it does not end the stream, so the caller gets the last output and the end event.
+	TimeoutMs int64
+}
+
+type selector struct {
+	PID int
+	Tag string
+}
+
+type processRequest struct {
+	Process selector
+	// Offset is ours: where in the output to begin. Without it, the stream begins with what no reader has got yet.
+	Offset *int64
+	Input  struct{ Stdin, PTY []byte }
+	PTY    *terminalConfig
+	Signal any // a name such as SIGNAL_SIGTERM, or a number
+}
+
+type processResponse struct {
+	Event processEvent `json:"event"`
+}
+
+type processEvent struct {
+	Start     *startEvent       `json:"start,omitempty"`
+	Data      map[string][]byte `json:"data,omitempty"`
+	End       *endEvent         `json:"end,omitempty"`
+	KeepAlive *empty            `json:"keepalive,omitempty"`
+}
+
+type startEvent struct {
+	PID int `json:"pid"`
+	// Offset and Missed are ours, and only sent to a caller who gave an offset.
+	Offset int64 `json:"offset,omitempty"`
+	Missed int64 `json:"missed,omitempty"`
+}
+
+type endEvent struct {
+	ExitCode int    `json:"exitCode"`
+	Exited   bool   `json:"exited"`
+	Status   string `json:"status"`
+	Error    string `json:"error,omitempty"`
+	// TimedOut and OutOfMemory are ours.
+	TimedOut    bool `json:"timedOut,omitempty"`
+	OutOfMemory bool `json:"outOfMemory,omitempty"`
+}
+
+var streamNames = map[process.Stream]string{process.Stdout: "stdout", process.Stderr: "stderr", process.Terminal: "pty"}
+
+func (f *Front) start(ctx context.Context, request *connect.Request[startRequest], stream *connect.ServerStream[processResponse]) error {
+	in := request.Msg
+	asked := process.Description{Program: in.Process.Cmd, Args: in.Process.Args, Env: in.Process.Envs, Dir: in.Process.Cwd, Tag: in.Tag}
+	cmd, err := f.Sandbox.Command(asked)
+	if err != nil {
+		return invalidError{err}
+	}
+	spec := process.Spec{Cmd: cmd, Asked: asked, Terminal: in.PTY.size(), Input: in.Stdin == nil || *in.Stdin}
+	spec.Timeout = time.Duration(min(in.TimeoutMs, maxTimeoutMs)) * time.Millisecond
+	if deadline, limited := ctx.Deadline(); limited {
+		spec.Timeout = max(time.Until(deadline), time.Millisecond)
+	}
+	p, reader, err := f.Processes.Start(spec)
+	if err != nil && !errors.Is(err, process.ErrTooMany) {
+		return invalid("starting %.200q: %v", cmd.Path, err)
+	} else if err != nil {
+		return err
+	}
+	defer reader.Close()
+	return follow(ctx, request.Header(), stream, p, reader, processEvent{Start: &startEvent{PID: p.PID}})
+}
+
+// maxTimeoutMs is a year. It keeps a duration from overflowing.
+const maxTimeoutMs = 365 * 24 * 3600 * 1000
+
+func (f *Front) attach(ctx context.Context, request *connect.Request[processRequest], stream *connect.ServerStream[processResponse]) error {
+	p, err := f.find(request.Msg.Process)
+	if err != nil {
+		return err
+	}
+	offset := process.Unread
+	if request.Msg.Offset != nil {
+		offset = max(*request.Msg.Offset, 0)
+	}
+	reader := p.Attach(offset)
+	defer reader.Close()
+	first := []processEvent{{Start: &startEvent{PID: p.PID}}}
+	switch {
+	case offset != process.Unread:
+		first[0].Start.Offset, first[0].Start.Missed = reader.Start, reader.Missed
+	case reader.Missed > 0: // E2B's events have no field for it
+		notice := fmt.Appendf(nil, "[%d bytes of earlier output were dropped]\n", reader.Missed)
+		first = append(first, processEvent{Data: map[string][]byte{"stderr": notice}})
+	}
+	return follow(ctx, request.Header(), stream, p, reader, first...)
+}
+
+// follow sends the first events, then a process's output, and then its end.
+func follow(ctx context.Context, header http.Header, stream *connect.ServerStream[processResponse], p *process.Process, reader *process.Reader,
+	first ...processEvent) error {
+	send := func(event processEvent) error { return stream.Send(&processResponse{event}) }
+	for _, event := range first {
+		if err := send(event); err != nil {
+			return err
+		}
+	}
+	sendChunk := func(chunk process.Chunk) error {
+		return send(processEvent{Data: map[string][]byte{streamNames[chunk.Stream]: chunk.Data}})
+	}
+	err := relay(ctx, header, reader.Next, sendChunk, func() error { return send(processEvent{KeepAlive: &empty{}}) })
+	if !errors.Is(err, io.EOF) {
+		return err
+	}
+	if deadline, limited := ctx.Deadline(); limited && !time.Now().Before(deadline) { // the caller expects an error, and not the kill
+		return context.DeadlineExceeded
+	}
+	exit := p.Exit()
+	end := &endEvent{ExitCode: exit.Code, Exited: true, Status: fmt.Sprintf("exit status %d", exit.Code), TimedOut: exit.TimedOut, OutOfMemory: exit.OutOfMemory}
+	if exit.OutOfMemory {
+		end.Status += ": a process was killed at the sandbox's memory limit"
+	}
+	if exit.Code != 0 {
+		end.Error = end.Status
+	}
+	return send(processEvent{End: end})
+}
+
+func (f *Front) find(which selector) (*process.Process, error) {
+	if which.Tag != "" {
+		return f.Processes.FindTag(which.Tag)
+	}
+	return f.Processes.Find(which.PID)
+}
+
+type processInfo struct {
+	Config processConfig `json:"config"`
+	PID    int           `json:"pid"`
+	Tag    string        `json:"tag,omitempty"`
+}
+
+type processList struct {
+	Processes []processInfo `json:"processes,omitempty"`
+}
+
+func (f *Front) listProcesses(context.Context, *empty) (*processList, error) {
+	list := &processList{}
+	for _, p := range f.Processes.Running() {
+		config := processConfig{Cmd: p.Asked.Program, Args: p.Asked.Args, Envs: p.Asked.Env, Cwd: p.Asked.Dir}
+		list.Processes = append(list.Processes, processInfo{Config: config, PID: p.PID, Tag: p.Asked.Tag})
+	}
+	return list, nil
+}
+
+func (f *Front) sendInput(ctx context.Context, in *processRequest) (*empty, error) {
+	p, err := f.find(in.Process)
+	if err != nil {
+		return nil, err
+	}
+	return &empty{}, p.Write(ctx, slices.Concat(in.Input.Stdin, in.Input.PTY))
+}
+
+// streamedInput is a start, data or keep-alive message.
+type streamedInput struct{ Start, Data *processRequest }
+
+func (f *Front) streamInput(ctx context.Context, stream *connect.ClientStream[streamedInput]) (*empty, error) {
+	var p *process.Process
+	for stream.Receive() {
+		var err error
+		switch in := stream.Msg(); {
+		case in.Start != nil:
+			p, err = f.find(in.Start.Process)
+		case in.Data != nil && p == nil:
+			err = invalid("the first message must name the process")
+		case in.Data != nil:
+			err = p.Write(ctx, slices.Concat(in.Data.Input.Stdin, in.Data.Input.PTY))
+		}
+		if err != nil {
+			return nil, rpcError(err)
+		}
+	}
+	return &empty{}, stream.Err()
+}
+
+func (f *Front) closeInput(ctx context.Context, in *processRequest) (*empty, error) {
+	p, err := f.find(in.Process)
+	if err != nil {
+		return nil, err
+	}
+	return &empty{}, p.CloseInput(ctx)
+}
+
+func (f *Front) resize(_ context.Context, in *processRequest) (*empty, error) {
+	p, err := f.find(in.Process)
+	if err != nil || in.PTY == nil {
+		return &empty{}, err
+	}
+	return &empty{}, p.Resize(*in.PTY.size())
+}
+
+func (f *Front) sendSignal(_ context.Context, in *processRequest) (*empty, error) {
+	var signal syscall.Signal
+	switch given := in.Signal.(type) {
+	case string:
+		signal = unix.SignalNum(strings.TrimPrefix(given, "SIGNAL_"))
+	case float64:
+		signal = syscall.Signal(given)
+	}
+	if unix.SignalName(signal) == "" {
+		return nil, invalid("the signal %.40q is not known: give a name such as SIGTERM", fmt.Sprint(in.Signal))
+	}
+	p, err := f.find(in.Process)
+	if err != nil {
+		return nil, err
+	}
+	return &empty{}, p.Signal(signal)
+}

@@ -1,0 +1,154 @@
+package front
+
+import (
+	"bufio"
+	"cmp"
+	"compress/gzip"
+	"errors"
+	"io"
+	"io/fs"
+	"mime"
+	"mime/multipart"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+)
+
+// maxUploadedFiles is how many files one multipart upload may have. The answer lists them all.
+const maxUploadedFiles = 10_000
+
+func (f *Front) download(w http.ResponseWriter, r *http.Request) error {
+	path := f.Sandbox.Resolve(r.URL.Query().Get("path"))
+	info, err := filesystem.StatRegular(path)
+	if err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	w.Header().Set("Content-Type", "application/octet-stream")
+	if info.Size() < 64<<10 { // In /proc and /sys, the size says nothing about the content.
+		_, err = io.Copy(struct{ io.Writer }{w}, file)
+	} else {
+		w.Header().Set("Content-Length", strconv.FormatInt(info.Size(), 10))
+		_, err = io.CopyN(w, file, info.Size())
+	}
+	abortIf(err)
+	return nil
+}
+
+// abortIf breaks the connection after an error in an answer that has begun, so that the caller cannot take a part for the whole.
+func abortIf(err error) {
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+}
+
+type writtenFile struct {
+	Name string `json:"name"`
+	Type string `json:"type"`
+	Path string `json:"path"`
+}
+
+// upload takes the content of one file, or a multipart form of several. The parameter mode is ours.
+func (f *Front) upload(w http.ResponseWriter, r *http.Request) error {
+	query := r.URL.Query()
+	var mode *fs.FileMode
+	if query.Has("mode") {
+		bits, err := strconv.ParseUint(query.Get("mode"), 8, 9)
+		if err != nil {
+			return invalid("mode is not valid: give octal permissions from 0000 to 0777")
+		}
+		mode = new(fs.FileMode(bits))
+	}
+	written := []writtenFile{}
+	write := func(path string, content io.Reader) error {
+		if path == "" || len(written) == maxUploadedFiles {
+			return invalid("give each file a path, and upload at most %d at once", maxUploadedFiles)
+		}
+		path = f.Sandbox.Resolve(path)
+		written = append(written, writtenFile{Name: filepath.Base(path), Type: "file", Path: path})
+		return filesystem.Write(path, content, mode)
+	}
+	body, err := bodyOf(r)
+	if err != nil {
+		return err
+	}
+	if kind, parameters, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "multipart/form-data" {
+		err = eachFile(multipart.NewReader(body, parameters["boundary"]), func(name string, content io.Reader) error {
+			return write(cmp.Or(query.Get("path"), name), content)
+		})
+	} else {
+		err = write(query.Get("path"), body)
+	}
+	if err == nil {
+		writeJSON(w, http.StatusOK, written)
+	}
+	return err
+}
+
+func bodyOf(r *http.Request) (io.Reader, error) {
+	switch encoding := r.Header.Get("Content-Encoding"); encoding {
+	case "", "identity":
+		return r.Body, nil
+	case "gzip":
+		body, err := gzip.NewReader(r.Body)
+		if err != nil {
+			return nil, invalid("the body is not in gzip, as its Content-Encoding says: %v", err)
+		}
+		return body, nil
+	default:
+		return nil, invalid("the Content-Encoding %.40q is not supported: use gzip, or none", encoding)
+	}
+}
+
+func eachFile(form *multipart.Reader, visit func(name string, content io.Reader) error) error {
+	for {
+		part, err := form.NextRawPart()
+		if err == io.EOF { //nolint:errorlint // a form that breaks off gives a wrapped EOF
+			return nil
+		}
+		if err != nil {
+			return invalid("reading the form: %v", err)
+		}
+		_, parameters, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // Part.FileName would drop the folders
+		if part.FormName() != "file" {
+			continue
+		}
+		if err := visit(parameters["filename"], part); err != nil {
+			return err
+		}
+	}
+}
+
+// downloadFolder and uploadFolder are ours. They move a folder as a tar archive.
+func (f *Front) downloadFolder(w http.ResponseWriter, r *http.Request) error {
+	path := f.Sandbox.Resolve(r.URL.Query().Get("path"))
+	if err := checkFolder(path); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/x-tar")
+	buffered := bufio.NewWriterSize(w, 64<<10)
+	err := filesystem.Pack(buffered, path)
+	abortIf(errors.Join(buffered.Flush(), http.NewResponseController(w).Flush(), err))
+	return nil
+}
+
+func (f *Front) uploadFolder(w http.ResponseWriter, r *http.Request) error {
+	body, err := bodyOf(r)
+	if err != nil {
+		return err
+	}
+	if err := filesystem.Unpack(bufio.NewReaderSize(body, 64<<10), f.Sandbox.Resolve(r.URL.Query().Get("path"))); err != nil {
+		return err
+	}
+	_, _ = io.Copy(io.Discard, io.LimitReader(body, 1<<20)) // tar pads an archive
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}

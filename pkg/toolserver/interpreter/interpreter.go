@@ -1,0 +1,128 @@
+// Package interpreter runs Python code in contexts that keep their state, with the image's own Python. It knows neither HTTP nor MCP.
+package interpreter
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// Language is the only one that is run.
+	Language = "python"
+	// DefaultContext is the ID of the context for code that names none. It always exists.
+	DefaultContext = "default"
+	// MaxContexts is how many contexts a sandbox may have.
+	MaxContexts = 16
+)
+
+var (
+	// ErrNotFound means that a context does not exist.
+	ErrNotFound = errors.New("no such context: it was removed, or lost when the sandbox restarted or was suspended")
+	// ErrTooMany means that there are MaxContexts.
+	ErrTooMany = fmt.Errorf("this sandbox has %d code contexts, which is the limit: remove one", MaxContexts)
+)
+
+// Launcher builds the process that runs the image's Python with these arguments in a folder. An empty folder means the working folder.
+type Launcher func(dir string, args ...string) (*exec.Cmd, error)
+
+// Interpreter has the contexts of a sandbox.
+type Interpreter struct {
+	launch Launcher
+
+	mu       sync.Mutex
+	contexts []*Context
+}
+
+// New returns an Interpreter. It starts no Python until there is code to run.
+func New(launch Launcher) *Interpreter {
+	in := &Interpreter{launch: launch}
+	in.contexts = []*Context{in.newContext(DefaultContext, "")}
+	return in
+}
+
+// CheckLanguage refuses every language but Python. An empty one means Python.
+func CheckLanguage(language string) error {
+	if slices.Contains([]string{"", Language, "python3", "py"}, strings.ToLower(language)) {
+		return nil
+	}
+	return fmt.Errorf("the language %.40q is not supported: only Python runs in a context, so run other code as a command", language)
+}
+
+// Create adds a context whose code runs in a folder.
+func (in *Interpreter) Create(dir string) (*Context, error) {
+	if _, err := in.launch(dir); err != nil {
+		return nil, err
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if len(in.contexts) >= MaxContexts {
+		return nil, ErrTooMany
+	}
+	c := in.newContext(strings.ToLower(rand.Text()), dir)
+	in.contexts = append(in.contexts, c)
+	return c, nil
+}
+
+// List returns all contexts, oldest first.
+func (in *Interpreter) List() []*Context {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return slices.Clone(in.contexts)
+}
+
+// Find returns a context. An empty ID means DefaultContext.
+func (in *Interpreter) Find(id string) (*Context, error) {
+	for _, c := range in.List() {
+		if c.ID == id || id == "" && c.ID == DefaultContext {
+			return c, nil
+		}
+	}
+	return nil, ErrNotFound
+}
+
+// Remove ends a context. The default one is only restarted.
+func (in *Interpreter) Remove(c *Context) {
+	if c.ID == DefaultContext {
+		c.Restart()
+		return
+	}
+	in.mu.Lock()
+	in.contexts = slices.DeleteFunc(in.contexts, func(other *Context) bool { return other == c })
+	in.mu.Unlock()
+	c.close()
+}
+
+// Close ends all contexts.
+func (in *Interpreter) Close() {
+	for _, c := range in.List() {
+		c.close()
+	}
+}
+
+// Request is code to run.
+type Request struct {
+	Code string
+	// Context is the ID of its context; empty for the default one.
+	Context string
+	// Env has variables for this code only.
+	Env map[string]string
+	// Timeout is when the code is interrupted. It includes the wait for earlier code of the context. Zero means never.
+	Timeout time.Duration
+}
+
+// Run runs code after the earlier code of its context, and calls emit for each event, one at a time. If ctx ends or the timeout passes, it
+// interrupts the code and keeps the context. What goes wrong once the code has been sent is an event, and not an error.
+func (in *Interpreter) Run(ctx context.Context, request Request, emit func(Event)) error {
+	c, err := in.Find(request.Context)
+	if err != nil {
+		return err
+	}
+	return c.run(ctx, request, emit)
+}

@@ -1,0 +1,75 @@
+package toolserver
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"log"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+)
+
+// variablesFile keeps the claim's variables over a restart of the container. It is in the pod's memory, so they never reach a node's disk.
+const variablesFile = "/dev/shm/.sandbox-variables"
+
+var errNoVariables = errors.New("this sandbox has a new pod, which has not received its environment variables yet: acquire the sandbox again")
+
+// variables are the claim's own environment variables, which the API server sends.
+type variables struct {
+	file string // empty if they are not stored
+
+	mu      sync.Mutex
+	values  environment
+	awaited bool // the claim has some, and they have not arrived
+}
+
+func loadVariables(file string, awaited bool) *variables {
+	v := &variables{file: file}
+	stored := json.Unmarshal(readSmallFile(file), &v.values) == nil
+	v.awaited = awaited && !stored
+	return v
+}
+
+func (v *variables) get() (environment, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.awaited {
+		return nil, errNoVariables
+	}
+	return v.values, nil
+}
+
+// ServeHTTP takes a JSON object of names and values. Whoever can reach it can run commands anyway.
+func (v *variables) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var values map[string]string
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxContent)).Decode(&values); err != nil {
+		http.Error(w, "send a JSON object of names and values", http.StatusBadRequest)
+		return
+	}
+	v.set(asEnvironment(values))
+	w.WriteHeader(http.StatusNoContent)
+}
+
+func (v *variables) set(values environment) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.values, v.awaited = values, false
+	if v.file == "" {
+		return
+	}
+	encoded, _ := json.Marshal(values) // strings cannot fail
+	if err := filesystem.Replace(v.file, bytes.NewReader(encoded), 0o600); err != nil {
+		log.Printf("after a restart, the variables will be missing until the sandbox is acquired again: %v", err)
+	}
+}
+
+func asEnvironment(values map[string]string) (env environment) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		env = append(env, name+"="+values[name])
+	}
+	return env
+}
