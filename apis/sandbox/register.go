@@ -38,6 +38,8 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SovereigntyPolicy{}, &SovereigntyPolicyList{},
 		&AgentRevocation{}, &AgentRevocationList{},
 		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxEnrol{}, &SandboxProxyOptions{},
+		&SandboxSearch{}, &SandboxPreview{},
+		&SandboxKey{}, &SandboxKeyList{},
 	)
 	return nil
 }

@@ -21,10 +21,26 @@ type SandboxAcquireSpec struct {
 	MustExist     bool
 	ResumeSession bool
 	UsedAt        *metav1.MicroTime
+	UID           types.UID
+	KeepSuspended bool
+
+	Settings   *SandboxSettings
+	KeepUntil  *metav1.Time
+	EndAt      *metav1.Time
+	IssueToken bool
 
 	Declaration *Declaration
 	RequestedBy *RequestedBy
 	WaitSeconds *int32
+}
+
+type SandboxSettings struct {
+	Variables       map[string]string
+	Metadata        map[string]string
+	SuspendAtEnd    bool
+	AutoResume      bool
+	RequireNoEgress bool
+	PrivatePreviews bool
 }
 
 type Declaration struct {
@@ -52,6 +68,8 @@ type SandboxAcquireStatus struct {
 
 	ReusableForSeconds int32
 	AnsweredAt         *metav1.MicroTime
+	Info               *SandboxInfo
+	Token              string
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
@@ -68,6 +86,21 @@ type SandboxTouchSpec struct {
 	KeepRelease        bool
 	FindPod            bool
 	ReportedDisruption *metav1.MicroTime
+	KeepUntil          *metav1.Time
+	EndAt              *metav1.Time
+	Suspend            bool
+	Link               *PreviewLinkRequest
+}
+
+type PreviewLinkRequest struct {
+	Port              int32
+	ExpirationSeconds int32
+}
+
+type PreviewLink struct {
+	Token     string
+	URL       string
+	ExpiresAt metav1.Time
 }
 
 type SandboxTouchStatus struct {
@@ -77,6 +110,7 @@ type SandboxTouchStatus struct {
 	RenewAfterSeconds int32
 	PodAddresses      map[string]string
 	LastDisruption    *Disruption
+	Link              *PreviewLink
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
@@ -94,6 +128,7 @@ type SandboxReleaseSpec struct {
 	Handle       string
 	UID          types.UID
 	Cancel       bool
+	Now          bool
 }
 
 type SandboxReleaseStatus struct {

@@ -35,6 +35,11 @@ type SandboxClaimSpec struct {
 	MaxInstances    *int32
 	Connections     []ConnectionBinding
 	Enrolment       *Enrolment
+	Metadata        map[string]string
+	SuspendAtEnd    bool
+	AutoResume      bool
+	RequireNoEgress bool
+	PublicPreviews  bool
 }
 
 type AgentRuntimeReference struct {
@@ -104,6 +109,10 @@ type SandboxClaimStatus struct {
 	LastUsedAt         *metav1.MicroTime
 	ReleaseAt          *metav1.MicroTime
 	ReleasedAt         *metav1.MicroTime
+	KeepUntil          *metav1.Time
+	EndAt              *metav1.Time
+	Stop               *Stop
+	Variables          *SealedVariables
 	Wait               *WaitLease
 	Replaces           types.UID
 	ViewAddress        string
@@ -114,6 +123,16 @@ type SandboxClaimStatus struct {
 	SyncError          string
 	LastDisruption     *Disruption
 	Conditions         []metav1.Condition
+}
+
+type Stop struct {
+	Suspend bool
+	At      metav1.MicroTime
+}
+
+type SealedVariables struct {
+	KeyID  string
+	Sealed []byte
 }
 
 type Disruption struct {

@@ -95,6 +95,7 @@ type ToolServer struct {
 	Shell                 string
 	MaxOutputBytes        int32
 	DefaultTimeoutSeconds int32
+	PublicPreviews        bool
 }
 
 type Readiness struct {

@@ -145,6 +145,12 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxEnrolmentApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxExit"):
 		return &sandboxv1alpha1.SandboxExitApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxKey"):
+		return &sandboxv1alpha1.SandboxKeyApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxKeySpec"):
+		return &sandboxv1alpha1.SandboxKeySpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxKeyStatus"):
+		return &sandboxv1alpha1.SandboxKeyStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxMount"):
 		return &sandboxv1alpha1.SandboxMountApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxPool"):
@@ -161,6 +167,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxWorkspaceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ScratchVolume"):
 		return &sandboxv1alpha1.ScratchVolumeApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SealedVariables"):
+		return &sandboxv1alpha1.SealedVariablesApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SecretKeyReference"):
 		return &sandboxv1alpha1.SecretKeyReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SessionBootstrap"):
@@ -183,6 +191,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SovereigntyPolicyApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SovereigntyPolicySpec"):
 		return &sandboxv1alpha1.SovereigntyPolicySpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("Stop"):
+		return &sandboxv1alpha1.StopApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ToolServer"):
 		return &sandboxv1alpha1.ToolServerApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("TrustTier"):

@@ -74,6 +74,8 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Filesystem{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Filesystem(ref),
 		v1alpha1.HTTPGet{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref),
 		v1alpha1.KeyReference{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref),
+		v1alpha1.PreviewLink{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLink(ref),
+		v1alpha1.PreviewLinkRequest{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLinkRequest(ref),
 		v1alpha1.PreviousMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviousMount(ref),
 		v1alpha1.Principal{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Principal(ref),
 		v1alpha1.ProjectChange{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectChange(ref),
@@ -106,16 +108,27 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxEnrolStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolStatus(ref),
 		v1alpha1.SandboxEnrolment{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolment(ref),
 		v1alpha1.SandboxExit{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref),
+		v1alpha1.SandboxInfo{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref),
+		v1alpha1.SandboxKey{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKey(ref),
+		v1alpha1.SandboxKeyList{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeyList(ref),
+		v1alpha1.SandboxKeySpec{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeySpec(ref),
+		v1alpha1.SandboxKeyStatus{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeyStatus(ref),
 		v1alpha1.SandboxList{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxList(ref),
 		v1alpha1.SandboxMount{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxMount(ref),
 		v1alpha1.SandboxPool{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPool(ref),
 		v1alpha1.SandboxPoolList{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolList(ref),
 		v1alpha1.SandboxPoolSpec{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolSpec(ref),
 		v1alpha1.SandboxPoolStatus{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref),
+		v1alpha1.SandboxPreview{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreview(ref),
+		v1alpha1.SandboxPreviewStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreviewStatus(ref),
 		v1alpha1.SandboxProxyOptions{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProxyOptions(ref),
 		v1alpha1.SandboxRelease{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxRelease(ref),
 		v1alpha1.SandboxReleaseSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseSpec(ref),
 		v1alpha1.SandboxReleaseStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseStatus(ref),
+		v1alpha1.SandboxSearch{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearch(ref),
+		v1alpha1.SandboxSearchSpec{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref),
+		v1alpha1.SandboxSearchStatus{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchStatus(ref),
+		v1alpha1.SandboxSettings{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref),
 		v1alpha1.SandboxSpec{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref),
 		v1alpha1.SandboxStatus{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref),
 		v1alpha1.SandboxSync{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSync(ref),
@@ -126,6 +139,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxTouchStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref),
 		v1alpha1.SandboxWorkspace{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref),
 		v1alpha1.ScratchVolume{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref),
+		v1alpha1.SealedVariables{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SealedVariables(ref),
 		v1alpha1.SecretKeyReference{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SecretKeyReference(ref),
 		v1alpha1.SessionBootstrap{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionBootstrap(ref),
 		v1alpha1.SessionFork{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionFork(ref),
@@ -138,6 +152,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SovereigntyPolicy{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicy(ref),
 		v1alpha1.SovereigntyPolicyList{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicyList(ref),
 		v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref),
+		v1alpha1.Stop{}.OpenAPIModelName():                             schema_omnia_sandboxes_apis_sandbox_v1alpha1_Stop(ref),
 		v1alpha1.ToolServer{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref),
 		v1alpha1.TrustTier{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTier(ref),
 		v1alpha1.TrustTierList{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierList(ref),
@@ -3353,6 +3368,72 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref common.Refere
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLink(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "PreviewLink opens one port of a sandbox. It works until it expires, or the user who asked for it may no longer use the sandbox.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"token": {
+						SchemaProps: spec.SchemaProps{
+							Description: "token is the link's secret.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"url": {
+						SchemaProps: spec.SchemaProps{
+							Description: "url is the whole link. It is set if the server has --preview-domain.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is when the link stops working.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"token", "expiresAt"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLinkRequest(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "PreviewLinkRequest asks for a link that opens one port of a sandbox in a browser.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is where a program listens in the sandbox. It cannot be the tool server's.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"expirationSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expirationSeconds is how long the link works: at most 86400, by default 3600.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"port"},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviousMount(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4290,6 +4371,45 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid refuses the call with SandboxEnded unless the claim has this UID. It needs mustExist.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"keepSuspended": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keepSuspended refuses the call with Suspended if the sandbox is suspended, instead of resuming it.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"settings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "settings are for a claim that this call creates.",
+							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
+						},
+					},
+					"keepUntil": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keepUntil keeps the claim from being idle before this time, which may be at most --max-keep ahead. It never shortens an earlier keepUntil.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"endAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endAt is when a claim that this call creates or resumes ends, even if it is in use. For a running claim, it can only postpone an endAt that is already set. Use touch to set any other.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"issueToken": {
+						SchemaProps: spec.SchemaProps{
+							Description: "issueToken asks for status.info and status.token. The class must have toolServer.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"declaration": {
 						SchemaProps: spec.SchemaProps{
 							Description: "declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header X-Omnia-Delegation names.",
@@ -4314,7 +4434,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Declaration{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Declaration{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -4421,12 +4541,25 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
+					"info": {
+						SchemaProps: spec.SchemaProps{
+							Description: "info describes the sandbox. It is set with issueToken, if the claim is Bound.",
+							Ref:         ref(v1alpha1.SandboxInfo{}.OpenAPIModelName()),
+						},
+					},
+					"token": {
+						SchemaProps: spec.SchemaProps{
+							Description: "token opens this claim's processes, files and ports at the gateway, and nothing else. It is set with info, for a call through the gateway. It works until the claim ends, or the caller's own credential expires or is revoked.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"created"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxInfo{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -4737,6 +4870,49 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 							Ref:         ref(v1alpha1.Enrolment{}.OpenAPIModelName()),
 						},
 					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is what the caller chose to find the claim by: at most 64 entries, with 8 KiB in all.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"suspendAtEnd": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it, if its class has a workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"autoResume": {
+						SchemaProps: spec.SchemaProps{
+							Description: "autoResume lets a request with the sandbox's token resume it.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"requireNoEgress": {
+						SchemaProps: spec.SchemaProps{
+							Description: "requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire writes it.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"publicPreviews": {
+						SchemaProps: spec.SchemaProps{
+							Description: "publicPreviews lets everybody who knows the claim's UID open its previews. Only acquire writes it, if the class allows that.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"classRef", "sessionID"},
 			},
@@ -4832,6 +5008,30 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
+					"keepUntil": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keepUntil is the time before which the claim is not idle. A suspension clears it.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"endAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endAt is when the claim ends or is suspended, even if it is in use. It wins over keepUntil. A suspension clears it.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"stop": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stop is set while the sandbox is about to end or to be suspended, because a caller asked for that or its endAt has passed.",
+							Ref:         ref(v1alpha1.Stop{}.OpenAPIModelName()),
+						},
+					},
+					"variables": {
+						SchemaProps: spec.SchemaProps{
+							Description: "variables are the sandbox's own environment variables, encrypted with the server's key.",
+							Ref:         ref(v1alpha1.SealedVariables{}.OpenAPIModelName()),
+						},
+					},
 					"wait": {
 						SchemaProps: spec.SchemaProps{
 							Description: "wait is the lease of the acquire that waits for the claim, or is expected to ask again. When it expires, a Queued claim is deleted. Without a lease, it stays.",
@@ -4903,7 +5103,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions are Ready, ProvenanceVerified and ConnectionsIgnored on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.",
+							Description: "conditions are Ready; ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable on a claim that acquire wrote; and the Sandbox's EgressResolved and IsolationWeakened.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4918,7 +5118,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SealedVariables{}.OpenAPIModelName(), v1alpha1.Stop{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -5695,6 +5895,299 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref common.Referen
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxInfo describes a sandbox to a caller who may not read claims.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"claimName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimName is the claim's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claimUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimUID is the claim's UID. Without its hyphens, it is the sandbox's ID in the address of a preview.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sessionID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sessionID is the claim's.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"handle": {
+						SchemaProps: spec.SchemaProps{
+							Description: "handle is the claim's.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"state": {
+						SchemaProps: spec.SchemaProps{
+							Description: "state is Starting, Running or Suspended.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the claim's spec.metadata.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"createdAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "createdAt is when the claim was created.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"keepUntil": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keepUntil is the claim's.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"endAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endAt is the claim's.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"suspendAtEnd": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspendAtEnd is true if the claim asks for that, and its class allows it.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"autoResume": {
+						SchemaProps: spec.SchemaProps{
+							Description: "autoResume is the claim's.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"toolPort": {
+						SchemaProps: spec.SchemaProps{
+							Description: "toolPort is the name of the tool server's port; unset if the class has no tool server.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"cpu": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cpu is the sandbox's limit of processors, if it has one.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"memory": {
+						SchemaProps: spec.SchemaProps{
+							Description: "memory is its limit of memory, if it has one.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"disk": {
+						SchemaProps: spec.SchemaProps{
+							Description: "disk is its limit of ephemeral storage, if it has one.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"claimName", "claimUID", "sessionID", "handle", "state", "createdAt"},
+			},
+		},
+		Dependencies: []string{
+			resource.Quantity{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKey(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxKey records a key for callers outside the cluster. The key acts as its AgentRuntime's ServiceAccount, at the gateway only, and opens all sandboxes of that runtime. Deleting the object or the runtime revokes it. Creating one also needs the verb acquire on the runtime.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. A key's name is a DNS-1123 label.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec describes the key. It is immutable.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxKeySpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is what the server recorded when the key was created.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxKeyStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxKeySpec{}.OpenAPIModelName(), v1alpha1.SandboxKeyStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeyList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxKeyList is a list of SandboxKeys.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the keys.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.SandboxKey{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxKey{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeySpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxKeySpec describes a key.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntimeRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntimeRef names the AgentRuntime, in the key's namespace, whose sandboxes the key opens.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentRuntimeReference{}.OpenAPIModelName()),
+						},
+					},
+					"hash": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hash is the SHA-256 of the key, as 64 hexadecimal digits. The key itself is stored nowhere.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is when the key stops working. Unset means never.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"agentRuntimeRef", "hash"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeyStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxKeyStatus is what the server records about a key.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"createdBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "createdBy is the user who created the key.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"agentRuntimeUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntimeUID keeps the key from opening a later AgentRuntime of the same name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxList(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -6002,6 +6495,76 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreview(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxPreview finds the pod of a sandbox with public previews, for the gateway. It does not count as use. It is the body and the answer of sandboxclaims/{uid}/preview. The URL has the claim's UID in place of its name, and any namespace, because a preview's address names neither.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the answer; ignored in a request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxPreviewStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxPreviewStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreviewStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxPreviewStatus says where a public preview is served.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"namespace": {
+						SchemaProps: spec.SchemaProps{
+							Description: "namespace is the claim's.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"address": {
+						SchemaProps: spec.SchemaProps{
+							Description: "address is the host:port of the pod's tool server. Dial it at once and do not keep it: another pod may get the IP.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProxyOptions(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -6128,6 +6691,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseSpec(ref common.
 							Format:      "",
 						},
 					},
+					"now": {
+						SchemaProps: spec.SchemaProps{
+							Description: "now ends the sandboxes without a grace period, once their work has been promoted. No later call can cancel that.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 			},
 		},
@@ -6167,6 +6737,274 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseStatus(ref commo
 		},
 		Dependencies: []string{
 			v1alpha1.ReleasedClaim{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearch(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSearch lists the sandboxes of an AgentRuntime, for whoever may acquire them. It does not count as use. It is the body and the answer of sandboxclaims/-/search.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is what is asked for.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSearchSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the answer; ignored in a request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSearchStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxSearchSpec{}.OpenAPIModelName(), v1alpha1.SandboxSearchStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSearchSpec says which sandboxes to list. A sandbox must match all fields that are set.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntime": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntime is the name of the caller's AgentRuntime.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sessionID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sessionID selects the sandboxes of one session.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sandbox": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sandbox selects those with this name in the ToolRegistry.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid selects the claim with this UID.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata selects those that have all of these entries.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"states": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "states selects those in any of these states.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"createdAfter": {
+						SchemaProps: spec.SchemaProps{
+							Description: "createdAfter selects those that were created at this time or later.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"oldestFirst": {
+						SchemaProps: spec.SchemaProps{
+							Description: "oldestFirst reverses the order. By default the newest comes first.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"limit": {
+						SchemaProps: spec.SchemaProps{
+							Description: "limit is the size of a page: at most 100, which is the default.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"continue": {
+						SchemaProps: spec.SchemaProps{
+							Description: "continue is status.continue of the previous page.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"agentRuntime"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSearchStatus is one page of sandboxes. It leaves out those that have failed or are ending.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"items": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the sandboxes.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.SandboxInfo{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"continue": {
+						SchemaProps: spec.SchemaProps{
+							Description: "continue is set if there is another page.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxInfo{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSettings are what a caller can choose for a new sandbox. None of them prevents the use of a pool. If the claim already exists with other settings, the acquire is refused with DeclarationMismatch.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"variables": {
+						SchemaProps: spec.SchemaProps{
+							Description: "variables are environment variables for every command: at most 128, with 32 KiB in all. The class must have toolServer. They are stored encrypted and never returned, but the sandbox can read them, and so can everybody who may use its AgentRuntime.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is for finding the claim again: at most 64 entries, with 8 KiB in all.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"suspendAtEnd": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it. If the class has no workspace, the sandbox ends anyway, and the claim has the condition SuspensionUnavailable.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"autoResume": {
+						SchemaProps: spec.SchemaProps{
+							Description: "autoResume lets a request with the sandbox's token resume it.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"requireNoEgress": {
+						SchemaProps: spec.SchemaProps{
+							Description: "requireNoEgress refuses the call if the sandbox would have Connections or egress.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"privatePreviews": {
+						SchemaProps: spec.SchemaProps{
+							Description: "privatePreviews keeps the previews private, even if the class makes them public.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -6781,11 +7619,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref common.Re
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
+					"keepUntil": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keepUntil replaces the claim's keepUntil. It may be at most --max-keep ahead.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"endAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endAt replaces the claim's endAt.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"suspend": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspend suspends the sandbox now. Its class must have a workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"link": {
+						SchemaProps: spec.SchemaProps{
+							Description: "link asks for status.link.",
+							Ref:         ref(v1alpha1.PreviewLinkRequest{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.PreviewLinkRequest{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -6844,11 +7707,17 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
 						},
 					},
+					"link": {
+						SchemaProps: spec.SchemaProps{
+							Description: "link is set if the touch asked for one.",
+							Ref:         ref(v1alpha1.PreviewLink{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.PreviewLink{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -6980,6 +7849,35 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref common.Refer
 		},
 		Dependencies: []string{
 			resource.Quantity{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SealedVariables(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SealedVariables are environment variables that only the server can read.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"keyID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keyID names the server's key that encrypted them.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sealed": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sealed has the names and the values.",
+							Type:        []string{"string"},
+							Format:      "byte",
+						},
+					},
+				},
+				Required: []string{"keyID", "sealed"},
+			},
+		},
 	}
 }
 
@@ -7586,6 +8484,35 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref comm
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Stop(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Stop says that a sandbox stops as soon as its work has been promoted. No use of the claim cancels it.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"suspend": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspend is true if the sandbox is suspended, and false if the claim is deleted.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"at": {
+						SchemaProps: spec.SchemaProps{
+							Description: "at is when it was decided.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"at"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -7619,6 +8546,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 							Description: "defaultTimeoutSeconds is when a command is killed if its call sets no timeout (1 to 3600). Unset means 60. Many MCP clients give up after 60 seconds, so a smaller value lets them receive the output.",
 							Type:        []string{"integer"},
 							Format:      "int32",
+						},
+					},
+					"publicPreviews": {
+						SchemaProps: spec.SchemaProps{
+							Description: "publicPreviews lets everybody who knows a preview's address open it without a token, unless the acquire asks for privatePreviews.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},

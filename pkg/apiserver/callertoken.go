@@ -20,9 +20,9 @@ const (
 	maxCallerToken = 16 << 10
 )
 
-// withCallerToken makes the user of CallerTokenHeader the caller of an acquire, a touch or a release. So the gateway can act for a caller only while it
-// holds a valid token of that caller. With any other token the request is refused: it never falls back to the sender's own rights.
-func withCallerToken(ordinary authenticator.Request, tokens authenticator.Token) authenticator.Request {
+// withCallerToken makes the user of CallerTokenHeader the caller of an acquire, touch, release or search. So the gateway can act for a caller only
+// while it holds a valid token of that caller. With any other token the request is refused: it never falls back to the sender's own rights.
+func withCallerToken(ordinary authenticator.Request, known *credentials) authenticator.Request {
 	return authenticator.RequestFunc(func(r *http.Request) (*authenticator.Response, bool, error) {
 		given := r.Header.Values(v1alpha1.CallerTokenHeader)
 		r.Header.Del(v1alpha1.CallerTokenHeader)
@@ -34,17 +34,17 @@ func withCallerToken(ordinary authenticator.Request, tokens authenticator.Token)
 		if sender.User.GetName() == user.Anonymous || len(given) > 1 || given[0] == "" || len(given[0]) > maxCallerToken {
 			return nil, false, nil
 		}
-		caller, ok, err := tokens.AuthenticateToken(r.Context(), given[0])
-		if err != nil || !ok {
+		caller, err := known.authenticate(r.Context(), given[0], access.CallerOf(r.Context()))
+		if err != nil || caller == nil {
 			return nil, false, err
 		}
-		return &authenticator.Response{User: caller.User, Audiences: sender.Audiences}, true, nil
+		return &authenticator.Response{User: caller, Audiences: sender.Audiences}, true, nil
 	})
 }
 
 func takesCallerToken(r *http.Request) bool {
 	info, ok := request.RequestInfoFrom(r.Context())
-	return ok && isOf(info, "sandboxclaims") && slices.Contains([]string{"acquire", "touch", "release"}, info.Subresource)
+	return ok && isOf(info, "sandboxclaims") && slices.Contains([]string{"acquire", "touch", "release", "search"}, info.Subresource)
 }
 
 // markGateway marks the requests that carry a caller's token, before authentication removes it.

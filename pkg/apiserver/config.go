@@ -14,6 +14,7 @@ import (
 	generatedopenapi "github.com/altairalabs/omnia-sandboxes/generated/openapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
@@ -39,6 +40,11 @@ type Config struct {
 	IssuerHost string
 	// StoreSince is when the store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
+	// MaxKeep limits a claim's keepUntil.
+	MaxKeep       time.Duration
+	PreviewDomain preview.Domain
+
+	credentials *credentials
 }
 
 // Config turns the options into a configuration. An embedded etcd must already run, and its endpoint be set.
@@ -81,10 +87,13 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
-	callerTokens := callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), lifecycle.MaxReviewAge)
-	generic.Authentication.Authenticator = finishReviews(withCallerToken(generic.Authentication.Authenticator, callerTokens))
+	known := &credentials{tokens: callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), lifecycle.MaxReviewAge), clock: o.Clock}
+	generic.Authentication.Authenticator = finishReviews(withCallerToken(generic.Authentication.Authenticator, known))
+	if generic.AuditBackend != nil {
+		generic.AuditBackend = withoutSecrets{generic.AuditBackend}
+	}
 	return &Config{
 		Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces,
-		ClassPodKeys: o.Platform.ClassKeys,
+		ClassPodKeys: o.Platform.ClassKeys, MaxKeep: o.MaxKeep, PreviewDomain: o.PreviewDomain, credentials: known,
 	}, nil
 }

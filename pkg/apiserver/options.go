@@ -23,6 +23,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/leadership"
 	"github.com/altairalabs/omnia-sandboxes/pkg/servingcert"
@@ -54,6 +55,8 @@ type Options struct {
 	Platform               PlatformOptions
 	IgnoredWebhooks        []string
 	MaxWaiters             int
+	MaxKeep                time.Duration
+	PreviewDomain          preview.Domain
 	Namespace              string
 	ServiceName            string
 	ServingCertSecret      string
@@ -85,6 +88,7 @@ func NewOptions() *Options {
 		Logs:                   logsapi.NewLoggingConfiguration(),
 		EmbeddedEtcdQuotaBytes: 2 << 30,
 		MaxWaiters:             170, // the seats that manifests/base/prerequisites/flowcontrol.yaml gives acquires in the Kubernetes API server
+		MaxKeep:                24 * time.Hour,
 		Workspaces:             defaultWorkspaceOptions(),
 		Egress:                 defaultEgressOptions(),
 		Sessions:               defaultSessionOptions(),
@@ -121,6 +125,8 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	own.Int64Var(&o.EmbeddedEtcdQuotaBytes, "embedded-etcd-quota-bytes", o.EmbeddedEtcdQuotaBytes, "How large the embedded etcd's database may grow before writes are refused.")
 	o.Store.addFlags(own)
 	own.IntVar(&o.MaxWaiters, "max-waiters", o.MaxWaiters, "How many acquires may wait in this replica at once. One namespace gets half of them at most. Further ones are answered immediately and told when to retry.")
+	own.DurationVar(&o.MaxKeep, "max-keep", o.MaxKeep, "How far ahead a caller may set a claim's keepUntil.")
+	own.Var(&o.PreviewDomain, "preview-domain", "The gateway's --preview-domain, so that kubectl sandbox url can print whole links.")
 	own.StringVar(&o.Namespace, "namespace", o.Namespace, "Namespace that the server runs in. It holds the Lease for leader election, the server's Service and the Secret of its serving certificate.")
 	own.StringVar(&o.ServiceName, "service-name", o.ServiceName, "Name of the server's Service, by which pods reach it. With --serving-cert-secret, the serving certificate is issued for it.")
 	own.StringVar(&o.ServingCertSecret, "serving-cert-secret", o.ServingCertSecret, "Secret in --namespace, created empty, in which the server stores a CA and a serving certificate. The server issues and renews both, writes the certificate to --cert-dir and updates the APIService's caBundle. If unset, set --tls-cert-file and --tls-private-key-file, and the caBundle, for example by cert-manager.")
@@ -220,6 +226,9 @@ func (o *Options) Validate() error {
 	}
 	if o.MaxWaiters < 0 {
 		errs = append(errs, fmt.Errorf("--max-waiters is %d: it must not be negative", o.MaxWaiters))
+	}
+	if o.MaxKeep < 0 {
+		errs = append(errs, fmt.Errorf("--max-keep is %s: it must not be negative", o.MaxKeep))
 	}
 	if o.EmbeddedEtcdQuotaBytes <= 0 {
 		errs = append(errs, fmt.Errorf("--embedded-etcd-quota-bytes is %d: it must be positive", o.EmbeddedEtcdQuotaBytes))

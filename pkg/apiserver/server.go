@@ -20,12 +20,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
 	"github.com/altairalabs/omnia-sandboxes/pkg/podendpoint"
+	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
 	"github.com/altairalabs/omnia-sandboxes/registry/connection"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclass"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxkey"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxpool"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -111,12 +113,20 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
+	callerKeys, err := sandboxkey.NewREST(sandboxkey.Config{
+		Scheme: Scheme, RESTOptions: completed.RESTOptionsGetter, Runtimes: s.neighbours, Authorizer: completed.Authorization.Authorizer, Clock: c.Clock,
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.credentials.keys, c.credentials.ring = callerKeys, c.Keys.Ring
 	claims, err := sandboxclaim.NewStorage(sandboxclaim.Config{
 		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
 		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()}.Find,
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Host.CoreV1()), Connections: connections.Find, Keys: c.Keys.Ring,
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
-		Sessions: sessions.Find, EnrolmentClass: c.EnrolmentClass,
+		Sessions: sessions.Find, EnrolmentClass: c.EnrolmentClass, MaxKeep: c.MaxKeep, PreviewDomain: c.PreviewDomain,
+		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables,
 	})
 	if err != nil {
 		return nil, err
@@ -132,6 +142,9 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"sandboxclaims/release": claims.Release,
 		"sandboxclaims/sync":    claims.Sync,
 		"sandboxclaims/proxy":   claims.Proxy,
+		"sandboxclaims/search":  claims.Search,
+		"sandboxclaims/preview": claims.Preview,
+		"sandboxkeys":           callerKeys,
 		"sandboxes":             boxes.Sandboxes,
 		"sandboxes/status":      boxes.Status,
 		"sandboxes/scale":       boxes.Scale,

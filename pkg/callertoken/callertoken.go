@@ -1,5 +1,5 @@
-// Package callertoken asks the host cluster whose token for the gateway this is. The gateway and the API server both ask, so that the server need
-// not believe the gateway. It refuses every token for another audience, and decides nothing about rights.
+// Package callertoken has the credentials that callers show at the gateway: tokens of the host cluster, keys, and grants for one sandbox. The
+// gateway and the API server both check them, so that the server need not trust the gateway. It decides nothing about rights.
 package callertoken
 
 import (

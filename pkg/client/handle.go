@@ -77,6 +77,9 @@ func (a *acquisition) send(ctx context.Context, remaining, interval time.Duratio
 	body.Spec.WaitSeconds, body.Spec.Declaration, body.Spec.MustExist = waitSeconds, a.declaration, body.Spec.MustExist || a.mustExist
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if settings := body.Spec.Settings; settings != nil && len(settings.Variables) > 0 { // from -v=8 on, client-go logs bodies
+		ctx = klog.NewContext(ctx, klog.Logger{})
+	}
 	if a.token == "" || c.rest == nil {
 		return c.claims.Acquire(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
 	}

@@ -135,6 +135,15 @@ func (s *Sandbox) touchUnlessEnded(ctx context.Context) error {
 // To an agent the server answers 403 both for a claim that does not exist and for one that the agent may not release. So after a 403 Release reads
 // the session's claims by a dry run, and returns the 403 only if this claim is among them.
 func (s *Sandbox) Release(ctx context.Context) error {
+	return s.release(ctx, v1alpha1.SandboxReleaseSpec{UID: s.UID})
+}
+
+// ReleaseNow is Release without a grace period. The sandbox ends once its work has been promoted, and no later call brings it back.
+func (s *Sandbox) ReleaseNow(ctx context.Context) error {
+	return s.release(ctx, v1alpha1.SandboxReleaseSpec{UID: s.UID, Now: true})
+}
+
+func (s *Sandbox) release(ctx context.Context, spec v1alpha1.SandboxReleaseSpec) error {
 	s.keepAlives.release.Do(func() { close(s.keepAlives.released) })
 	select {
 	case s.keepAlives.touching <- struct{}{}:
@@ -142,7 +151,7 @@ func (s *Sandbox) Release(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("waiting for a touch of sandbox %s to end before it is released: %w", s.Name, ctx.Err())
 	}
-	_, err := s.client.claims.Release(ctx, s.Name, &v1alpha1.SandboxRelease{Spec: v1alpha1.SandboxReleaseSpec{UID: s.UID}}, metav1.CreateOptions{})
+	_, err := s.client.claims.Release(ctx, s.Name, &v1alpha1.SandboxRelease{Spec: spec}, metav1.CreateOptions{})
 	switch {
 	case err == nil || transient(err):
 		return err
@@ -168,4 +177,6 @@ func (s *Sandbox) checkGone(ctx context.Context, refused error) error {
 }
 
 // gone says whether the claim does not exist, is being deleted, or has been replaced by another of the same name.
-func gone(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsConflict(err) }
+func gone(err error) bool {
+	return apierrors.IsNotFound(err) || apierrors.IsConflict(err) && apierrors.ReasonForError(err) != v1alpha1.StatusReasonNoWorkspace
+}

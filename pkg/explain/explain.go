@@ -130,12 +130,22 @@ func (f Facts) details() (out []Detail) {
 	}
 	if _, left := lifecycle.Expire(f.Claim, f.Runtime, f.Now); left > 0 && f.Runtime != nil {
 		topic := "Expires"
-		if f.Class != nil && f.Class.SuspendIdle && status.BoundAt != nil && status.ReleaseAt == nil && !lifecycle.Terminal(status.Phase) {
+		if f.suspendsNext(left) {
 			topic = "Suspends"
 		}
 		add(topic, "in %s", duration.HumanDuration(left))
 	}
 	return append(out, warnings(status.Conditions, f.Events, f.Now)...)
+}
+
+// suspendsNext reports whether the claim's next deadline, which is this far ahead, suspends its sandbox instead of ending it.
+func (f Facts) suspendsNext(left time.Duration) bool {
+	status := &f.Claim.Status
+	if f.Class == nil || status.BoundAt == nil || status.ReleaseAt != nil || lifecycle.Terminal(status.Phase) {
+		return false
+	}
+	atEnd := status.EndAt != nil && status.EndAt.Time.Equal(f.Now.Add(left))
+	return f.Claim.Spec.SuspendAtEnd && lifecycle.CanSuspend(f.Class) || f.Class.SuspendIdle && !atEnd
 }
 
 func terminating(object metav1.Object) string {

@@ -75,6 +75,19 @@ const podIPVariable = "SANDBOX_POD_IPS"
 // moreBundleVariables are for cargo, Deno and gRPC, which do not read SSL_CERT_FILE. A Connection may set these itself.
 var moreBundleVariables = []string{"CARGO_HTTP_CAINFO", "DENO_CERT", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"}
 
+// ReservedVariables returns the names of the variables that a Sandbox's class and its Connections set.
+func ReservedVariables(spec *v1alpha1.SandboxSpec) []string {
+	set := spec.Class.Env
+	if spec.Egress != nil {
+		set = slices.Concat(set, spec.Egress.Env, proxyVariables(&v1alpha1.Sandbox{Spec: *spec}, "", Network{}))
+	}
+	names := make([]string, len(set))
+	for i := range set {
+		names[i] = set[i].Name
+	}
+	return names
+}
+
 // withOwnAddress adds the pod's addresses to NO_PROXY. They are not known before the pod starts, so the kubelet fills them in.
 func withOwnAddress(env []corev1.EnvVar) []corev1.EnvVar {
 	out := []corev1.EnvVar{{Name: podIPVariable, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIPs"}}}}

@@ -292,6 +292,12 @@ func resources(class *v1alpha1.SandboxClassSpec, volumes []corev1.Volume) corev1
 	return out
 }
 
+// Limits returns the resource limits of a class's sandboxes.
+func Limits(class *v1alpha1.SandboxClassSpec) corev1.ResourceList {
+	all, _ := volumes(class)
+	return resources(class, all).Limits
+}
+
 // Serves says whether a pod is the Sandbox's, and ready at an IP of its own. The IP of a pod that has ended may be another's by now.
 // A Sandbox whose tool server has answered is Ready before the kubelet reports its pod so.
 func Serves(s *v1alpha1.Sandbox, pod *corev1.Pod) bool {

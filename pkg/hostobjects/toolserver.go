@@ -90,8 +90,13 @@ func savedOutputLimit(class *v1alpha1.SandboxClassSpec) int64 {
 
 // toolPort is the port of a class's tool server.
 func toolPort(class *v1alpha1.SandboxClassSpec) v1alpha1.ClassPort {
-	named := slices.IndexFunc(class.Ports, func(p v1alpha1.ClassPort) bool { return p.Name == class.ToolServer.Port })
-	return class.Ports[max(named, 0)]
+	port, _ := class.ToolPort()
+	return port
+}
+
+// AwaitVariables has a pod's tool server refuse commands until the server has sent it the claim's variables.
+func AwaitVariables(pod *corev1.Pod) {
+	pod.Spec.Containers[0].Command = append(pod.Spec.Containers[0].Command, "--await-variables")
 }
 
 // workdir is where commands run, and what relative paths begin at.

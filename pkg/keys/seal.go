@@ -27,7 +27,12 @@ type Owner struct{ Namespace, ConnectionUID, Subject string }
 
 // cipher has a key for each owner, so a session that is moved to another does not open.
 func (s Seal) cipher(of Owner) cipher.AEAD {
-	key := s.Derive(strings.Join([]string{"browser session", of.Namespace, of.ConnectionUID, of.Subject}, "\x00"))
+	return s.Cipher("browser session", of.Namespace, of.ConnectionUID, of.Subject)
+}
+
+// Cipher returns a cipher with a key of its own for each purpose. It chooses its nonces itself.
+func (s Seal) Cipher(purpose ...string) cipher.AEAD {
+	key := s.Derive(strings.Join(purpose, "\x00"))
 	return must(cipher.NewGCMWithRandomNonce(must(aes.NewCipher(key))))
 }
 

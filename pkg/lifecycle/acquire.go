@@ -17,10 +17,13 @@ type AcquireFacts struct {
 	OtherMount  bool                    // the acquire may not have the claim because of what it mounts (mounts.Wanted.Accept)
 	Unmigrated  bool                    // there is no claim of this name, but the handle has one of format 1, which is about to get it
 
-	Named     bool // the URL names the claim, so it is never created or replaced
-	MustExist bool // the claim may not be created, except in place of a failed one
-	DryRun    bool // nothing may be written
-	Renews    bool // the call reports an earlier use, so it changes nothing else and does not wait
+	Named         bool // the URL names the claim, so it is never created or replaced
+	MustExist     bool // the claim may not be created, except in place of a failed one
+	DryRun        bool // nothing may be written
+	Renews        bool // the call reports an earlier use, so it changes nothing else and does not wait
+	ByUID         bool // the call is only for the claim with a certain UID, so that is never replaced
+	OtherUID      bool // the claim has another UID than that
+	KeepSuspended bool // the call may not resume the sandbox
 
 	Recorded  bool // this call has already recorded on the claim that it is in use
 	Vanished  bool // somebody else deleted the claim that this call found last
@@ -32,15 +35,16 @@ type AcquireFacts struct {
 type AcquireStep int
 
 const (
-	StepCreate         AcquireStep = iota // create the claim, if its session has room for it
-	StepUse                               // record that the claim is in use, and answer with it
-	StepRenew                             // record the earlier use, and answer with the claim
-	StepAnswer                            // answer with the claim
-	StepWait                              // record that somebody waits for the claim, which wakes it, and wait until it changes
-	StepWaitUntilGone                     // wait until the claim, which is being deleted, is gone
-	StepAwaitMigration                    // wait until the handle's claim of format 1 has today's name
-	StepReplace                           // delete the claim, which failed, and look again
-	StepWithdrawMount                     // delete the claim, whose declared mount was refused, and refuse whoever wants that mount
+	StepCreate          AcquireStep = iota // create the claim, if its session has room for it
+	StepUse                                // record that the claim is in use, and answer with it
+	StepRenew                              // record the earlier use, and answer with the claim
+	StepAnswer                             // answer with the claim
+	StepWait                               // record that somebody waits for the claim, which wakes it, and wait until it changes
+	StepWaitUntilGone                      // wait until the claim, which is being deleted, is gone
+	StepAwaitSuspension                    // wait until the claim, which is about to be suspended, is so
+	StepAwaitMigration                     // wait until the handle's claim of format 1 has today's name
+	StepReplace                            // delete the claim, which failed, and look again
+	StepWithdrawMount                      // delete the claim, whose declared mount was refused, and refuse whoever wants that mount
 
 	RefuseUnknown    // the URL names a claim that does not exist
 	RefuseOtherKey   // the claim of this name belongs to another runtime, session or handle
@@ -48,6 +52,7 @@ const (
 	RefuseOtherMount // the claim mounts something else than is declared, or than it may
 	RefuseNoClaim    // the claim must exist, but does not
 	RefuseDeleted    // the claim that the URL names is being deleted
+	RefuseSuspended  // the sandbox is suspended, and the call may not resume it
 	RefuseVanished   // somebody deleted the claim twice while this call waited for it
 	RefuseFailed     // the claim failed
 	RefuseFull       // its session has no room for the claim; if this call created it, delete it first
@@ -62,10 +67,14 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return stepWithoutClaim(in)
 	case in.OtherKey:
 		return RefuseOtherKey
-	case deleted && (in.Named || in.Renews):
+	case in.OtherUID:
+		return RefuseNoClaim
+	case deleted && (in.Named || in.Renews), Ends(claim) && in.MustExist:
 		return RefuseDeleted
-	case deleted:
+	case deleted, Ends(claim):
 		return StepWaitUntilGone
+	case in.KeepSuspended && (Asleep(claim) || Suspending(claim)):
+		return RefuseSuspended
 	case mounts.Refused(claim) != nil && !in.DryRun && !in.Renews:
 		return StepWithdrawMount
 	case in.OtherMount:
@@ -78,6 +87,8 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return RefuseFailed
 	case in.Renews && !in.DryRun:
 		return StepRenew
+	case Suspending(claim):
+		return StepAwaitSuspension
 	case claim.Status.Phase == v1alpha1.PhaseBound && (in.Recorded || in.DryRun):
 		return StepAnswer // a release that was scheduled after this call began is not cancelled
 	case claim.Status.Phase == v1alpha1.PhaseBound:
@@ -118,7 +129,7 @@ func stepWithoutClaim(in AcquireFacts) AcquireStep {
 // mayBeReplaced says whether an acquire may create a new claim in place of one that failed. If the new claim fails too, it is only replaced
 // when the cause has been fixed.
 func mayBeReplaced(in AcquireFacts) bool {
-	if in.Named || in.DryRun || in.Renews || in.Replaced {
+	if in.Named || in.ByUID || in.DryRun || in.Renews || in.Replaced {
 		return false
 	}
 	status := &in.Claim.Status

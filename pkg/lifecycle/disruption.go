@@ -90,7 +90,8 @@ type Ending struct {
 
 // EndingOf describes a claim that is gone now.
 func EndingOf(claim *v1alpha1.SandboxClaim, now time.Time) Ending {
-	out := Ending{At: now, LastUsedAt: now, Released: claim.Status.ReleaseAt != nil, Failed: claim.Status.Phase == v1alpha1.PhaseFailed}
+	out := Ending{At: now, LastUsedAt: now, Failed: claim.Status.Phase == v1alpha1.PhaseFailed}
+	out.Released = claim.Status.ReleaseAt != nil || Ends(claim)
 	if at := claim.Status.LastUsedAt; at != nil {
 		out.LastUsedAt = at.Time
 	}

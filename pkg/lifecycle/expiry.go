@@ -18,10 +18,11 @@ const minTimeout = 10 * time.Minute
 
 // Expiry is what is due for a claim. The zero value means that nothing is.
 type Expiry struct {
-	Delete  bool        // the claim is deleted, if that is still due when it has been read again
-	Failed  *Verdict    // the claim is not deleted, but becomes Failed
-	Suspend *Verdict    // the claim does not end, but sleeps
-	Cause   ExpiryCause // of an end, for events and metrics
+	Delete  bool           // the claim is deleted, if that is still due when it has been read again
+	Failed  *Verdict       // the claim is not deleted, but becomes Failed
+	Suspend *Verdict       // the claim does not end, but sleeps
+	Stop    *v1alpha1.Stop // the claim's endAt has passed: this is written to its status, and the rest is due after that
+	Cause   ExpiryCause    // of an end, for events and metrics
 
 	retainedUntil time.Time // only with ExpiredAsleep
 }
@@ -77,6 +78,7 @@ type ExpiryCause string
 
 const (
 	ExpiredRelease ExpiryCause = "Released"                       // its conversation has ended, and the grace period is over
+	ExpiredStopped ExpiryCause = "Stopped"                        // it was released without grace, or its endAt has passed
 	ExpiredIdle    ExpiryCause = "Idle"                           // it was Bound, and not used for the runtime's idleTimeout
 	ExpiredPending ExpiryCause = v1alpha1.ReasonSandboxNeverReady // it was Pending for too long
 	ExpiredQueued  ExpiryCause = v1alpha1.ReasonQueueWaitExceeded // it was Queued for too long
@@ -90,18 +92,23 @@ func Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, n
 	if claim.DeletionTimestamp != nil || claim.Spec.Enrolment != nil {
 		return Expiry{}, 0
 	}
-	release, unused := releaseDeadline(claim), unusedDeadline(claim, runtime)
+	release, unused, end := releaseDeadline(claim), unusedDeadline(claim, runtime), endDeadline(claim)
+	passed := func(deadline time.Time) bool { return !deadline.IsZero() && !now.Before(deadline) }
 	switch {
-	case !release.IsZero() && !now.Before(release):
+	case Ends(claim):
+		return Expiry{Delete: true, Cause: ExpiredStopped}, 0
+	case passed(release):
 		return Expiry{Delete: true, Cause: ExpiredRelease}, 0
-	case !unused.IsZero() && !now.Before(unused):
+	case passed(end) && claim.Status.Stop == nil:
+		return Expiry{Stop: StopAt(end, false)}, 0
+	case passed(unused):
 		return expireUnused(claim, runtime), 0
-	case release.IsZero() && unused.IsZero():
-		return Expiry{}, 0
-	case release.IsZero() || !unused.IsZero() && unused.Before(release):
-		return Expiry{}, unused.Sub(now)
 	}
-	return Expiry{}, release.Sub(now)
+	pending := slices.DeleteFunc([]time.Time{release, unused, end}, func(deadline time.Time) bool { return !now.Before(deadline) })
+	if len(pending) == 0 {
+		return Expiry{}, 0
+	}
+	return Expiry{}, slices.MinFunc(pending, time.Time.Compare).Sub(now)
 }
 
 // releaseDeadline is when the claim is deleted because its conversation has ended; zero if it is not. A Failed claim expires only by its timeout.
@@ -118,7 +125,11 @@ func unusedDeadline(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRu
 	if claim.Status.LastUsedAt == nil || claim.Status.Phase == "" || claim.Status.Phase == v1alpha1.PhaseCompleted || Asleep(claim) {
 		return time.Time{}
 	}
-	return claim.Status.LastUsedAt.Add(timeout(claim.Status.Phase, runtime))
+	deadline := claim.Status.LastUsedAt.Add(timeout(claim.Status.Phase, runtime))
+	if keep := claim.Status.KeepUntil; keep != nil && claim.Status.Phase == v1alpha1.PhaseBound && keep.After(deadline) {
+		return keep.Time
+	}
+	return deadline
 }
 
 // timeout is after how long without use a claim in this phase expires.

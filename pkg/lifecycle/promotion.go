@@ -49,8 +49,13 @@ func BeforeEnd(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omnia
 	}
 	due := cmp.Or(expiry.retainedUntil, unusedDeadline(claim, runtime))
 	spec.Cause, spec.Conflicts = v1alpha1.CauseIdle, v1alpha1.ConflictsKeepBoth
-	if expiry.Cause == ExpiredRelease {
+	switch {
+	case expiry.Cause == ExpiredRelease:
 		spec.Cause, due = v1alpha1.CauseReleased, releaseDeadline(claim)
+	case Ends(claim):
+		spec.Cause, due = v1alpha1.CauseReleased, claim.Status.Stop.At.Time
+	case Suspending(claim):
+		due = claim.Status.Stop.At.Time
 	}
 	spec.Due = &metav1.MicroTime{Time: due.Truncate(time.Microsecond)} // as it is stored, because the promotion is found by it
 	return spec, true

@@ -13,6 +13,7 @@ import (
 type Released struct {
 	Delete bool              // at once: the claim never had a sandbox, and would get the next free place for a conversation that has ended
 	At     *metav1.MicroTime // when the claim will be deleted: its new status.releaseAt
+	Now    bool              // there is no grace, so At goes into status.stop instead
 }
 
 // Release says what happens to a claim when its conversation ends (spec/sandboxclaim.md, "Release at conversation end"). A Failed claim stays
@@ -23,10 +24,20 @@ func Release(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, 
 		return Released{}
 	case claim.Status.BoundAt == nil && claim.Status.Phase != v1alpha1.PhaseBound:
 		return Released{Delete: true}
+	case Ends(claim):
+		return Released{At: &claim.Status.Stop.At, Now: true}
 	case claim.Status.ReleaseAt != nil:
 		return Released{At: claim.Status.ReleaseAt}
 	}
 	return Released{At: &metav1.MicroTime{Time: now.Add(releaseGrace(claim, runtime)).Truncate(time.Microsecond)}} // as precise as it is stored
+}
+
+// WithoutGrace turns a scheduled release into one that is due now, and cannot be cancelled.
+func (r Released) WithoutGrace(now time.Time) Released {
+	if r.At == nil || r.Now {
+		return r
+	}
+	return Released{At: &StopAt(now, false).At, Now: true}
 }
 
 func releaseGrace(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Duration {

@@ -13,7 +13,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// A claim whose class has suspendIdle sleeps where another would end. The claim is always written first, and its Sandbox second:
+// A claim with a workspace sleeps on request, and with suspendIdle or suspendAtEnd also where another would end. The claim is always
+// written first, and its Sandbox second:
 //
 //	the claim becomes     written by          when                           then its Sandbox is
 //	Pending (Suspended)   controller/claim    it is idle                     suspended
@@ -72,7 +73,7 @@ func Follows(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 }
 
 func maySleep(s *v1alpha1.Sandbox) bool {
-	return s != nil && s.Spec.Class.SuspendIdle && s.Status.ReadyAt != nil && s.DeletionTimestamp == nil && s.Status.Phase != v1alpha1.SandboxFailed
+	return s != nil && CanSuspend(&s.Spec.Class) && s.Status.ReadyAt != nil && s.DeletionTimestamp == nil && s.Status.Phase != v1alpha1.SandboxFailed
 }
 
 // Sleep is what decides whether a claim sleeps instead of ending, and for how long.
@@ -88,13 +89,19 @@ type Sleep struct {
 func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
 	expiry, after := Expire(claim, runtime, now)
 	switch {
-	case expiry.Cause == ExpiredRelease, claim.DeletionTimestamp != nil, claim.Status.BoundAt == nil, !maySleep(s.Sandbox):
+	case expiry.Cause == ExpiredRelease, expiry.Cause == ExpiredStopped, claim.DeletionTimestamp != nil:
+	case claim.Status.BoundAt == nil, !maySleep(s.Sandbox):
+	case Suspending(claim):
+		return Expiry{Suspend: ptr.To(suspended("its caller asked for that"))}, 0
+	case expiry.Stop != nil:
+		expiry.Stop.Suspend = claim.Spec.SuspendAtEnd
 	case Asleep(claim) && claim.Status.LastUsedAt != nil:
 		end := slices.MaxFunc([]time.Time{claim.Status.LastUsedAt.Time, s.StoreSince}, time.Time.Compare).Add(s.Retention)
 		if left := end.Sub(now); left > 0 {
 			return Expiry{}, min(cmp.Or(after, left), left)
 		}
 		return Expiry{Delete: true, Cause: ExpiredAsleep, retainedUntil: end}, 0
+	case !s.Sandbox.Spec.Class.SuspendIdle && !claim.Spec.SuspendAtEnd && (expiry.Cause == ExpiredIdle || !wasWoken(claim)):
 	case expiry.Cause == ExpiredIdle:
 		return Expiry{Suspend: ptr.To(suspended(fmt.Sprintf("nobody used it for %s", runtime.IdleTimeout())))}, 0
 	case expiry.Failed != nil:

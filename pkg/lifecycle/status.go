@@ -20,6 +20,10 @@ func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTi
 	sleeps := verdict.Reason == v1alpha1.ReasonSuspended
 	if sleeps {
 		status.Wait = nil
+		status.KeepUntil, status.EndAt = nil, nil
+	}
+	if Suspending(claim) && (sleeps || Terminal(verdict.Phase)) {
+		status.Stop = nil
 	}
 	if status.Phase != verdict.Phase || Asleep(claim) != sleeps {
 		status.LastUsedAt = &now

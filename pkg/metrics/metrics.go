@@ -47,7 +47,7 @@ func init() {
 	for _, cause := range []string{"hung_up", "session_limit", "instance_limit", "lease_expired"} {
 		Withdrawals.WithLabelValues(cause)
 	}
-	for _, cause := range []lifecycle.ExpiryCause{lifecycle.ExpiredRelease, lifecycle.ExpiredIdle, lifecycle.ExpiredAsleep,
+	for _, cause := range []lifecycle.ExpiryCause{lifecycle.ExpiredRelease, lifecycle.ExpiredStopped, lifecycle.ExpiredIdle, lifecycle.ExpiredAsleep,
 		lifecycle.ExpiredPending, lifecycle.ExpiredQueued, lifecycle.ExpiredFailed} {
 		Ended.WithLabelValues(string(cause))
 	}

@@ -24,16 +24,6 @@ func ByServer(ctx context.Context) context.Context {
 // IsByServer says whether ByServer marked the request.
 func IsByServer(ctx context.Context) bool { return ctx.Value(byServerKey{}) != nil }
 
-type byGatewayKey struct{}
-
-// ByGateway marks a request that carries a caller's token. The mark grants no right: it shortens how long the reviews of the caller are remembered.
-func ByGateway(ctx context.Context) context.Context {
-	return context.WithValue(ctx, byGatewayKey{}, true)
-}
-
-// IsByGateway reports whether ByGateway marked the request.
-func IsByGateway(ctx context.Context) bool { return ctx.Value(byGatewayKey{}) != nil }
-
 // Review asks on behalf of a write of one object.
 type Review struct {
 	Authorizer authorizer.Authorizer

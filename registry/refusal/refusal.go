@@ -28,6 +28,11 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonPortUnreachable:      http.StatusBadGateway,
 	v1alpha1.StatusReasonSessionEnded:         http.StatusConflict,
 
+	v1alpha1.StatusReasonSuspended:         http.StatusConflict,
+	v1alpha1.StatusReasonNoToolServer:      http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonVariableReserved:  http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonEgressNotExcluded: http.StatusUnprocessableEntity,
+
 	v1alpha1.StatusReasonDelegationRefused:  http.StatusForbidden,
 	v1alpha1.StatusReasonUnknownMountRole:   http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonInvalidMountRole:   http.StatusUnprocessableEntity,

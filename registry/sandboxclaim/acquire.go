@@ -1,9 +1,11 @@
 package sandboxclaim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -45,6 +47,9 @@ type AcquireREST struct {
 	waiters     *Waiters
 	clock       clock.Clock
 	workspaces  Workspaces
+	variables   *variables
+	grants      *grants
+	maxKeep     time.Duration
 }
 
 // ClassFinder reads the class that a claim of this namespace refers to, txn.FromCache or txn.FromStore; nil if there is none. The conditions are true while
@@ -78,7 +83,15 @@ func (r *AcquireREST) Create(ctx context.Context, name string, obj runtime.Objec
 
 // acquire answers with the body, whose status it sets.
 func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string, body *sandbox.SandboxAcquire, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (*sandbox.SandboxAcquire, error) {
-	if err := checkBody(ctx, "SandboxAcquire", name, body, validation.ValidateSandboxAcquire(body), admit); err != nil {
+	errs := validation.ValidateSandboxAcquire(body)
+	spec := *body.Spec.DeepCopy()
+	if body.Spec.Settings != nil { // neither validating admission nor the answer gets them
+		body.Spec.Settings.Variables = nil
+	}
+	if err := checkBody(ctx, "SandboxAcquire", name, body, errs, admit); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(confineAcquire(ctx, &spec), checkKeepUntil("SandboxAcquire", name, spec.KeepUntil, r.clock.Now(), r.maxKeep)); err != nil {
 		return nil, err
 	}
 	namespace := request.NamespaceValue(ctx)
@@ -86,7 +99,7 @@ func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string,
 	if err != nil {
 		return nil, err
 	}
-	a, err := r.begin(ctx, owner, name, &body.Spec, options)
+	a, err := r.begin(ctx, owner, name, &spec, options)
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +109,9 @@ func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string,
 	if err != nil {
 		return nil, err
 	}
-	body.Status = answer(claim, a.history.created == claim.UID)
-	a.offerReuse(ctx, claim, &body.Status)
+	if body.Status, err = a.answerWith(ctx, claim); err != nil {
+		return nil, err
+	}
 	span.Stands(string(claim.UID), string(claim.Status.Phase), body.Status.Reason)
 	body.ManagedFields = nil // nobody owns fields of an object that is not stored
 	return body, nil
@@ -142,7 +156,7 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 	}
 	return &acquisition{
 		AcquireREST: r,
-		terms:       terms{owner: owner, mount: mount, requestedBy: spec.RequestedBy},
+		terms:       terms{owner: owner, mount: mount, requestedBy: spec.RequestedBy, settings: ptr.Deref(spec.Settings, sandbox.SandboxSettings{})},
 		req: acquireRequest{
 			namespace:       request.NamespaceValue(ctx),
 			name:            name,
@@ -152,6 +166,10 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 			mustExist:       spec.MustExist || named,
 			resumeSession:   spec.ResumeSession,
 			usedAt:          spec.UsedAt,
+			uid:             spec.UID,
+			keepSuspended:   spec.KeepSuspended,
+			issueToken:      spec.IssueToken,
+			lifetime:        lifecycle.Lifetime{KeepUntil: spec.KeepUntil, EndAt: spec.EndAt},
 			replacesSession: ptr.Deref(spec.Declaration, sandbox.Declaration{}).ReplacesSession,
 			waitSeconds:     min(ptr.Deref(spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
 			options:         options,
@@ -224,6 +242,27 @@ func (r *AcquireREST) servable(ctx context.Context, registry *omniav1alpha1.Tool
 func classOf(declared omniav1alpha1.RegistrySandbox) sandbox.ClassReference {
 	ref := lifecycle.ClassOf(declared)
 	return sandbox.ClassReference{Name: ref.Name, Kind: sandbox.ClassKind(ref.Kind)}
+}
+
+// answerWith returns the answer for the claim that the call has found. A sandbox counts as Bound only once it has its variables.
+func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClaim) (sandbox.SandboxAcquireStatus, error) {
+	status := answer(claim, a.history.created == claim.UID)
+	if a.req.dryRun || status.Phase != sandbox.PhaseBound {
+		return status, nil
+	}
+	if err := a.variables.deliver(ctx, claim); err != nil {
+		status.Phase, status.Addresses = sandbox.PhasePending, nil
+		status.Reason, status.Message = v1alpha1.ReasonAwaitingVariables, err.Error()
+		status.RetryAfterSeconds = retryAfterSeconds
+		return status, nil //nolint:nilerr // the caller asks again
+	}
+	a.offerReuse(ctx, claim, &status)
+	if a.req.issueToken {
+		if err := a.grants.addToken(ctx, claim, &status); err != nil {
+			return status, err
+		}
+	}
+	return status, nil
 }
 
 func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireStatus {

@@ -6,6 +6,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
 
@@ -30,6 +31,10 @@ type acquireRequest struct {
 	usedAt          *metav1.MicroTime // nil unless the call reports an earlier use
 	replacesSession string            // empty if the declaration names none
 	waitSeconds     int32
+	uid             types.UID // empty if any claim of the handle will do
+	keepSuspended   bool
+	issueToken      bool
+	lifetime        lifecycle.Lifetime
 
 	options *metav1.CreateOptions
 	dryRun  bool
@@ -41,6 +46,7 @@ type terms struct {
 	owner       *omniav1alpha1.AgentRuntime
 	mount       mounts.Wanted
 	requestedBy *sandbox.RequestedBy
+	settings    sandbox.SandboxSettings
 }
 
 // history is what the call has done so far.

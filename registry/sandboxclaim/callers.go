@@ -15,6 +15,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // Neighbours reads Omnia's objects. It gives NotFound only if a live read confirms it.
@@ -51,6 +52,10 @@ func (c *callers) authorizeEvenIfGone(ctx context.Context, namespace, runtimeNam
 	caller, ok := request.UserFrom(ctx)
 	if !ok {
 		return nil, apierrors.NewUnauthorized("the request has no user")
+	}
+	if confined := access.CallerOf(ctx); !confined.MayActFor(namespace, runtimeName) {
+		return nil, apierrors.NewForbidden(omniav1alpha1.Resource("agentruntimes"), runtimeName,
+			fmt.Errorf("this key or token is only for AgentRuntime %s/%s", confined.Namespace, confined.Runtime))
 	}
 	runtime, err := c.neighbours.AgentRuntime(ctx, namespace, runtimeName)
 	switch {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
@@ -81,6 +82,9 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 	if err != nil {
 		return transaction{}, err
 	}
+	if err := a.applySettings(fresh, want); err != nil {
+		return transaction{}, err
+	}
 	var class *v1alpha1.SandboxClassSpec
 	if want != nil {
 		class = &want.Class
@@ -102,7 +106,11 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 
 // createOnce creates the claim in its transaction.
 func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, with transaction) (_ *sandbox.SandboxClaim, err error) {
-	from := origin{replaces: a.history.replaces, sandbox: with.free, warning: connections.Ignored(with.class, a.terms.owner, a.req.sandbox)}
+	from := origin{replaces: a.history.replaces, sandbox: with.free, lifetime: a.req.lifetime}
+	from.variables = (*sandbox.SealedVariables)(a.keys().SealVariables(a.terms.settings.Variables, fresh.Namespace, fresh.Name))
+	from.warnings = []*metav1.Condition{
+		connections.Ignored(with.class, a.terms.owner, a.req.sandbox), lifecycle.SuspensionUnavailable(versionedClaim(fresh), with.class),
+	}
 	if ending, known := a.waiters.endings.before(fresh); known {
 		from.disruption = ending.Disruption(versionedClaim(fresh), with.class, a.terms.owner.IdleTimeout())
 	}

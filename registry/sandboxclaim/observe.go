@@ -84,16 +84,18 @@ func (a *acquisition) reauthorizeWithoutClaim(ctx context.Context) error {
 	return nil
 }
 
-// isOwn reports whether the claim, which may be nil, is the handle's current one: of this key and this AgentRuntime, and not being deleted.
+// isOwn reports whether the claim, which may be nil, is the handle's current one: of this key and this AgentRuntime, and not ending.
 func (a *acquisition) isOwn(claim *sandbox.SandboxClaim) bool {
-	return claim != nil && keyOf(claim) == a.req.key && !ofEarlier(claim, a.terms.owner) && claim.DeletionTimestamp == nil
+	return claim != nil && keyOf(claim) == a.req.key && !ofEarlier(claim, a.terms.owner) && claim.DeletionTimestamp == nil &&
+		!lifecycle.Ends(versionedClaim(claim))
 }
 
 // facts gathers what lifecycle.NextStep needs. It only reads.
 func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (lifecycle.AcquireFacts, error) {
 	facts := lifecycle.AcquireFacts{
 		Class: lifecycle.ClassOf(a.req.sandbox), Named: a.req.named, MustExist: a.req.mustExist, DryRun: a.req.dryRun, Renews: a.req.usedAt != nil,
-		Vanished: a.history.vanished(), Recreated: a.history.recreated, Replaced: a.history.replaces != "",
+		Vanished: a.history.vanished(), Recreated: a.history.recreated, Replaced: a.history.replaces != "", KeepSuspended: a.req.keepSuspended,
+		ByUID: a.req.uid != "",
 	}
 	if claim == nil {
 		facts.Unmigrated = a.awaitsMigration(ctx)
@@ -102,6 +104,7 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 	facts.Claim = versionedClaim(claim)
 	facts.Recorded = a.history.recorded == claim.UID
 	facts.OtherKey = keyOf(claim) != a.req.key
+	facts.OtherUID = a.req.uid != "" && a.req.uid != claim.UID
 	facts.OfEarlier = ofEarlier(claim, a.terms.owner)
 	if !a.isOwn(claim) {
 		return facts, nil

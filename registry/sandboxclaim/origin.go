@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // origin marks a claim that acquire or enrol creates. It is a context value of an unexported type, so that nothing outside of this package can set it: a
@@ -24,7 +25,9 @@ type origin struct {
 	replaces   types.UID
 	sandbox    *v1alpha1.Sandbox    // a free one that the claim is bound to from the start; nil if it must wait
 	disruption *v1alpha1.Disruption // the end of an earlier claim of its name; nil if none is known
-	warning    *metav1.Condition    // nil if there is none
+	warnings   []*metav1.Condition  // nil for each that does not apply
+	lifetime   lifecycle.Lifetime
+	variables  *sandbox.SealedVariables
 }
 
 type originKey struct{}
@@ -90,6 +93,10 @@ func acquireOnly(spec *sandbox.SandboxClaimSpec) string {
 		return "spec.declaredBy"
 	case spec.MaxInstances != nil:
 		return "spec.maxInstances"
+	case spec.PublicPreviews:
+		return "spec.publicPreviews"
+	case spec.RequireNoEgress:
+		return "spec.requireNoEgress"
 	case spec.Enrolment != nil:
 		return "spec.enrolment"
 	}

@@ -32,12 +32,13 @@ const maxProxied = 128
 
 // ProxyREST serves sandboxclaims/{name}/proxy/{port}/{path}, which leads to a port of the claim's sandbox.
 type ProxyREST struct {
-	claims  *claims
-	callers *callers
-	pods    PodFinder
-	open    *fairshare.Limit[string] // by namespace
-	closing <-chan struct{}          // closed when the server ends
-	keys    func() keys.Ring
+	claims    *claims
+	callers   *callers
+	pods      PodFinder
+	open      *fairshare.Limit[string] // by namespace
+	closing   <-chan struct{}          // closed when the server ends
+	keys      func() keys.Ring
+	variables *variables
 }
 
 // PodFinder reads a Sandbox of the namespace of ctx, and the pod that its status names.
@@ -210,6 +211,9 @@ func disruptionPending(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, pod *c
 }
 
 func (r *ProxyREST) forward(w http.ResponseWriter, request *http.Request, claim *sandbox.SandboxClaim, port, path string) error {
+	if err := r.variables.deliver(request.Context(), claim); err != nil {
+		return err
+	}
 	s, addresses, err := r.pods.addresses(request.Context(), claim)
 	if err != nil {
 		return err

@@ -30,6 +30,8 @@ func (a *acquisition) refusal(ctx context.Context, why lifecycle.AcquireStep, cl
 		return refuseMount(a.req.name, why)
 	case lifecycle.RefuseDeleted:
 		return ended(a.req.name, "it is being deleted")
+	case lifecycle.RefuseSuspended:
+		return refusal.New(v1alpha1.StatusReasonSuspended, claim.Name, "sandbox %s is suspended: connect to it with your own token or key, which resumes it", claim.Name)
 	case lifecycle.RefuseVanished:
 		return ended(a.req.name, "it was deleted twice while this call waited for it")
 	case lifecycle.RefuseFailed:
@@ -87,6 +89,13 @@ func stillBeingDeleted(name string, claim *sandbox.SandboxClaim) error {
 		err.ErrStatus.Message = fmt.Sprintf("the earlier claim %s is being deleted, and still has the finalizers %s: try again when whoever set them has removed them",
 			claim.Name, strings.Join(others, ", "))
 	}
+	return err
+}
+
+// stillBeingSuspended tells a caller to ask again, because a sandbox can be resumed only once its suspension is complete.
+func stillBeingSuspended(name string) error {
+	err := apierrors.NewServerTimeout(sandbox.Resource("sandboxclaims"), acquireOperation, retryAfterSeconds)
+	err.ErrStatus.Message = fmt.Sprintf("sandbox %s is still being suspended: ask again", name)
 	return err
 }
 

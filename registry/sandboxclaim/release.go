@@ -49,6 +49,9 @@ func (r *ReleaseREST) Create(ctx context.Context, name string, obj runtime.Objec
 	if err := refusal.OtherName("SandboxRelease", body.Name, name); err != nil {
 		return nil, err
 	}
+	if err := refuseGrant(ctx); err != nil {
+		return nil, err
+	}
 	anyClaim := name == v1alpha1.AnyClaim
 	if errs := validation.ValidateSandboxRelease(body, anyClaim); len(errs) > 0 {
 		return nil, apierrors.NewInvalid(sandbox.Kind("SandboxRelease"), name, errs)
@@ -72,7 +75,7 @@ func (r *ReleaseREST) Create(ctx context.Context, name string, obj runtime.Objec
 		if body.Spec.Cancel {
 			done, err = r.claims.cancelRelease(ctx, &claims[i], dryRun)
 		} else {
-			done, err = r.release(ctx, &claims[i], owner, dryRun)
+			done, err = r.release(ctx, &claims[i], owner, releaseOptions{now: body.Spec.Now, dryRun: dryRun})
 		}
 		if err != nil {
 			return nil, err
@@ -122,17 +125,25 @@ func namesOf(claims []sandbox.SandboxClaim) string {
 	return strings.Join(names, ",")
 }
 
+type releaseOptions struct {
+	now    bool // without grace
+	dryRun bool
+}
+
 // release deletes a claim whose conversation has ended, or schedules its deletion. It gives nil if there is nothing to do. If the claim has changed
 // meanwhile, it decides again, because the claim may have become Bound.
-func (r *ReleaseREST) release(ctx context.Context, claim *sandbox.SandboxClaim, owner *omniav1alpha1.AgentRuntime, dryRun bool) (*sandbox.ReleasedClaim, error) {
+func (r *ReleaseREST) release(ctx context.Context, claim *sandbox.SandboxClaim, owner *omniav1alpha1.AgentRuntime, how releaseOptions) (*sandbox.ReleasedClaim, error) {
 	for uid := claim.UID; claim.UID == uid; {
 		now := r.clock.Now()
 		due := lifecycle.Release(versionedClaim(claim), owner, now)
+		if how.now {
+			due = due.WithoutGrace(now)
+		}
 		if due == (lifecycle.Released{}) {
 			return nil, nil
 		}
 		done := &sandbox.ReleasedClaim{Name: claim.Name, UID: uid, ReleaseAt: due.At, Deleted: due.Delete}
-		if dryRun {
+		if how.dryRun || lifecycle.Ends(versionedClaim(claim)) {
 			return done, nil
 		}
 		err := r.carryOut(ctx, claim, due, now)
@@ -164,6 +175,10 @@ func (r *ReleaseREST) carryOut(ctx context.Context, claim *sandbox.SandboxClaim,
 		_, err := r.claims.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
 			if fresh.ResourceVersion != claim.ResourceVersion {
 				return false, changedMeanwhile(claim.Name)
+			}
+			if due.Now {
+				fresh.Status.Stop = &sandbox.Stop{At: *due.At}
+				return true, nil
 			}
 			fresh.Status.ReleaseAt = due.At
 			fresh.Status.ReleasedAt = &metav1.MicroTime{Time: now}

@@ -16,7 +16,11 @@ func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClai
 	if !access.IsByGateway(ctx) || a.req.dryRun {
 		return
 	}
-	if reusable := lifecycle.ReusableFor(versionedClaim(claim), a.terms.owner); reusable > 0 {
+	versioned := versionedClaim(claim)
+	if a.req.issueToken || access.CallerOf(ctx).Grant != nil { // requests with a sandbox's token carry no notice, so they need not wait for one
+		versioned.Status.LastDisruption = nil
+	}
+	if reusable := lifecycle.ReusableFor(versioned, a.terms.owner); reusable > 0 {
 		answer.ReusableForSeconds = int32(reusable / time.Second)
 		answer.AnsweredAt = &metav1.MicroTime{Time: a.clock.Now()}
 	}

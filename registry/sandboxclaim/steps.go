@@ -87,9 +87,13 @@ func (a *acquisition) observe(ctx context.Context, watched *sandbox.SandboxClaim
 		return nil, facts, err
 	}
 	facts, err = a.facts(ctx, claim)
-	if a.isOwn(claim) {
-		a.adopt(facts.Claim)
+	if err != nil || !a.isOwn(claim) {
+		return claim, facts, err
 	}
+	if a.history.seen != claim.UID {
+		err = a.adoptSettings(claim)
+	}
+	a.adopt(facts.Claim)
 	return claim, facts, err
 }
 
@@ -109,6 +113,8 @@ func (a *acquisition) take(ctx context.Context, step lifecycle.AcquireStep, clai
 		return a.await(ctx, claim)
 	case lifecycle.StepWaitUntilGone:
 		return progress{next: thenWait, blocked: stillBeingDeleted(a.req.name, claim)}, nil
+	case lifecycle.StepAwaitSuspension:
+		return progress{next: thenWait, blocked: stillBeingSuspended(claim.Name)}, nil
 	case lifecycle.StepAwaitMigration:
 		return progress{next: thenPoll, blocked: stillBeingMigrated()}, nil
 	case lifecycle.StepReplace:
@@ -136,10 +142,11 @@ func (a *acquisition) use(ctx context.Context, claim *sandbox.SandboxClaim) (pro
 	if err != nil {
 		return progress{}, err
 	}
-	if lifecycle.WantsNoPod(versionedClaim(claim)) { // its suspension was written first
+	if versioned := versionedClaim(claim); lifecycle.WantsNoPod(versioned) || lifecycle.Suspending(versioned) { // its suspension was written first
 		return progress{next: thenStep}, nil
 	}
-	return progress{next: thenAnswer, claim: claim}, nil
+	claim, err = a.claims.changeLifetime(ctx, claim, a.req.lifetime.Extend)
+	return progress{next: thenAnswer, claim: claim}, err
 }
 
 // await records that the call waits for a claim.
@@ -228,6 +235,10 @@ func (a *acquisition) newClaim() *sandbox.SandboxClaim {
 			DeclaredBy:      a.terms.mount.DeclaredBy,
 			RequestedBy:     a.terms.requestedBy,
 			MaxInstances:    ptr.To(a.req.sandbox.Instances()),
+			Metadata:        a.terms.settings.Metadata,
+			SuspendAtEnd:    a.terms.settings.SuspendAtEnd,
+			AutoResume:      a.terms.settings.AutoResume,
+			RequireNoEgress: a.terms.settings.RequireNoEgress,
 		},
 	}
 }

@@ -1,7 +1,9 @@
 package sandboxclaim
 
 import (
+	"context"
 	"fmt"
+	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/managedfields"
@@ -14,9 +16,11 @@ import (
 	"k8s.io/apiserver/pkg/storage/names"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/lru"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
@@ -39,10 +43,16 @@ type Config struct {
 	Free           FreeSandboxes
 	Pools          PoolFinder
 	Pods           PodFinder
+	Sandboxes      SandboxFinder
 	Workspaces     Workspaces
-	Etcd           *txn.Client         // creates claims under conditions, and together with the write that binds a Sandbox
-	Admission      admission.Interface // admits the claims that acquire creates; may be nil
-	MaxWaiters     int                 // how many acquires may wait at once in this replica
+	MaxKeep        time.Duration // how far ahead keepUntil may be
+	PreviewDomain  preview.Domain
+	// SendVariables gives the tool server at an address the variables of its claim.
+	SendVariables func(ctx context.Context, address string, variables map[string]string) error
+
+	Etcd       *txn.Client         // creates claims under conditions, and together with the write that binds a Sandbox
+	Admission  admission.Interface // admits the claims that acquire creates; may be nil
+	MaxWaiters int                 // how many acquires may wait at once in this replica
 }
 
 // Storage serves SandboxClaim and its subresources.
@@ -55,6 +65,8 @@ type Storage struct {
 	Release *ReleaseREST
 	Sync    *records.PromoteREST
 	Proxy   *ProxyREST
+	Search  *SearchREST
+	Preview *PreviewREST
 	Waiters *Waiters // must run while the server serves
 
 	writes *claims
@@ -93,7 +105,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 				return nil, fmt.Errorf("indexing claims by session: got a %T", obj)
 			}
 			return []string{claim.Spec.SessionID}, nil
-		}},
+		}, storage.FieldIndex(publicField): indexPublic},
 	}
 	if err := store.CompleteWithOptions(options); err != nil {
 		return nil, fmt.Errorf("building the storage of sandboxclaims: %w", err)
@@ -117,20 +129,30 @@ func NewStorage(cfg Config) (*Storage, error) {
 		store: store, status: &statusStore, joined: joined, joinedStatus: joinedStatus, clock: cfg.Clock,
 		admission: admission.WithAudit(cfg.Admission), interfaces: admission.NewObjectInterfacesFromScheme(cfg.Scheme), scheme: cfg.Scheme,
 	}
+	variables := &variables{keys: cfg.Keys, pods: cfg.Pods, send: cfg.SendVariables, delivered: lru.New(maxDeliveries)}
+	grants := &grants{sandboxes: cfg.Sandboxes, keys: cfg.Keys, clock: cfg.Clock, previews: cfg.PreviewDomain}
+	touch := &TouchREST{
+		claims: writes, callers: callers, pods: cfg.Pods, finding: fairshare.New[string](maxFinding), variables: variables, grants: grants, maxKeep: cfg.MaxKeep,
+	}
 	return &Storage{
 		Claims: &REST{store},
 		Status: &status.REST{Store: &statusStore},
 		Acquire: &AcquireREST{
 			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
 			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, sessions: cfg.Sessions, keys: cfg.Keys,
+			variables: variables, grants: grants, maxKeep: cfg.MaxKeep,
 		},
 		Enrol: &EnrolREST{
 			claims: writes, callers: callers, classes: cfg.Classes, connections: cfg.Connections, keys: cfg.Keys, waiters: waiters, defaultClass: cfg.EnrolmentClass,
 		},
 		Sync:    cfg.Workspaces.Versions.Action(syncing{writes, callers, cfg.Workspaces}.source),
-		Touch:   &TouchREST{claims: writes, callers: callers, pods: cfg.Pods, finding: fairshare.New[string](maxFinding)},
+		Touch:   touch,
+		Search:  &SearchREST{claims: writes, callers: callers, sandboxes: cfg.Sandboxes},
+		Preview: &PreviewREST{claims: writes, touch: touch},
 		Release: &ReleaseREST{claims: writes, callers: callers, clock: cfg.Clock},
-		Proxy:   &ProxyREST{claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing, keys: cfg.Keys},
+		Proxy: &ProxyREST{
+			claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing, keys: cfg.Keys, variables: variables,
+		},
 		Waiters: waiters,
 		writes:  writes,
 	}, nil

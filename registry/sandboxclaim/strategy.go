@@ -61,10 +61,13 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 		claim.Status.Replaces = o.replaces
 		claim.Status.Conditions = []metav1.Condition{provenance(claim.Generation, metav1.Time{Time: now})}
 		claim.Status.LastDisruption = (*sandbox.Disruption)(o.disruption)
-		if o.warning != nil {
-			warning := *o.warning
-			warning.ObservedGeneration, warning.LastTransitionTime = claim.Generation, metav1.Time{Time: now}
-			claim.Status.Conditions = append(claim.Status.Conditions, warning)
+		claim.Status.KeepUntil, claim.Status.EndAt = o.lifetime.KeepUntil, o.lifetime.EndAt
+		claim.Status.Variables = o.variables
+		for _, warning := range o.warnings {
+			if warning != nil {
+				warning.ObservedGeneration, warning.LastTransitionTime = claim.Generation, metav1.Time{Time: now}
+				claim.Status.Conditions = append(claim.Status.Conditions, *warning)
+			}
 		}
 		if o.sandbox != nil {
 			bindTo(claim, o.sandbox, metav1.MicroTime{Time: now})
@@ -156,6 +159,9 @@ func (statusStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Objec
 	claim.Spec = before.Spec
 	claim.Status.QueuedAt = before.Status.QueuedAt
 	claim.Status.Replaces = before.Status.Replaces
+	if claim.Status.Variables == nil { // a client that does not know the field must not drop it
+		claim.Status.Variables = before.Status.Variables
+	}
 	claim.Status.Conditions = keepProvenance(claim.Status.Conditions, before.Status.Conditions)
 }
 
@@ -187,6 +193,9 @@ func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
 	set[sessionField] = claim.Spec.SessionID
 	set["spec.handle"] = claim.Spec.Handle
 	set["status.phase"] = string(claim.Status.Phase)
+	if claim.Spec.PublicPreviews {
+		set[publicField] = string(claim.UID)
+	}
 	return claim.Labels, set, nil
 }
 
@@ -194,7 +203,7 @@ func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
 const sessionField = "spec.sessionID"
 
 func predicate(label labels.Selector, field fields.Selector) storage.SelectionPredicate {
-	return storage.SelectionPredicate{Label: label, Field: field, GetAttrs: getAttrs, IndexFields: []string{sessionField}}
+	return storage.SelectionPredicate{Label: label, Field: field, GetAttrs: getAttrs, IndexFields: []string{sessionField, publicField}}
 }
 
 // runtimeOf is the name of the claim's AgentRuntime; empty for an enrolment.

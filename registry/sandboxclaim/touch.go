@@ -1,6 +1,7 @@
 package sandboxclaim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,9 +18,9 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
 // maxFinding is how many touches of a replica may ask the host cluster for a pod at once.
@@ -27,10 +28,13 @@ const maxFinding = 256
 
 // TouchREST serves sandboxclaims/{name}/touch, which says that a sandbox is in use.
 type TouchREST struct {
-	claims  *claims
-	callers *callers
-	pods    PodFinder
-	finding *fairshare.Limit[string] // by namespace
+	claims    *claims
+	callers   *callers
+	pods      PodFinder
+	finding   *fairshare.Limit[string] // by namespace
+	variables *variables
+	grants    *grants
+	maxKeep   time.Duration
 }
 
 var _ rest.NamedCreater = &TouchREST{}
@@ -44,57 +48,88 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 	if !ok {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxTouch", obj))
 	}
-	if err := refusal.OtherName("SandboxTouch", body.Name, name); err != nil {
-		return nil, err
-	}
 	if name == v1alpha1.AnyClaim {
 		return nil, apierrors.NewBadRequest("touch renews one claim: put its name (status.claimName of the acquire) in the URL")
 	}
-	if admit != nil {
-		if err := admit(ctx, body.DeepCopyObject()); err != nil {
-			return nil, err
-		}
+	if err := checkBody(ctx, "SandboxTouch", name, body, validation.ValidateSandboxTouch(body), admit); err != nil {
+		return nil, err
 	}
-	claim, owner, err := claimToUse(ctx, r.claims, r.callers, name, body.Spec.UID)
+	spec := &body.Spec
+	if err := cmp.Or(confineTouch(ctx, name, spec), checkKeepUntil("SandboxTouch", name, spec.KeepUntil, r.claims.clock.Now(), r.maxKeep)); err != nil {
+		return nil, err
+	}
+	claim, owner, err := claimToUse(ctx, r.claims, r.callers, name, spec.UID)
 	if err != nil {
 		return nil, err
 	}
-	if !dryrun.IsDryRun(options.DryRun) && !lifecycle.Asleep(versionedClaim(claim)) {
-		if claim, err = r.claims.touch(ctx, claim, owner.IdleTimeout(), body.Spec.KeepRelease); err != nil {
-			return nil, err
-		}
-		if claim, err = r.claims.markReported(ctx, claim, body.Spec.ReportedDisruption); err != nil {
-			return nil, err
-		}
-	} else if err := usable(claim); err != nil {
+	switch dryRun := dryrun.IsDryRun(options.DryRun); {
+	case spec.Suspend:
+		claim, err = r.suspend(ctx, claim, dryRun)
+	case dryRun:
+		err = awake(claim)
+	default:
+		claim, err = r.write(ctx, claim, spec, owner.IdleTimeout())
+	}
+	if err != nil {
 		return nil, err
 	}
-	if lifecycle.Asleep(versionedClaim(claim)) { // or its caller would go on dialling an address where nothing answers
-		return nil, apierrors.NewConflict(sandbox.Resource("sandboxclaims"), name, errors.New("the sandbox is suspended: acquire again, which wakes it"))
-	}
+	body.ManagedFields = nil
 	body.Status = sandbox.SandboxTouchStatus{ClaimUID: claim.UID, Phase: claim.Status.Phase, LastUsedAt: claim.Status.LastUsedAt}
 	body.Status.LastDisruption = claim.Status.LastDisruption
 	body.Status.RenewAfterSeconds = int32(touchInterval(owner.IdleTimeout()) / time.Second)
-	if body.Spec.FindPod {
-		if body.Status.PodAddresses, err = r.podAddresses(ctx, claim); err != nil {
-			return nil, err
-		}
-	}
-
-	body.ManagedFields = nil
-	return body, nil
+	return body, r.addAccess(ctx, claim, body)
 }
 
-func (r *TouchREST) podAddresses(ctx context.Context, claim *sandbox.SandboxClaim) (map[string]string, error) {
-	if err := checkBound(claim); err != nil {
+// write records the use of a claim, and the other changes that a touch asks for.
+func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec *sandbox.SandboxTouchSpec, idleTimeout time.Duration) (*sandbox.SandboxClaim, error) {
+	if err := awake(claim); err != nil {
 		return nil, err
 	}
+	claim, err := r.claims.touch(ctx, claim, idleTimeout, spec.KeepRelease)
+	if err != nil {
+		return nil, err
+	}
+	if claim, err = r.claims.markReported(ctx, claim, spec.ReportedDisruption); err != nil {
+		return nil, err
+	}
+	if claim, err = r.claims.changeLifetime(ctx, claim, lifecycle.Lifetime{KeepUntil: spec.KeepUntil, EndAt: spec.EndAt}.Set); err != nil {
+		return nil, err
+	}
+	if !spec.FindPod { // A caller at the Service has no other way to get them into a new pod. The next touch tries again.
+		_ = r.variables.deliver(ctx, claim)
+	}
+	return claim, awake(claim)
+}
+
+// addAccess adds the pod's addresses and a link to the answer, if the touch asks for them.
+func (r *TouchREST) addAccess(ctx context.Context, claim *sandbox.SandboxClaim, body *sandbox.SandboxTouch) (err error) {
+	if body.Spec.FindPod {
+		if _, body.Status.PodAddresses, err = r.findPod(ctx, claim); err != nil {
+			return err
+		}
+	}
+	if body.Spec.Link != nil {
+		if err := r.callers.checkSubject(ctx, claim); err != nil {
+			return err
+		}
+		body.Status.Link, err = r.grants.link(ctx, claim, *body.Spec.Link)
+	}
+	return err
+}
+
+// findPod returns a claim's Sandbox and the addresses of its pod, which has its variables then.
+func (r *TouchREST) findPod(ctx context.Context, claim *sandbox.SandboxClaim) (*v1alpha1.Sandbox, map[string]string, error) {
+	if err := checkBound(claim); err != nil {
+		return nil, nil, err
+	}
 	if !r.finding.Take(claim.Namespace) {
-		return nil, apierrors.NewTooManyRequests("too many touches of this namespace ask for a pod: try again", retryAfterSeconds)
+		return nil, nil, apierrors.NewTooManyRequests("too many touches of this namespace ask for a pod: try again", retryAfterSeconds)
 	}
 	defer r.finding.Return(claim.Namespace)
-	_, addresses, err := r.pods.addresses(ctx, claim)
-	return addresses, err
+	if err := r.variables.deliver(ctx, claim); err != nil {
+		return nil, nil, err
+	}
+	return r.pods.addresses(ctx, claim)
 }
 
 // touchInterval is how often long work touches its claim.
@@ -150,10 +185,20 @@ func usable(claim *sandbox.SandboxClaim) error {
 	switch {
 	case claim.DeletionTimestamp != nil:
 		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, errors.New("the claim is being deleted: acquire again"))
+	case claim.Status.Stop != nil && !claim.Status.Stop.Suspend:
+		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, errors.New("the sandbox is ending: acquire again"))
 	case claim.Status.Phase == sandbox.PhaseFailed, claim.Status.Phase == sandbox.PhaseCompleted:
 		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, fmt.Errorf("the claim is %s: acquire again", claim.Status.Phase))
 	}
 	return nil
+}
+
+// awake is usable, and also refuses a suspended sandbox, whose caller would otherwise go on dialling an address where nothing answers.
+func awake(claim *sandbox.SandboxClaim) error {
+	if isSuspended(claim) {
+		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, errors.New("the sandbox is suspended: acquire again, which wakes it"))
+	}
+	return usable(claim)
 }
 
 // use records that the claim is in use, unless that was recorded a short while ago. It renews lastUsedAt and cancels a scheduled release.

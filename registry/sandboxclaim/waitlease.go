@@ -41,7 +41,10 @@ func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (
 			}
 			lease, longer := lifecycle.ExtendWait((*v1alpha1.WaitLease)(fresh.Status.Wait), a.req.waitSeconds, now)
 			versioned := versionedClaim(fresh)
-			woken := lifecycle.Wake(versioned, a.clock.Now())
+			woken := !a.req.keepSuspended && lifecycle.Wake(versioned, a.clock.Now())
+			if woken {
+				a.req.lifetime.Set(&versioned.Status)
+			}
 			copyStatus(versioned, fresh)
 			longer = longer && (waits || woken)
 			if longer {
@@ -60,6 +63,10 @@ func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (
 			releases.WithLabelValues(causeCancelled).Inc()
 		}
 		claim = updated
+	}
+	claim, err := a.claims.changeLifetime(ctx, claim, a.req.lifetime.Extend)
+	if err != nil {
+		return nil, err
 	}
 	a.history.recorded = claim.UID
 	return claim, nil

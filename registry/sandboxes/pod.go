@@ -9,6 +9,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // Find reads a Sandbox of the namespace of ctx.
@@ -16,6 +17,15 @@ func (s *Storage) Find(ctx context.Context, name string) (*v1alpha1.Sandbox, err
 	obj, err := s.Sandboxes.Get(ctx, name, &metav1.GetOptions{})
 	if err != nil {
 		return nil, err
+	}
+	return versioned(obj.(*sandbox.Sandbox)), nil
+}
+
+// FindCached is Find from this replica's cache, and from etcd only if the cache does not have the Sandbox yet.
+func (s *Storage) FindCached(ctx context.Context, name string) (*v1alpha1.Sandbox, error) {
+	obj, err := s.Sandboxes.Get(ctx, name, &metav1.GetOptions{ResourceVersion: txn.FromCache})
+	if err != nil {
+		return s.Find(ctx, name)
 	}
 	return versioned(obj.(*sandbox.Sandbox)), nil
 }

@@ -123,7 +123,7 @@ func AgentLabels(runtime string) labels.Set {
 	}
 }
 
-var warningsWhileTrue = []string{ConditionIsolationWeakened, ConditionInsecureEgressTestHosts, ConditionConnectionsIgnored}
+var warningsWhileTrue = []string{ConditionIsolationWeakened, ConditionInsecureEgressTestHosts, ConditionConnectionsIgnored, ConditionSuspensionUnavailable}
 
 // Warnings are the conditions of a claim that a person should know of in any phase, each with the word for it as its type.
 func Warnings(conditions []metav1.Condition) []metav1.Condition {
@@ -171,4 +171,13 @@ func (d *Disruption) Notice() string {
 		return d.Message + " All processes and files from before are gone."
 	}
 	return d.Message + " All processes from before are gone, and so are the files outside of " + strings.Join(d.Kept, ", ") + "."
+}
+
+// ToolPort returns the port of the class's tool server, and false if it has none.
+func (s *SandboxClassSpec) ToolPort() (ClassPort, bool) {
+	if s.ToolServer == nil || len(s.Ports) == 0 {
+		return ClassPort{}, false
+	}
+	named := slices.IndexFunc(s.Ports, func(p ClassPort) bool { return p.Name == s.ToolServer.Port })
+	return s.Ports[max(named, 0)], true
 }

@@ -39,6 +39,8 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SovereigntyPolicy{}, &SovereigntyPolicyList{},
 		&AgentRevocation{}, &AgentRevocationList{},
 		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxEnrol{}, &SandboxProxyOptions{},
+		&SandboxSearch{}, &SandboxPreview{},
+		&SandboxKey{}, &SandboxKeyList{},
 	)
 	metav1.AddToGroupVersion(scheme, SchemeGroupVersion)
 	return nil

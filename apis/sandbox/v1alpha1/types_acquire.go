@@ -21,7 +21,7 @@ const PassiveHeader = "X-Omnia-Passive"
 const OnlySandbox = "-"
 
 const (
-	// CallerTokenHeader is the header of an acquire, a touch or a release with the token of the caller for whom the gateway asks.
+	// CallerTokenHeader is the header of an acquire, touch, release or search with the token of the caller for whom the gateway asks.
 	CallerTokenHeader = "X-Omnia-Caller-Token"
 	// GatewayAudience is the audience that such a token must have.
 	GatewayAudience = "sandbox-gateway"
@@ -73,6 +73,28 @@ type SandboxAcquireSpec struct {
 	// +optional
 	// +k8s:opaqueType
 	UsedAt *metav1.MicroTime `json:"usedAt,omitempty"`
+	// uid refuses the call with SandboxEnded unless the claim has this UID. It needs mustExist.
+	// +optional
+	UID types.UID `json:"uid,omitempty"`
+	// keepSuspended refuses the call with Suspended if the sandbox is suspended, instead of resuming it.
+	// +optional
+	KeepSuspended bool `json:"keepSuspended,omitempty"`
+
+	// settings are for a claim that this call creates.
+	// +optional
+	Settings *SandboxSettings `json:"settings,omitempty"`
+	// keepUntil keeps the claim from being idle before this time, which may be at most --max-keep ahead. It never shortens an earlier keepUntil.
+	// +optional
+	// +k8s:opaqueType
+	KeepUntil *metav1.Time `json:"keepUntil,omitempty"`
+	// endAt is when a claim that this call creates or resumes ends, even if it is in use. For a running claim, it can only postpone an
+	// endAt that is already set. Use touch to set any other.
+	// +optional
+	// +k8s:opaqueType
+	EndAt *metav1.Time `json:"endAt,omitempty"`
+	// issueToken asks for status.info and status.token. The class must have toolServer.
+	// +optional
+	IssueToken bool `json:"issueToken,omitempty"`
 
 	// declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header
 	// X-Omnia-Delegation names.
@@ -85,6 +107,31 @@ type SandboxAcquireSpec struct {
 	// ask again within a minute, or a Queued claim is deleted.
 	// +optional
 	WaitSeconds *int32 `json:"waitSeconds,omitempty"`
+}
+
+// SandboxSettings are what a caller can choose for a new sandbox. None of them prevents the use of a pool. If the claim already exists with other
+// settings, the acquire is refused with DeclarationMismatch.
+type SandboxSettings struct {
+	// variables are environment variables for every command: at most 128, with 32 KiB in all. The class must have toolServer. They are stored
+	// encrypted and never returned, but the sandbox can read them, and so can everybody who may use its AgentRuntime.
+	// +optional
+	Variables map[string]string `json:"variables,omitempty"`
+	// metadata is for finding the claim again: at most 64 entries, with 8 KiB in all.
+	// +optional
+	Metadata map[string]string `json:"metadata,omitempty"`
+	// suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it. If the class has no workspace, the
+	// sandbox ends anyway, and the claim has the condition SuspensionUnavailable.
+	// +optional
+	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`
+	// autoResume lets a request with the sandbox's token resume it.
+	// +optional
+	AutoResume bool `json:"autoResume,omitempty"`
+	// requireNoEgress refuses the call if the sandbox would have Connections or egress.
+	// +optional
+	RequireNoEgress bool `json:"requireNoEgress,omitempty"`
+	// privatePreviews keeps the previews private, even if the class makes them public.
+	// +optional
+	PrivatePreviews bool `json:"privatePreviews,omitempty"`
 }
 
 // Declaration says what a new sandbox mounts, authorised for a verified user.
@@ -151,6 +198,13 @@ type SandboxAcquireStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	AnsweredAt *metav1.MicroTime `json:"answeredAt,omitempty"`
+	// info describes the sandbox. It is set with issueToken, if the claim is Bound.
+	// +optional
+	Info *SandboxInfo `json:"info,omitempty"`
+	// token opens this claim's processes, files and ports at the gateway, and nothing else. It is set with info, for a call through the gateway.
+	// It works until the claim ends, or the caller's own credential expires or is revoked.
+	// +optional
+	Token string `json:"token,omitempty"`
 }
 
 // +k8s:validation-gen=false
@@ -186,6 +240,38 @@ type SandboxTouchSpec struct {
 	// reportedDisruption marks the claim's lastDisruption as reported, if this is its time.
 	// +optional
 	ReportedDisruption *metav1.MicroTime `json:"reportedDisruption,omitempty"`
+	// keepUntil replaces the claim's keepUntil. It may be at most --max-keep ahead.
+	// +optional
+	KeepUntil *metav1.Time `json:"keepUntil,omitempty"`
+	// endAt replaces the claim's endAt.
+	// +optional
+	EndAt *metav1.Time `json:"endAt,omitempty"`
+	// suspend suspends the sandbox now. Its class must have a workspace.
+	// +optional
+	Suspend bool `json:"suspend,omitempty"`
+	// link asks for status.link.
+	// +optional
+	Link *PreviewLinkRequest `json:"link,omitempty"`
+}
+
+// PreviewLinkRequest asks for a link that opens one port of a sandbox in a browser.
+type PreviewLinkRequest struct {
+	// port is where a program listens in the sandbox. It cannot be the tool server's.
+	Port int32 `json:"port"`
+	// expirationSeconds is how long the link works: at most 86400, by default 3600.
+	// +optional
+	ExpirationSeconds int32 `json:"expirationSeconds,omitempty"`
+}
+
+// PreviewLink opens one port of a sandbox. It works until it expires, or the user who asked for it may no longer use the sandbox.
+type PreviewLink struct {
+	// token is the link's secret.
+	Token string `json:"token"`
+	// url is the whole link. It is set if the server has --preview-domain.
+	// +optional
+	URL string `json:"url,omitempty"`
+	// expiresAt is when the link stops working.
+	ExpiresAt metav1.Time `json:"expiresAt"`
 }
 
 // SandboxTouchStatus is a touch's answer.
@@ -208,6 +294,9 @@ type SandboxTouchStatus struct {
 	// lastDisruption is the claim's.
 	// +optional
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
+	// link is set if the touch asked for one.
+	// +optional
+	Link *PreviewLink `json:"link,omitempty"`
 }
 
 // +k8s:validation-gen=false
@@ -247,6 +336,9 @@ type SandboxReleaseSpec struct {
 	// cancel cancels a scheduled release instead, because the conversation goes on.
 	// +optional
 	Cancel bool `json:"cancel,omitempty"`
+	// now ends the sandboxes without a grace period, once their work has been promoted. No later call can cancel that.
+	// +optional
+	Now bool `json:"now,omitempty"`
 }
 
 // SandboxReleaseStatus is a release's answer.

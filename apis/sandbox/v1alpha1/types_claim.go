@@ -11,6 +11,8 @@ import (
 // +genclient:method=Release,verb=create,subresource=release,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxRelease,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxRelease
 // +genclient:method=Sync,verb=create,subresource=sync,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
 // +genclient:method=Enrol,verb=create,subresource=enrol,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxEnrol,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxEnrol
+// +genclient:method=Search,verb=create,subresource=search,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSearch,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSearch
+// +genclient:method=Preview,verb=create,subresource=preview,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxPreview,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxPreview
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:supportsSubresource="/status"
 
@@ -97,6 +99,21 @@ type SandboxClaimSpec struct {
 	// +optional
 	// +k8s:optional
 	Enrolment *Enrolment `json:"enrolment,omitempty"`
+	// metadata is what the caller chose to find the claim by: at most 64 entries, with 8 KiB in all.
+	// +optional
+	Metadata map[string]string `json:"metadata,omitempty"`
+	// suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it, if its class has a workspace.
+	// +optional
+	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`
+	// autoResume lets a request with the sandbox's token resume it.
+	// +optional
+	AutoResume bool `json:"autoResume,omitempty"`
+	// requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire writes it.
+	// +optional
+	RequireNoEgress bool `json:"requireNoEgress,omitempty"`
+	// publicPreviews lets everybody who knows the claim's UID open its previews. Only acquire writes it, if the class allows that.
+	// +optional
+	PublicPreviews bool `json:"publicPreviews,omitempty"`
 }
 
 // AgentRuntimeReference names an AgentRuntime in the claim's own namespace.
@@ -249,6 +266,21 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	ReleasedAt *metav1.MicroTime `json:"releasedAt,omitempty"`
+	// keepUntil is the time before which the claim is not idle. A suspension clears it.
+	// +optional
+	// +k8s:opaqueType
+	KeepUntil *metav1.Time `json:"keepUntil,omitempty"`
+	// endAt is when the claim ends or is suspended, even if it is in use. It wins over keepUntil. A suspension clears it.
+	// +optional
+	// +k8s:opaqueType
+	EndAt *metav1.Time `json:"endAt,omitempty"`
+	// stop is set while the sandbox is about to end or to be suspended, because a caller asked for that or its endAt has passed.
+	// +optional
+	// +k8s:opaqueType
+	Stop *Stop `json:"stop,omitempty"`
+	// variables are the sandbox's own environment variables, encrypted with the server's key.
+	// +optional
+	Variables *SealedVariables `json:"variables,omitempty"`
 	// wait is the lease of the acquire that waits for the claim, or is expected to ask again. When it expires, a Queued claim is deleted. Without a lease, it stays.
 	// +optional
 	// +k8s:optional
@@ -281,7 +313,8 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
-	// conditions are Ready, ProvenanceVerified and ConnectionsIgnored on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.
+	// conditions are Ready; ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable on a claim that acquire wrote; and the
+	// Sandbox's EgressResolved and IsolationWeakened.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -289,6 +322,24 @@ type SandboxClaimStatus struct {
 	// +patchMergeKey=type
 	// +k8s:eachVal=+k8s:opaqueType
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
+}
+
+// Stop says that a sandbox stops as soon as its work has been promoted. No use of the claim cancels it.
+type Stop struct {
+	// suspend is true if the sandbox is suspended, and false if the claim is deleted.
+	// +optional
+	Suspend bool `json:"suspend,omitempty"`
+	// at is when it was decided.
+	// +k8s:opaqueType
+	At metav1.MicroTime `json:"at"`
+}
+
+// SealedVariables are environment variables that only the server can read.
+type SealedVariables struct {
+	// keyID names the server's key that encrypted them.
+	KeyID string `json:"keyID"`
+	// sealed has the names and the values.
+	Sealed []byte `json:"sealed"`
 }
 
 // Disruption is an event that ended all processes of a sandbox, and removed its files except for those in the folders that were kept.

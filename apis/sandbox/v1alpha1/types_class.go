@@ -284,6 +284,9 @@ type ToolServer struct {
 	// 60 seconds, so a smaller value lets them receive the output.
 	// +optional
 	DefaultTimeoutSeconds int32 `json:"defaultTimeoutSeconds,omitempty"`
+	// publicPreviews lets everybody who knows a preview's address open it without a token, unless the acquire asks for privatePreviews.
+	// +optional
+	PublicPreviews bool `json:"publicPreviews,omitempty"`
 }
 
 // The volume that holds the tool server and the trusted certificates, and where it is mounted. A class with toolServer or connections may use neither

@@ -42,7 +42,7 @@ const (
 	AnnotationExec = "sandbox.omnia/exec"
 )
 
-// Condition types of claims and Sandboxes. Only claims have ProvenanceVerified and ConnectionsIgnored.
+// Condition types of claims and Sandboxes. Only claims have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable.
 const (
 	// ConditionReady is true while the claim is Bound. Otherwise its reason and message say what the claim waits for, or why it failed.
 	ConditionReady = "Ready"
@@ -60,6 +60,8 @@ const (
 	// ConditionConnectionsIgnored is true if the AgentRuntime or the ToolRegistry bound a Connection to a role that the class did not offer
 	// when the claim was created. Its reason is RoleNotOffered.
 	ConditionConnectionsIgnored = "ConnectionsIgnored"
+	// ConditionSuspensionUnavailable is true if the acquire asked for suspendAtEnd, and the class has no workspace. Its reason is NoWorkspace.
+	ConditionSuspensionUnavailable = "SuspensionUnavailable"
 )
 
 // Reasons of the EgressResolved condition.
@@ -115,7 +117,8 @@ const (
 	ReasonWaitingForStorage     = "WaitingForStorage"     // the workspace volume does not exist yet, has no StorageClass, or cannot be provisioned.
 	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy of its Connections does not run yet, or does not answer it.
 	ReasonEgressNotIsolated     = "EgressNotIsolated"     // its NetworkPolicy is not enforced, so its program is not started.
-	ReasonSuspended             = "Suspended"             // the sandbox was idle, and has no pod until it is acquired again.
+	ReasonAwaitingVariables     = "AwaitingVariables"     // only in an acquire's answer: the pod is ready, and has not received its variables yet.
+	ReasonSuspended             = "Suspended"             // the sandbox is suspended, and has no pod until it is acquired again.
 	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime's maxConcurrent is full.
 	ReasonSessionLimit          = "SessionLimitReached"   // Queued: the session's maxPerSession is full.
 	ReasonInstanceLimit         = "InstanceLimitReached"  // Queued: the claim's maxInstances is full.
@@ -324,6 +327,14 @@ const (
 	StatusReasonNotUndoable          metav1.StatusReason = "NotUndoable"          // 409: the version changed nothing, or is being deleted.
 	StatusReasonNotRetriable         metav1.StatusReason = "NotRetriable"         // 409: the version is no promotion that failed or was refused.
 	StatusReasonMaxPromotions        metav1.StatusReason = "MaxPromotions"        // 429: too many promotions of the namespace wait, or it has too many ProjectVersions.
+)
+
+// Reasons of a refused acquire or touch that asks for more than a plain sandbox.
+const (
+	StatusReasonSuspended         metav1.StatusReason = "Suspended"         // 409: the sandbox is suspended, and the call may not resume it.
+	StatusReasonNoToolServer      metav1.StatusReason = "NoToolServer"      // 422: variables, tokens and previews need a class with toolServer.
+	StatusReasonVariableReserved  metav1.StatusReason = "VariableReserved"  // 422: the class or one of its Connections sets the variable.
+	StatusReasonEgressNotExcluded metav1.StatusReason = "EgressNotExcluded" // 422: requireNoEgress is set, and the sandbox would have egress.
 )
 
 // Reasons of a request for sandboxclaims/proxy that the sandbox did not answer.

@@ -546,6 +546,26 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*PreviewLink)(nil), (*sandbox.PreviewLink)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_PreviewLink_To_sandbox_PreviewLink(a.(*PreviewLink), b.(*sandbox.PreviewLink), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.PreviewLink)(nil), (*PreviewLink)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_PreviewLink_To_v1alpha1_PreviewLink(a.(*sandbox.PreviewLink), b.(*PreviewLink), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*PreviewLinkRequest)(nil), (*sandbox.PreviewLinkRequest)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_PreviewLinkRequest_To_sandbox_PreviewLinkRequest(a.(*PreviewLinkRequest), b.(*sandbox.PreviewLinkRequest), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.PreviewLinkRequest)(nil), (*PreviewLinkRequest)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_PreviewLinkRequest_To_v1alpha1_PreviewLinkRequest(a.(*sandbox.PreviewLinkRequest), b.(*PreviewLinkRequest), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*PreviousMount)(nil), (*sandbox.PreviousMount)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_PreviousMount_To_sandbox_PreviousMount(a.(*PreviousMount), b.(*sandbox.PreviousMount), scope)
 	}); err != nil {
@@ -866,6 +886,56 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SandboxInfo)(nil), (*sandbox.SandboxInfo)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxInfo_To_sandbox_SandboxInfo(a.(*SandboxInfo), b.(*sandbox.SandboxInfo), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxInfo)(nil), (*SandboxInfo)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxInfo_To_v1alpha1_SandboxInfo(a.(*sandbox.SandboxInfo), b.(*SandboxInfo), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxKey)(nil), (*sandbox.SandboxKey)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxKey_To_sandbox_SandboxKey(a.(*SandboxKey), b.(*sandbox.SandboxKey), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxKey)(nil), (*SandboxKey)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxKey_To_v1alpha1_SandboxKey(a.(*sandbox.SandboxKey), b.(*SandboxKey), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxKeyList)(nil), (*sandbox.SandboxKeyList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxKeyList_To_sandbox_SandboxKeyList(a.(*SandboxKeyList), b.(*sandbox.SandboxKeyList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxKeyList)(nil), (*SandboxKeyList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxKeyList_To_v1alpha1_SandboxKeyList(a.(*sandbox.SandboxKeyList), b.(*SandboxKeyList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxKeySpec)(nil), (*sandbox.SandboxKeySpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxKeySpec_To_sandbox_SandboxKeySpec(a.(*SandboxKeySpec), b.(*sandbox.SandboxKeySpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxKeySpec)(nil), (*SandboxKeySpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxKeySpec_To_v1alpha1_SandboxKeySpec(a.(*sandbox.SandboxKeySpec), b.(*SandboxKeySpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxKeyStatus)(nil), (*sandbox.SandboxKeyStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxKeyStatus_To_sandbox_SandboxKeyStatus(a.(*SandboxKeyStatus), b.(*sandbox.SandboxKeyStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxKeyStatus)(nil), (*SandboxKeyStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxKeyStatus_To_v1alpha1_SandboxKeyStatus(a.(*sandbox.SandboxKeyStatus), b.(*SandboxKeyStatus), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*SandboxList)(nil), (*sandbox.SandboxList)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_SandboxList_To_sandbox_SandboxList(a.(*SandboxList), b.(*sandbox.SandboxList), scope)
 	}); err != nil {
@@ -926,6 +996,26 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SandboxPreview)(nil), (*sandbox.SandboxPreview)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxPreview_To_sandbox_SandboxPreview(a.(*SandboxPreview), b.(*sandbox.SandboxPreview), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxPreview)(nil), (*SandboxPreview)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxPreview_To_v1alpha1_SandboxPreview(a.(*sandbox.SandboxPreview), b.(*SandboxPreview), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxPreviewStatus)(nil), (*sandbox.SandboxPreviewStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxPreviewStatus_To_sandbox_SandboxPreviewStatus(a.(*SandboxPreviewStatus), b.(*sandbox.SandboxPreviewStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxPreviewStatus)(nil), (*SandboxPreviewStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxPreviewStatus_To_v1alpha1_SandboxPreviewStatus(a.(*sandbox.SandboxPreviewStatus), b.(*SandboxPreviewStatus), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*SandboxProxyOptions)(nil), (*sandbox.SandboxProxyOptions)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_SandboxProxyOptions_To_sandbox_SandboxProxyOptions(a.(*SandboxProxyOptions), b.(*sandbox.SandboxProxyOptions), scope)
 	}); err != nil {
@@ -963,6 +1053,46 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxReleaseStatus)(nil), (*SandboxReleaseStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_SandboxReleaseStatus_To_v1alpha1_SandboxReleaseStatus(a.(*sandbox.SandboxReleaseStatus), b.(*SandboxReleaseStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSearch)(nil), (*sandbox.SandboxSearch)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSearch_To_sandbox_SandboxSearch(a.(*SandboxSearch), b.(*sandbox.SandboxSearch), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSearch)(nil), (*SandboxSearch)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSearch_To_v1alpha1_SandboxSearch(a.(*sandbox.SandboxSearch), b.(*SandboxSearch), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSearchSpec)(nil), (*sandbox.SandboxSearchSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSearchSpec_To_sandbox_SandboxSearchSpec(a.(*SandboxSearchSpec), b.(*sandbox.SandboxSearchSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSearchSpec)(nil), (*SandboxSearchSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSearchSpec_To_v1alpha1_SandboxSearchSpec(a.(*sandbox.SandboxSearchSpec), b.(*SandboxSearchSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSearchStatus)(nil), (*sandbox.SandboxSearchStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSearchStatus_To_sandbox_SandboxSearchStatus(a.(*SandboxSearchStatus), b.(*sandbox.SandboxSearchStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSearchStatus)(nil), (*SandboxSearchStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSearchStatus_To_v1alpha1_SandboxSearchStatus(a.(*sandbox.SandboxSearchStatus), b.(*SandboxSearchStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSettings)(nil), (*sandbox.SandboxSettings)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings(a.(*SandboxSettings), b.(*sandbox.SandboxSettings), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSettings)(nil), (*SandboxSettings)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings(a.(*sandbox.SandboxSettings), b.(*SandboxSettings), scope)
 	}); err != nil {
 		return err
 	}
@@ -1063,6 +1193,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.ScratchVolume)(nil), (*ScratchVolume)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume(a.(*sandbox.ScratchVolume), b.(*ScratchVolume), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SealedVariables)(nil), (*sandbox.SealedVariables)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SealedVariables_To_sandbox_SealedVariables(a.(*SealedVariables), b.(*sandbox.SealedVariables), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SealedVariables)(nil), (*SealedVariables)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SealedVariables_To_v1alpha1_SealedVariables(a.(*sandbox.SealedVariables), b.(*SealedVariables), scope)
 	}); err != nil {
 		return err
 	}
@@ -1183,6 +1323,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.SovereigntyPolicySpec)(nil), (*SovereigntyPolicySpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec(a.(*sandbox.SovereigntyPolicySpec), b.(*SovereigntyPolicySpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*Stop)(nil), (*sandbox.Stop)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_Stop_To_sandbox_Stop(a.(*Stop), b.(*sandbox.Stop), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.Stop)(nil), (*Stop)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_Stop_To_v1alpha1_Stop(a.(*sandbox.Stop), b.(*Stop), scope)
 	}); err != nil {
 		return err
 	}
@@ -2456,6 +2606,46 @@ func Convert_sandbox_KeyReference_To_v1alpha1_KeyReference(in *sandbox.KeyRefere
 	return autoConvert_sandbox_KeyReference_To_v1alpha1_KeyReference(in, out, s)
 }
 
+func autoConvert_v1alpha1_PreviewLink_To_sandbox_PreviewLink(in *PreviewLink, out *sandbox.PreviewLink, s conversion.Scope) error {
+	*out = *(*sandbox.PreviewLink)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_PreviewLink_To_sandbox_PreviewLink is an autogenerated conversion function.
+func Convert_v1alpha1_PreviewLink_To_sandbox_PreviewLink(in *PreviewLink, out *sandbox.PreviewLink, s conversion.Scope) error {
+	return autoConvert_v1alpha1_PreviewLink_To_sandbox_PreviewLink(in, out, s)
+}
+
+func autoConvert_sandbox_PreviewLink_To_v1alpha1_PreviewLink(in *sandbox.PreviewLink, out *PreviewLink, s conversion.Scope) error {
+	*out = *(*PreviewLink)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_PreviewLink_To_v1alpha1_PreviewLink is an autogenerated conversion function.
+func Convert_sandbox_PreviewLink_To_v1alpha1_PreviewLink(in *sandbox.PreviewLink, out *PreviewLink, s conversion.Scope) error {
+	return autoConvert_sandbox_PreviewLink_To_v1alpha1_PreviewLink(in, out, s)
+}
+
+func autoConvert_v1alpha1_PreviewLinkRequest_To_sandbox_PreviewLinkRequest(in *PreviewLinkRequest, out *sandbox.PreviewLinkRequest, s conversion.Scope) error {
+	*out = *(*sandbox.PreviewLinkRequest)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_PreviewLinkRequest_To_sandbox_PreviewLinkRequest is an autogenerated conversion function.
+func Convert_v1alpha1_PreviewLinkRequest_To_sandbox_PreviewLinkRequest(in *PreviewLinkRequest, out *sandbox.PreviewLinkRequest, s conversion.Scope) error {
+	return autoConvert_v1alpha1_PreviewLinkRequest_To_sandbox_PreviewLinkRequest(in, out, s)
+}
+
+func autoConvert_sandbox_PreviewLinkRequest_To_v1alpha1_PreviewLinkRequest(in *sandbox.PreviewLinkRequest, out *PreviewLinkRequest, s conversion.Scope) error {
+	*out = *(*PreviewLinkRequest)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_PreviewLinkRequest_To_v1alpha1_PreviewLinkRequest is an autogenerated conversion function.
+func Convert_sandbox_PreviewLinkRequest_To_v1alpha1_PreviewLinkRequest(in *sandbox.PreviewLinkRequest, out *PreviewLinkRequest, s conversion.Scope) error {
+	return autoConvert_sandbox_PreviewLinkRequest_To_v1alpha1_PreviewLinkRequest(in, out, s)
+}
+
 func autoConvert_v1alpha1_PreviousMount_To_sandbox_PreviousMount(in *PreviousMount, out *sandbox.PreviousMount, s conversion.Scope) error {
 	*out = *(*sandbox.PreviousMount)(unsafe.Pointer(in))
 	return nil
@@ -3178,6 +3368,120 @@ func Convert_sandbox_SandboxExit_To_v1alpha1_SandboxExit(in *sandbox.SandboxExit
 	return autoConvert_sandbox_SandboxExit_To_v1alpha1_SandboxExit(in, out, s)
 }
 
+func autoConvert_v1alpha1_SandboxInfo_To_sandbox_SandboxInfo(in *SandboxInfo, out *sandbox.SandboxInfo, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxInfo)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxInfo_To_sandbox_SandboxInfo is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxInfo_To_sandbox_SandboxInfo(in *SandboxInfo, out *sandbox.SandboxInfo, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxInfo_To_sandbox_SandboxInfo(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxInfo_To_v1alpha1_SandboxInfo(in *sandbox.SandboxInfo, out *SandboxInfo, s conversion.Scope) error {
+	*out = *(*SandboxInfo)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxInfo_To_v1alpha1_SandboxInfo is an autogenerated conversion function.
+func Convert_sandbox_SandboxInfo_To_v1alpha1_SandboxInfo(in *sandbox.SandboxInfo, out *SandboxInfo, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxInfo_To_v1alpha1_SandboxInfo(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxKey_To_sandbox_SandboxKey(in *SandboxKey, out *sandbox.SandboxKey, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SandboxKeySpec_To_sandbox_SandboxKeySpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SandboxKeyStatus_To_sandbox_SandboxKeyStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SandboxKey_To_sandbox_SandboxKey is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxKey_To_sandbox_SandboxKey(in *SandboxKey, out *sandbox.SandboxKey, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxKey_To_sandbox_SandboxKey(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxKey_To_v1alpha1_SandboxKey(in *sandbox.SandboxKey, out *SandboxKey, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SandboxKeySpec_To_v1alpha1_SandboxKeySpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SandboxKeyStatus_To_v1alpha1_SandboxKeyStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SandboxKey_To_v1alpha1_SandboxKey is an autogenerated conversion function.
+func Convert_sandbox_SandboxKey_To_v1alpha1_SandboxKey(in *sandbox.SandboxKey, out *SandboxKey, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxKey_To_v1alpha1_SandboxKey(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxKeyList_To_sandbox_SandboxKeyList(in *SandboxKeyList, out *sandbox.SandboxKeyList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.SandboxKey)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxKeyList_To_sandbox_SandboxKeyList is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxKeyList_To_sandbox_SandboxKeyList(in *SandboxKeyList, out *sandbox.SandboxKeyList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxKeyList_To_sandbox_SandboxKeyList(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxKeyList_To_v1alpha1_SandboxKeyList(in *sandbox.SandboxKeyList, out *SandboxKeyList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]SandboxKey)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_SandboxKeyList_To_v1alpha1_SandboxKeyList is an autogenerated conversion function.
+func Convert_sandbox_SandboxKeyList_To_v1alpha1_SandboxKeyList(in *sandbox.SandboxKeyList, out *SandboxKeyList, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxKeyList_To_v1alpha1_SandboxKeyList(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxKeySpec_To_sandbox_SandboxKeySpec(in *SandboxKeySpec, out *sandbox.SandboxKeySpec, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxKeySpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxKeySpec_To_sandbox_SandboxKeySpec is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxKeySpec_To_sandbox_SandboxKeySpec(in *SandboxKeySpec, out *sandbox.SandboxKeySpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxKeySpec_To_sandbox_SandboxKeySpec(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxKeySpec_To_v1alpha1_SandboxKeySpec(in *sandbox.SandboxKeySpec, out *SandboxKeySpec, s conversion.Scope) error {
+	*out = *(*SandboxKeySpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxKeySpec_To_v1alpha1_SandboxKeySpec is an autogenerated conversion function.
+func Convert_sandbox_SandboxKeySpec_To_v1alpha1_SandboxKeySpec(in *sandbox.SandboxKeySpec, out *SandboxKeySpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxKeySpec_To_v1alpha1_SandboxKeySpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxKeyStatus_To_sandbox_SandboxKeyStatus(in *SandboxKeyStatus, out *sandbox.SandboxKeyStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxKeyStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxKeyStatus_To_sandbox_SandboxKeyStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxKeyStatus_To_sandbox_SandboxKeyStatus(in *SandboxKeyStatus, out *sandbox.SandboxKeyStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxKeyStatus_To_sandbox_SandboxKeyStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxKeyStatus_To_v1alpha1_SandboxKeyStatus(in *sandbox.SandboxKeyStatus, out *SandboxKeyStatus, s conversion.Scope) error {
+	*out = *(*SandboxKeyStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxKeyStatus_To_v1alpha1_SandboxKeyStatus is an autogenerated conversion function.
+func Convert_sandbox_SandboxKeyStatus_To_v1alpha1_SandboxKeyStatus(in *sandbox.SandboxKeyStatus, out *SandboxKeyStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxKeyStatus_To_v1alpha1_SandboxKeyStatus(in, out, s)
+}
+
 func autoConvert_v1alpha1_SandboxList_To_sandbox_SandboxList(in *SandboxList, out *sandbox.SandboxList, s conversion.Scope) error {
 	out.ListMeta = in.ListMeta
 	if in.Items != nil {
@@ -3334,6 +3638,52 @@ func Convert_sandbox_SandboxPoolStatus_To_v1alpha1_SandboxPoolStatus(in *sandbox
 	return autoConvert_sandbox_SandboxPoolStatus_To_v1alpha1_SandboxPoolStatus(in, out, s)
 }
 
+func autoConvert_v1alpha1_SandboxPreview_To_sandbox_SandboxPreview(in *SandboxPreview, out *sandbox.SandboxPreview, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SandboxPreviewStatus_To_sandbox_SandboxPreviewStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SandboxPreview_To_sandbox_SandboxPreview is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxPreview_To_sandbox_SandboxPreview(in *SandboxPreview, out *sandbox.SandboxPreview, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxPreview_To_sandbox_SandboxPreview(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxPreview_To_v1alpha1_SandboxPreview(in *sandbox.SandboxPreview, out *SandboxPreview, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SandboxPreviewStatus_To_v1alpha1_SandboxPreviewStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SandboxPreview_To_v1alpha1_SandboxPreview is an autogenerated conversion function.
+func Convert_sandbox_SandboxPreview_To_v1alpha1_SandboxPreview(in *sandbox.SandboxPreview, out *SandboxPreview, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxPreview_To_v1alpha1_SandboxPreview(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxPreviewStatus_To_sandbox_SandboxPreviewStatus(in *SandboxPreviewStatus, out *sandbox.SandboxPreviewStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxPreviewStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxPreviewStatus_To_sandbox_SandboxPreviewStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxPreviewStatus_To_sandbox_SandboxPreviewStatus(in *SandboxPreviewStatus, out *sandbox.SandboxPreviewStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxPreviewStatus_To_sandbox_SandboxPreviewStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxPreviewStatus_To_v1alpha1_SandboxPreviewStatus(in *sandbox.SandboxPreviewStatus, out *SandboxPreviewStatus, s conversion.Scope) error {
+	*out = *(*SandboxPreviewStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxPreviewStatus_To_v1alpha1_SandboxPreviewStatus is an autogenerated conversion function.
+func Convert_sandbox_SandboxPreviewStatus_To_v1alpha1_SandboxPreviewStatus(in *sandbox.SandboxPreviewStatus, out *SandboxPreviewStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxPreviewStatus_To_v1alpha1_SandboxPreviewStatus(in, out, s)
+}
+
 func autoConvert_v1alpha1_SandboxProxyOptions_To_sandbox_SandboxProxyOptions(in *SandboxProxyOptions, out *sandbox.SandboxProxyOptions, s conversion.Scope) error {
 	out.Path = in.Path
 	return nil
@@ -3442,6 +3792,98 @@ func autoConvert_sandbox_SandboxReleaseStatus_To_v1alpha1_SandboxReleaseStatus(i
 // Convert_sandbox_SandboxReleaseStatus_To_v1alpha1_SandboxReleaseStatus is an autogenerated conversion function.
 func Convert_sandbox_SandboxReleaseStatus_To_v1alpha1_SandboxReleaseStatus(in *sandbox.SandboxReleaseStatus, out *SandboxReleaseStatus, s conversion.Scope) error {
 	return autoConvert_sandbox_SandboxReleaseStatus_To_v1alpha1_SandboxReleaseStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSearch_To_sandbox_SandboxSearch(in *SandboxSearch, out *sandbox.SandboxSearch, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SandboxSearchSpec_To_sandbox_SandboxSearchSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SandboxSearchStatus_To_sandbox_SandboxSearchStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSearch_To_sandbox_SandboxSearch is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSearch_To_sandbox_SandboxSearch(in *SandboxSearch, out *sandbox.SandboxSearch, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSearch_To_sandbox_SandboxSearch(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSearch_To_v1alpha1_SandboxSearch(in *sandbox.SandboxSearch, out *SandboxSearch, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SandboxSearchSpec_To_v1alpha1_SandboxSearchSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SandboxSearchStatus_To_v1alpha1_SandboxSearchStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SandboxSearch_To_v1alpha1_SandboxSearch is an autogenerated conversion function.
+func Convert_sandbox_SandboxSearch_To_v1alpha1_SandboxSearch(in *sandbox.SandboxSearch, out *SandboxSearch, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSearch_To_v1alpha1_SandboxSearch(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSearchSpec_To_sandbox_SandboxSearchSpec(in *SandboxSearchSpec, out *sandbox.SandboxSearchSpec, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxSearchSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSearchSpec_To_sandbox_SandboxSearchSpec is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSearchSpec_To_sandbox_SandboxSearchSpec(in *SandboxSearchSpec, out *sandbox.SandboxSearchSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSearchSpec_To_sandbox_SandboxSearchSpec(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSearchSpec_To_v1alpha1_SandboxSearchSpec(in *sandbox.SandboxSearchSpec, out *SandboxSearchSpec, s conversion.Scope) error {
+	*out = *(*SandboxSearchSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxSearchSpec_To_v1alpha1_SandboxSearchSpec is an autogenerated conversion function.
+func Convert_sandbox_SandboxSearchSpec_To_v1alpha1_SandboxSearchSpec(in *sandbox.SandboxSearchSpec, out *SandboxSearchSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSearchSpec_To_v1alpha1_SandboxSearchSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSearchStatus_To_sandbox_SandboxSearchStatus(in *SandboxSearchStatus, out *sandbox.SandboxSearchStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxSearchStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSearchStatus_To_sandbox_SandboxSearchStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSearchStatus_To_sandbox_SandboxSearchStatus(in *SandboxSearchStatus, out *sandbox.SandboxSearchStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSearchStatus_To_sandbox_SandboxSearchStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSearchStatus_To_v1alpha1_SandboxSearchStatus(in *sandbox.SandboxSearchStatus, out *SandboxSearchStatus, s conversion.Scope) error {
+	*out = *(*SandboxSearchStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxSearchStatus_To_v1alpha1_SandboxSearchStatus is an autogenerated conversion function.
+func Convert_sandbox_SandboxSearchStatus_To_v1alpha1_SandboxSearchStatus(in *sandbox.SandboxSearchStatus, out *SandboxSearchStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSearchStatus_To_v1alpha1_SandboxSearchStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings(in *SandboxSettings, out *sandbox.SandboxSettings, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxSettings)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings(in *SandboxSettings, out *sandbox.SandboxSettings, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings(in *sandbox.SandboxSettings, out *SandboxSettings, s conversion.Scope) error {
+	*out = *(*SandboxSettings)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings is an autogenerated conversion function.
+func Convert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings(in *sandbox.SandboxSettings, out *SandboxSettings, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings(in, out, s)
 }
 
 func autoConvert_v1alpha1_SandboxSpec_To_sandbox_SandboxSpec(in *SandboxSpec, out *sandbox.SandboxSpec, s conversion.Scope) error {
@@ -3720,6 +4162,28 @@ func Convert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume(in *sandbox.Scratch
 	return autoConvert_sandbox_ScratchVolume_To_v1alpha1_ScratchVolume(in, out, s)
 }
 
+func autoConvert_v1alpha1_SealedVariables_To_sandbox_SealedVariables(in *SealedVariables, out *sandbox.SealedVariables, s conversion.Scope) error {
+	out.KeyID = in.KeyID
+	out.Sealed = *(*[]byte)(unsafe.Pointer(&in.Sealed))
+	return nil
+}
+
+// Convert_v1alpha1_SealedVariables_To_sandbox_SealedVariables is an autogenerated conversion function.
+func Convert_v1alpha1_SealedVariables_To_sandbox_SealedVariables(in *SealedVariables, out *sandbox.SealedVariables, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SealedVariables_To_sandbox_SealedVariables(in, out, s)
+}
+
+func autoConvert_sandbox_SealedVariables_To_v1alpha1_SealedVariables(in *sandbox.SealedVariables, out *SealedVariables, s conversion.Scope) error {
+	out.KeyID = in.KeyID
+	out.Sealed = *(*[]byte)(unsafe.Pointer(&in.Sealed))
+	return nil
+}
+
+// Convert_sandbox_SealedVariables_To_v1alpha1_SealedVariables is an autogenerated conversion function.
+func Convert_sandbox_SealedVariables_To_v1alpha1_SealedVariables(in *sandbox.SealedVariables, out *SealedVariables, s conversion.Scope) error {
+	return autoConvert_sandbox_SealedVariables_To_v1alpha1_SealedVariables(in, out, s)
+}
+
 func autoConvert_v1alpha1_SecretKeyReference_To_sandbox_SecretKeyReference(in *SecretKeyReference, out *sandbox.SecretKeyReference, s conversion.Scope) error {
 	*out = *(*sandbox.SecretKeyReference)(unsafe.Pointer(in))
 	return nil
@@ -3966,6 +4430,26 @@ func autoConvert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec
 // Convert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec is an autogenerated conversion function.
 func Convert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec(in *sandbox.SovereigntyPolicySpec, out *SovereigntyPolicySpec, s conversion.Scope) error {
 	return autoConvert_sandbox_SovereigntyPolicySpec_To_v1alpha1_SovereigntyPolicySpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_Stop_To_sandbox_Stop(in *Stop, out *sandbox.Stop, s conversion.Scope) error {
+	*out = *(*sandbox.Stop)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_Stop_To_sandbox_Stop is an autogenerated conversion function.
+func Convert_v1alpha1_Stop_To_sandbox_Stop(in *Stop, out *sandbox.Stop, s conversion.Scope) error {
+	return autoConvert_v1alpha1_Stop_To_sandbox_Stop(in, out, s)
+}
+
+func autoConvert_sandbox_Stop_To_v1alpha1_Stop(in *sandbox.Stop, out *Stop, s conversion.Scope) error {
+	*out = *(*Stop)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_Stop_To_v1alpha1_Stop is an autogenerated conversion function.
+func Convert_sandbox_Stop_To_v1alpha1_Stop(in *sandbox.Stop, out *Stop, s conversion.Scope) error {
+	return autoConvert_sandbox_Stop_To_v1alpha1_Stop(in, out, s)
 }
 
 func autoConvert_v1alpha1_ToolServer_To_sandbox_ToolServer(in *ToolServer, out *sandbox.ToolServer, s conversion.Scope) error {

@@ -269,6 +269,16 @@ func (in KeyReference) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PreviewLink) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.PreviewLink"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PreviewLinkRequest) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.PreviewLinkRequest"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in PreviousMount) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.PreviousMount"
 }
@@ -429,6 +439,31 @@ func (in SandboxExit) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxInfo) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxInfo"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxKey) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxKey"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxKeyList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxKeyList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxKeySpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxKeySpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxKeyStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxKeyStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxList) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxList"
 }
@@ -459,6 +494,16 @@ func (in SandboxPoolStatus) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxPreview) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxPreview"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxPreviewStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxPreviewStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxProxyOptions) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxProxyOptions"
 }
@@ -476,6 +521,26 @@ func (in SandboxReleaseSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxReleaseStatus) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxReleaseStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSearch) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSearch"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSearchSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSearchSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSearchStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSearchStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSettings) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSettings"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -526,6 +591,11 @@ func (in SandboxWorkspace) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ScratchVolume) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ScratchVolume"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SealedVariables) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SealedVariables"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -586,6 +656,11 @@ func (in SovereigntyPolicyList) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SovereigntyPolicySpec) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SovereigntyPolicySpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Stop) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Stop"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -2904,6 +2904,11 @@ func Validate_SandboxClaimSpec(
 		errs = append(errs, fn(fldPath.Child("enrolment"), obj.Enrolment, oldVal, oldObj != nil)...)
 	}
 
+	// field SandboxClaimSpec.Metadata has no validation
+	// field SandboxClaimSpec.SuspendAtEnd has no validation
+	// field SandboxClaimSpec.AutoResume has no validation
+	// field SandboxClaimSpec.RequireNoEgress has no validation
+	// field SandboxClaimSpec.PublicPreviews has no validation
 	return errs
 }
 
@@ -2976,6 +2981,10 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.LastUsedAt has no validation
 	// field SandboxClaimStatus.ReleaseAt has no validation
 	// field SandboxClaimStatus.ReleasedAt has no validation
+	// field SandboxClaimStatus.KeepUntil has no validation
+	// field SandboxClaimStatus.EndAt has no validation
+	// field SandboxClaimStatus.Stop has no validation
+	// field SandboxClaimStatus.Variables has no validation
 
 	{ // field SandboxClaimStatus.Wait
 		fn := func(
@@ -4646,6 +4655,7 @@ func Validate_ToolServer(
 
 	// field ToolServer.MaxOutputBytes has no validation
 	// field ToolServer.DefaultTimeoutSeconds has no validation
+	// field ToolServer.PublicPreviews has no validation
 	return errs
 }
 

@@ -33,6 +33,11 @@ func ValidateSandboxAcquire(acquire *sandbox.SandboxAcquire) field.ErrorList {
 	if spec.UsedAt != nil && !spec.MustExist {
 		errs = append(errs, field.Forbidden(at.Child("usedAt"), "it reports the use of a sandbox that exists: set mustExist too, or leave it out"))
 	}
+	if spec.UID != "" && !spec.MustExist {
+		errs = append(errs, field.Forbidden(at.Child("uid"), "it names a claim that exists: set mustExist too, or leave it out"))
+	}
+	errs = append(errs, validateSettings(spec.Settings, at.Child("settings"))...)
+	errs = append(errs, validateLifetime(spec.KeepUntil, spec.EndAt, at)...)
 	if by := spec.RequestedBy; by != nil {
 		errs = append(errs, validateRequestedBy(by, at.Child("requestedBy"))...)
 	}
@@ -83,6 +88,9 @@ func validateDeclaration(spec *sandbox.SandboxAcquireSpec, at *field.Path) field
 // ValidateSandboxRelease checks the body of a release. anyClaim says that the URL has - instead of a claim's name.
 func ValidateSandboxRelease(release *sandbox.SandboxRelease, anyClaim bool) field.ErrorList {
 	spec, at := &release.Spec, field.NewPath("spec")
+	if spec.Now && spec.Cancel {
+		return field.ErrorList{field.Forbidden(at.Child("now"), "cannot be combined with cancel: set one of the two")}
+	}
 	if anyClaim {
 		errs := validateRuntimeName(spec.AgentRuntime, at.Child("agentRuntime"))
 		errs = append(errs, validateSessionID(spec.SessionID, at.Child("sessionID"))...)

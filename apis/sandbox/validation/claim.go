@@ -121,6 +121,7 @@ func validateClaimSpec(spec *sandbox.SandboxClaimSpec, at *field.Path) field.Err
 		errs = append(errs, validateContentPath(spec.TargetPath, at.Child("targetPath"))...)
 	}
 	errs = append(errs, validateMounts(spec, at)...)
+	errs = append(errs, validateMetadata(spec.Metadata, at.Child("metadata"))...)
 	if by := spec.RequestedBy; by != nil {
 		errs = append(errs, validateRequestedBy(by, at.Child("requestedBy"))...)
 	}

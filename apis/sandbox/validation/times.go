@@ -43,6 +43,10 @@ func validateStatusTimes(status *sandbox.SandboxClaimStatus, at *field.Path) fie
 			errs = append(errs, validateTime(set.time.Time, at.Child(set.name))...)
 		}
 	}
+	errs = append(errs, validateLifetime(status.KeepUntil, status.EndAt, at)...)
+	if status.Stop != nil {
+		errs = append(errs, validateTime(status.Stop.At.Time, at.Child("stop", "at"))...)
+	}
 	if status.Wait != nil {
 		errs = append(errs, validateTime(status.Wait.RenewTime.Time, at.Child("wait", "renewTime"))...)
 	}

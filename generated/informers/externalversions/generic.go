@@ -60,6 +60,8 @@ func (f *sharedInformerFactory) ForResource(resource schema.GroupVersionResource
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxClaims().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxclasses"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxClasses().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("sandboxkeys"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxKeys().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxpools"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxPools().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sovereigntypolicies"):

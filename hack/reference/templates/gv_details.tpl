@@ -1,6 +1,6 @@
 {{- define "gvDetails" -}}
 {{- $gv := . -}}
-{{- $kinds := list "SandboxClaim" "Sandbox" "SandboxClass" "ClusterSandboxClass" "SandboxAcquire" "SandboxTouch" "SandboxRelease" -}}
+{{- $kinds := list "SandboxClaim" "Sandbox" "SandboxClass" "ClusterSandboxClass" "SandboxAcquire" "SandboxTouch" "SandboxRelease" "SandboxSearch" "SandboxPreview" "SandboxKey" -}}
 <!-- Made from apis/sandbox/v1alpha1 by hack/update-docs.sh. Do not edit: run `make generate`. -->
 
 # API reference: {{ $gv.GroupVersionString }}
@@ -26,6 +26,9 @@ A list or watch of SandboxClaims may select by these fields: {{ template "claimS
 | [SandboxAcquire](#sandboxacquire) | `sandboxclaims/acquire` (create only) | namespaced | |
 | [SandboxTouch](#sandboxtouch) | `sandboxclaims/touch` (create only) | namespaced | |
 | [SandboxRelease](#sandboxrelease) | `sandboxclaims/release` (create only) | namespaced | |
+| [SandboxSearch](#sandboxsearch) | `sandboxclaims/search` (create only) | namespaced | |
+| [SandboxPreview](#sandboxpreview) | `sandboxclaims/preview` (create only) | namespaced | |
+| [SandboxKey](#sandboxkey) | `sandboxkeys` | namespaced | `sbkey` |
 
 The types of their fields:
 {{ range $i, $type := $gv.SortedTypes }}

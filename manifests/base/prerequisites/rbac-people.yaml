@@ -16,6 +16,9 @@ rules:
     resources: [workspacedirectories, projectversions, connections, connections/status, connectionsessions, agents, agentsessions, agentsessions/status]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
+    resources: [sandboxkeys]
+    verbs: [get, list, watch]
+  - apiGroups: [sandbox.omnia]
     resources: [sandboxes/scale, sandboxpools/scale]
     verbs: [get]
 ---
@@ -55,7 +58,7 @@ rules:
     resources: [sandboxes]
     verbs: [delete]
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync]
+    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync, sandboxclaims/search]
     verbs: [create]
   # Deleting a record removes the session's files, what is kept for an undo or a retry, or a person's sign-in.
   - apiGroups: [sandbox.omnia]
@@ -64,6 +67,10 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [projectversions/undo, projectversions/retry]
     verbs: [create]
+  # It may revoke keys, but not create them.
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxkeys]
+    verbs: [get, list, watch, delete]
   # Every verb, because Kubernetes has none for the method OPTIONS.
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/proxy]
@@ -91,6 +98,19 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclasses, connections]
     verbs: [get, list, watch, create, update, patch, delete]
+---
+# For whoever may let programs outside the cluster use the sandboxes of a namespace. A key outlives its creator's rights, so no other role
+# includes this one. Creating a key also takes the verb acquire on its AgentRuntime, which omnia-sandboxes:operator has.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: omnia-sandboxes:key-editor
+  labels:
+    app.kubernetes.io/part-of: omnia-sandboxes
+rules:
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxkeys]
+    verbs: [get, list, watch, create, delete]
 ---
 # For people who sign in to the Connections of a namespace: bind it there. It opens no sandbox but their own enrolment, because the server asks whose a claim is.
 # A Connection that is not perUser also takes the verb enrol on it.
@@ -130,5 +150,5 @@ rules:
   # This alone gives nobody a sandbox: the server refuses a caller who is neither the runtime's own ServiceAccount nor
   # allowed the verb acquire on that AgentRuntime. Nothing here reads, lists or writes claims themselves.
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync]
+    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync, sandboxclaims/search]
     verbs: [create]

@@ -21,7 +21,11 @@ rules:
     verbs: [create]
   # This only gets a request past the Kubernetes API server. The sandbox server then authorizes the caller whose token the request carries.
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release]
+    resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/search]
+    verbs: [create]
+  # The only call in its own name. It finds the pod of a public preview, and of no other sandbox.
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/preview]
     verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -67,12 +67,17 @@ func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	event := setup.Event{
 		Regarding: setup.Ref(claim), Related: setup.RuntimeRef(runtime), Type: corev1.EventTypeNormal, Reason: reasonReaped, Action: setup.ActionDelete,
-		Note: fmt.Sprintf("claim %s was deleted, because nobody has used it since %s", claim.Name, at(claim.Status.LastUsedAt.Time)),
 	}
-	if expiry.Cause == lifecycle.ExpiredRelease {
-		event.Reason = reasonReleased
-		event.Note = fmt.Sprintf("claim %s was deleted, because its conversation has ended and its grace period expired at %s", claim.Name, at(claim.Status.ReleaseAt.Time))
+	var why string
+	switch expiry.Cause {
+	case lifecycle.ExpiredRelease:
+		event.Reason, why = reasonReleased, "its conversation has ended and its grace period expired at "+at(claim.Status.ReleaseAt.Time)
+	case lifecycle.ExpiredStopped:
+		event.Reason, why = reasonReleased, "its caller asked it to end at "+at(claim.Status.Stop.At.Time)
+	default:
+		why = "nobody has used it since " + at(claim.Status.LastUsedAt.Time)
 	}
+	event.Note = fmt.Sprintf("claim %s was deleted, because %s", claim.Name, why)
 	r.Events.Tell(event)
 	event.Regarding, event.Related = event.Related, event.Regarding
 	r.Events.Tell(event)

@@ -95,6 +95,7 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 		expiry = expiry.Quoting(r.PodEvents(ctx, s.Namespace, client.MatchingFields{"involvedObject.name": s.Status.PodName}))
 	}
 	r.follow(claim, s, expiry)
+	resealAfter := r.reseal(claim)
 	written, err := claimstatus.Write(ctx, r.Clusters, before, claim, runtime)
 	if err != nil {
 		return reconcile.Result{}, err
@@ -107,10 +108,10 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 		return reconcile.Result{}, err
 	}
 	next, after := r.due(claim, s, runtime)
-	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) || next.Due() {
+	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) || next.Due() || next.Stop != nil {
 		return reconcile.Result{RequeueAfter: atOnce}, nil
 	}
-	return reconcile.Result{RequeueAfter: after}, nil
+	return reconcile.Result{RequeueAfter: setup.Soonest(after, resealAfter)}, nil
 }
 
 func runtimeOf(claim *v1alpha1.SandboxClaim) types.NamespacedName {
@@ -155,6 +156,9 @@ func (r *Reconciler) follow(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, e
 	now := metav1.MicroTime{Time: r.Clock.Now()}
 	if s != nil {
 		lifecycle.NoteDisruption(claim, s, now.Time)
+	}
+	if expiry.Stop != nil {
+		claim.Status.Stop = expiry.Stop
 	}
 	switch {
 	case lifecycle.Terminal(claim.Status.Phase):

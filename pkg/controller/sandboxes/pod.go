@@ -68,6 +68,9 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 		return nil, lifecycle.Obstacle{}, err
 	}
 	hostobjects.UseToolsImage(pod, w.sandbox, r.ToolsImage)
+	if err := r.awaitVariables(ctx, w.sandbox, pod); err != nil {
+		return nil, lifecycle.Obstacle{}, err
+	}
 	if obstacle, err := r.connect(ctx, w, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
 	}
@@ -84,6 +87,18 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 		return r.createFirstAdmitted(ctx, w, fast, pod) // a policy of the cluster may refuse its kinds of volume
 	}
 	return r.createFirstAdmitted(ctx, w, pod)
+}
+
+// awaitVariables keeps a new pod from running commands without the variables of its claim, if that has any.
+func (r *Reconciler) awaitVariables(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) error {
+	if s.Spec.ClaimRef == nil || s.Spec.Class.ToolServer == nil {
+		return nil
+	}
+	owner, err := claimOf(ctx, r.Own, s)
+	if claim, ok := owner.(*v1alpha1.SandboxClaim); ok && claim.Status.Variables != nil {
+		hostobjects.AwaitVariables(pod)
+	}
+	return err
 }
 
 // createFirstAdmitted creates the first of these forms of a pod that the API server admits.

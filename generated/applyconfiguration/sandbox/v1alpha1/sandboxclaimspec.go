@@ -39,6 +39,16 @@ type SandboxClaimSpecApplyConfiguration struct {
 	Connections []ConnectionBindingApplyConfiguration `json:"connections,omitempty"`
 	// enrolment makes the claim an interactive sign-in for one Connection and user. Only the enrolment endpoint writes it.
 	Enrolment *EnrolmentApplyConfiguration `json:"enrolment,omitempty"`
+	// metadata is what the caller chose to find the claim by: at most 64 entries, with 8 KiB in all.
+	Metadata map[string]string `json:"metadata,omitempty"`
+	// suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it, if its class has a workspace.
+	SuspendAtEnd *bool `json:"suspendAtEnd,omitempty"`
+	// autoResume lets a request with the sandbox's token resume it.
+	AutoResume *bool `json:"autoResume,omitempty"`
+	// requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire writes it.
+	RequireNoEgress *bool `json:"requireNoEgress,omitempty"`
+	// publicPreviews lets everybody who knows the claim's UID open its previews. Only acquire writes it, if the class allows that.
+	PublicPreviews *bool `json:"publicPreviews,omitempty"`
 }
 
 // SandboxClaimSpecApplyConfiguration constructs a declarative configuration of the SandboxClaimSpec type for use with
@@ -150,5 +160,51 @@ func (b *SandboxClaimSpecApplyConfiguration) WithConnections(values ...*Connecti
 // If called multiple times, the Enrolment field is set to the value of the last call.
 func (b *SandboxClaimSpecApplyConfiguration) WithEnrolment(value *EnrolmentApplyConfiguration) *SandboxClaimSpecApplyConfiguration {
 	b.Enrolment = value
+	return b
+}
+
+// WithMetadata puts the entries into the Metadata field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, the entries provided by each call will be put on the Metadata field,
+// overwriting an existing map entries in Metadata field with the same key.
+func (b *SandboxClaimSpecApplyConfiguration) WithMetadata(entries map[string]string) *SandboxClaimSpecApplyConfiguration {
+	if b.Metadata == nil && len(entries) > 0 {
+		b.Metadata = make(map[string]string, len(entries))
+	}
+	for k, v := range entries {
+		b.Metadata[k] = v
+	}
+	return b
+}
+
+// WithSuspendAtEnd sets the SuspendAtEnd field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the SuspendAtEnd field is set to the value of the last call.
+func (b *SandboxClaimSpecApplyConfiguration) WithSuspendAtEnd(value bool) *SandboxClaimSpecApplyConfiguration {
+	b.SuspendAtEnd = &value
+	return b
+}
+
+// WithAutoResume sets the AutoResume field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AutoResume field is set to the value of the last call.
+func (b *SandboxClaimSpecApplyConfiguration) WithAutoResume(value bool) *SandboxClaimSpecApplyConfiguration {
+	b.AutoResume = &value
+	return b
+}
+
+// WithRequireNoEgress sets the RequireNoEgress field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the RequireNoEgress field is set to the value of the last call.
+func (b *SandboxClaimSpecApplyConfiguration) WithRequireNoEgress(value bool) *SandboxClaimSpecApplyConfiguration {
+	b.RequireNoEgress = &value
+	return b
+}
+
+// WithPublicPreviews sets the PublicPreviews field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the PublicPreviews field is set to the value of the last call.
+func (b *SandboxClaimSpecApplyConfiguration) WithPublicPreviews(value bool) *SandboxClaimSpecApplyConfiguration {
+	b.PublicPreviews = &value
 	return b
 }

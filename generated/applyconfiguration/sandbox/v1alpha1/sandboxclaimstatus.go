@@ -39,6 +39,14 @@ type SandboxClaimStatusApplyConfiguration struct {
 	ReleaseAt *v1.MicroTime `json:"releaseAt,omitempty"`
 	// releasedAt is when the release was last asked for. A use that began earlier, and is reported later, does not cancel it.
 	ReleasedAt *v1.MicroTime `json:"releasedAt,omitempty"`
+	// keepUntil is the time before which the claim is not idle. A suspension clears it.
+	KeepUntil *v1.Time `json:"keepUntil,omitempty"`
+	// endAt is when the claim ends or is suspended, even if it is in use. It wins over keepUntil. A suspension clears it.
+	EndAt *v1.Time `json:"endAt,omitempty"`
+	// stop is set while the sandbox is about to end or to be suspended, because a caller asked for that or its endAt has passed.
+	Stop *StopApplyConfiguration `json:"stop,omitempty"`
+	// variables are the sandbox's own environment variables, encrypted with the server's key.
+	Variables *SealedVariablesApplyConfiguration `json:"variables,omitempty"`
 	// wait is the lease of the acquire that waits for the claim, or is expected to ask again. When it expires, a Queued claim is deleted. Without a lease, it stays.
 	Wait *WaitLeaseApplyConfiguration `json:"wait,omitempty"`
 	// replaces is the UID of the failed claim that this one replaces.
@@ -58,7 +66,8 @@ type SandboxClaimStatusApplyConfiguration struct {
 	SyncError *string `json:"syncError,omitempty"`
 	// lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
-	// conditions are Ready, ProvenanceVerified and ConnectionsIgnored on a claim that acquire wrote, and the Sandbox's EgressResolved and IsolationWeakened.
+	// conditions are Ready; ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable on a claim that acquire wrote; and the
+	// Sandbox's EgressResolved and IsolationWeakened.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 
@@ -159,6 +168,38 @@ func (b *SandboxClaimStatusApplyConfiguration) WithReleaseAt(value v1.MicroTime)
 // If called multiple times, the ReleasedAt field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithReleasedAt(value v1.MicroTime) *SandboxClaimStatusApplyConfiguration {
 	b.ReleasedAt = &value
+	return b
+}
+
+// WithKeepUntil sets the KeepUntil field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the KeepUntil field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithKeepUntil(value v1.Time) *SandboxClaimStatusApplyConfiguration {
+	b.KeepUntil = &value
+	return b
+}
+
+// WithEndAt sets the EndAt field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the EndAt field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithEndAt(value v1.Time) *SandboxClaimStatusApplyConfiguration {
+	b.EndAt = &value
+	return b
+}
+
+// WithStop sets the Stop field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Stop field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithStop(value *StopApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
+	b.Stop = value
+	return b
+}
+
+// WithVariables sets the Variables field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Variables field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithVariables(value *SealedVariablesApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
+	b.Variables = value
 	return b
 }
 

@@ -21,6 +21,8 @@ type ToolServerApplyConfiguration struct {
 	// defaultTimeoutSeconds is when a command is killed if its call sets no timeout (1 to 3600). Unset means 60. Many MCP clients give up after
 	// 60 seconds, so a smaller value lets them receive the output.
 	DefaultTimeoutSeconds *int32 `json:"defaultTimeoutSeconds,omitempty"`
+	// publicPreviews lets everybody who knows a preview's address open it without a token, unless the acquire asks for privatePreviews.
+	PublicPreviews *bool `json:"publicPreviews,omitempty"`
 }
 
 // ToolServerApplyConfiguration constructs a declarative configuration of the ToolServer type for use with
@@ -58,5 +60,13 @@ func (b *ToolServerApplyConfiguration) WithMaxOutputBytes(value int32) *ToolServ
 // If called multiple times, the DefaultTimeoutSeconds field is set to the value of the last call.
 func (b *ToolServerApplyConfiguration) WithDefaultTimeoutSeconds(value int32) *ToolServerApplyConfiguration {
 	b.DefaultTimeoutSeconds = &value
+	return b
+}
+
+// WithPublicPreviews sets the PublicPreviews field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the PublicPreviews field is set to the value of the last call.
+func (b *ToolServerApplyConfiguration) WithPublicPreviews(value bool) *ToolServerApplyConfiguration {
+	b.PublicPreviews = &value
 	return b
 }

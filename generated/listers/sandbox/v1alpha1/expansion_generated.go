@@ -77,6 +77,14 @@ type SandboxClassListerExpansion interface{}
 // SandboxClassNamespaceLister.
 type SandboxClassNamespaceListerExpansion interface{}
 
+// SandboxKeyListerExpansion allows custom methods to be added to
+// SandboxKeyLister.
+type SandboxKeyListerExpansion interface{}
+
+// SandboxKeyNamespaceListerExpansion allows custom methods to be added to
+// SandboxKeyNamespaceLister.
+type SandboxKeyNamespaceListerExpansion interface{}
+
 // SandboxPoolListerExpansion allows custom methods to be added to
 // SandboxPoolLister.
 type SandboxPoolListerExpansion interface{}

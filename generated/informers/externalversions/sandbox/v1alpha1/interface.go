@@ -31,6 +31,8 @@ type Interface interface {
 	SandboxClaims() TypedSandboxClaimInformer
 	// SandboxClasses returns a SandboxClassInformer.
 	SandboxClasses() TypedSandboxClassInformer
+	// SandboxKeys returns a SandboxKeyInformer.
+	SandboxKeys() TypedSandboxKeyInformer
 	// SandboxPools returns a SandboxPoolInformer.
 	SandboxPools() TypedSandboxPoolInformer
 	// SovereigntyPolicies returns a SovereigntyPolicyInformer.
@@ -100,6 +102,11 @@ func (v *version) SandboxClaims() TypedSandboxClaimInformer {
 // SandboxClasses returns a TypedSandboxClassInformer.
 func (v *version) SandboxClasses() TypedSandboxClassInformer {
 	return &sandboxClassInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
+}
+
+// SandboxKeys returns a TypedSandboxKeyInformer.
+func (v *version) SandboxKeys() TypedSandboxKeyInformer {
+	return &sandboxKeyInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }
 
 // SandboxPools returns a TypedSandboxPoolInformer.

@@ -25,6 +25,8 @@ type SandboxClaimExpansion interface{}
 
 type SandboxClassExpansion interface{}
 
+type SandboxKeyExpansion interface{}
+
 type SandboxPoolExpansion interface{}
 
 type SovereigntyPolicyExpansion interface{}

@@ -25,6 +25,7 @@ type SandboxV1alpha1Interface interface {
 	SandboxesGetter
 	SandboxClaimsGetter
 	SandboxClassesGetter
+	SandboxKeysGetter
 	SandboxPoolsGetter
 	SovereigntyPoliciesGetter
 	TrustTiersGetter
@@ -74,6 +75,10 @@ func (c *SandboxV1alpha1Client) SandboxClaims(namespace string) SandboxClaimInte
 
 func (c *SandboxV1alpha1Client) SandboxClasses(namespace string) SandboxClassInterface {
 	return newSandboxClasses(c, namespace)
+}
+
+func (c *SandboxV1alpha1Client) SandboxKeys(namespace string) SandboxKeyInterface {
+	return newSandboxKeys(c, namespace)
 }
 
 func (c *SandboxV1alpha1Client) SandboxPools(namespace string) SandboxPoolInterface {

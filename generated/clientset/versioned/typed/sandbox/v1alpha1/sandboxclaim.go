@@ -43,6 +43,8 @@ type SandboxClaimInterface interface {
 	Release(ctx context.Context, sandboxClaimName string, sandboxRelease *sandboxv1alpha1.SandboxRelease, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxRelease, error)
 	Sync(ctx context.Context, sandboxClaimName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
 	Enrol(ctx context.Context, sandboxClaimName string, sandboxEnrol *sandboxv1alpha1.SandboxEnrol, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxEnrol, error)
+	Search(ctx context.Context, sandboxClaimName string, sandboxSearch *sandboxv1alpha1.SandboxSearch, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSearch, error)
+	Preview(ctx context.Context, sandboxClaimName string, sandboxPreview *sandboxv1alpha1.SandboxPreview, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxPreview, error)
 
 	SandboxClaimExpansion
 }
@@ -136,6 +138,36 @@ func (c *sandboxClaims) Enrol(ctx context.Context, sandboxClaimName string, sand
 		SubResource("enrol").
 		VersionedParams(&opts, scheme.ParameterCodec).
 		Body(sandboxEnrol).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Search takes the representation of a sandboxSearch and creates it.  Returns the server's representation of the sandboxSearch, and an error, if there is any.
+func (c *sandboxClaims) Search(ctx context.Context, sandboxClaimName string, sandboxSearch *sandboxv1alpha1.SandboxSearch, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxSearch, err error) {
+	result = &sandboxv1alpha1.SandboxSearch{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("sandboxclaims").
+		Name(sandboxClaimName).
+		SubResource("search").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxSearch).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Preview takes the representation of a sandboxPreview and creates it.  Returns the server's representation of the sandboxPreview, and an error, if there is any.
+func (c *sandboxClaims) Preview(ctx context.Context, sandboxClaimName string, sandboxPreview *sandboxv1alpha1.SandboxPreview, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxPreview, err error) {
+	result = &sandboxv1alpha1.SandboxPreview{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("sandboxclaims").
+		Name(sandboxClaimName).
+		SubResource("preview").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxPreview).
 		Do(ctx).
 		Into(result)
 	return

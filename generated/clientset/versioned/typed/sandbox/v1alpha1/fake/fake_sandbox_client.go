@@ -55,6 +55,10 @@ func (c *FakeSandboxV1alpha1) SandboxClasses(namespace string) v1alpha1.SandboxC
 	return newFakeSandboxClasses(c, namespace)
 }
 
+func (c *FakeSandboxV1alpha1) SandboxKeys(namespace string) v1alpha1.SandboxKeyInterface {
+	return newFakeSandboxKeys(c, namespace)
+}
+
 func (c *FakeSandboxV1alpha1) SandboxPools(namespace string) v1alpha1.SandboxPoolInterface {
 	return newFakeSandboxPools(c, namespace)
 }

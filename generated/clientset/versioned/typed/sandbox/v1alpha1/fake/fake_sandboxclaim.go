@@ -102,3 +102,27 @@ func (c *fakeSandboxClaims) Enrol(ctx context.Context, sandboxClaimName string, 
 	}
 	return obj.(*v1alpha1.SandboxEnrol), err
 }
+
+// Search takes the representation of a sandboxSearch and creates it.  Returns the server's representation of the sandboxSearch, and an error, if there is any.
+func (c *fakeSandboxClaims) Search(ctx context.Context, sandboxClaimName string, sandboxSearch *v1alpha1.SandboxSearch, opts v1.CreateOptions) (result *v1alpha1.SandboxSearch, err error) {
+	emptyResult := &v1alpha1.SandboxSearch{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), sandboxClaimName, "search", c.Namespace(), sandboxSearch, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxSearch), err
+}
+
+// Preview takes the representation of a sandboxPreview and creates it.  Returns the server's representation of the sandboxPreview, and an error, if there is any.
+func (c *fakeSandboxClaims) Preview(ctx context.Context, sandboxClaimName string, sandboxPreview *v1alpha1.SandboxPreview, opts v1.CreateOptions) (result *v1alpha1.SandboxPreview, err error) {
+	emptyResult := &v1alpha1.SandboxPreview{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), sandboxClaimName, "preview", c.Namespace(), sandboxPreview, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxPreview), err
+}

@@ -1,0 +1,67 @@
+package sandbox
+
+import (
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+type SandboxSearch struct {
+	metav1.TypeMeta
+	metav1.ObjectMeta
+
+	Spec   SandboxSearchSpec
+	Status SandboxSearchStatus
+}
+
+type SandboxSearchSpec struct {
+	AgentRuntime string
+	SessionID    string
+	Sandbox      string
+	UID          types.UID
+	Metadata     map[string]string
+	States       []SandboxState
+	CreatedAfter *metav1.Time
+	OldestFirst  bool
+	Limit        int32
+	Continue     string
+}
+
+type SandboxSearchStatus struct {
+	Items    []SandboxInfo
+	Continue string
+}
+
+type SandboxState string
+
+type SandboxInfo struct {
+	ClaimName    string
+	ClaimUID     types.UID
+	SessionID    string
+	Handle       string
+	State        SandboxState
+	Metadata     map[string]string
+	CreatedAt    metav1.MicroTime
+	KeepUntil    *metav1.Time
+	EndAt        *metav1.Time
+	SuspendAtEnd bool
+	AutoResume   bool
+	ToolPort     string
+	CPU          *resource.Quantity
+	Memory       *resource.Quantity
+	Disk         *resource.Quantity
+}
+
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+type SandboxPreview struct {
+	metav1.TypeMeta
+	metav1.ObjectMeta
+
+	Status SandboxPreviewStatus
+}
+
+type SandboxPreviewStatus struct {
+	Namespace string
+	Address   string
+}

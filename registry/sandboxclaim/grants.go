@@ -1,0 +1,120 @@
+package sandboxclaim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
+)
+
+// grants issues the tokens for one sandbox, and the links to its previews.
+type grants struct {
+	sandboxes SandboxFinder
+	keys      func() keys.Ring
+	clock     clock.PassiveClock
+	previews  preview.Domain
+}
+
+// seal is the oldest, because a replica may not know one that was just added.
+func (g *grants) seal() keys.Seal { return g.keys().Oldest() }
+
+// describe returns a claim's description and its Sandbox, which must have a tool server.
+func (g *grants) describe(ctx context.Context, claim *sandbox.SandboxClaim) (*v1alpha1.SandboxInfo, *v1alpha1.Sandbox, error) {
+	if claim.Status.SandboxName == "" {
+		return nil, nil, checkBound(claim)
+	}
+	s, err := g.sandboxes(ctx, claim.Status.SandboxName)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s.Spec.Class.ToolServer == nil {
+		return nil, nil, noToolServer(claim)
+	}
+	return infoOf(versionedClaim(claim), s), s, nil
+}
+
+// addToken describes a Bound claim in an acquire's answer, and adds its token if the caller has a credential to put into it.
+func (g *grants) addToken(ctx context.Context, claim *sandbox.SandboxClaim, answer *sandbox.SandboxAcquireStatus) error {
+	info, _, err := g.describe(ctx, claim)
+	if err != nil {
+		return err
+	}
+	answer.Info = internalInfo(info)
+	if credential := access.CallerOf(ctx).Credential; credential != "" {
+		answer.Token = callertoken.GrantFor(claim.Namespace, runtimeOf(claim), info).Token(g.seal(), callertoken.Holder{Credential: credential})
+	}
+	return nil
+}
+
+// link returns a link for the user of the request.
+func (g *grants) link(ctx context.Context, claim *sandbox.SandboxClaim, asked sandbox.PreviewLinkRequest) (*sandbox.PreviewLink, error) {
+	info, s, err := g.describe(ctx, claim)
+	if err != nil {
+		return nil, err
+	}
+	if own, _ := s.Spec.Class.ToolPort(); own.Port == asked.Port {
+		return nil, apierrors.NewBadRequest("spec.link.port is the tool server's, which no preview may show: let your program listen on another port")
+	}
+	holder := callertoken.Holder{Key: access.CallerOf(ctx).Key}
+	if user, known := request.UserFrom(ctx); known && holder.Key == nil {
+		holder.User, holder.Groups = user.GetName(), user.GetGroups()
+	}
+	grant := callertoken.GrantFor(claim.Namespace, runtimeOf(claim), info).Link(v1alpha1.PreviewLinkRequest(asked), g.clock.Now())
+	token := grant.Token(g.seal(), holder)
+	return &sandbox.PreviewLink{
+		Token: token, URL: g.previews.Link(preview.Target{UID: claim.UID, Port: asked.Port}, token), ExpiresAt: metav1.Unix(grant.Expires, 0),
+	}, nil
+}
+
+var errBeyondGrant = apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), "",
+	errors.New("a sandbox's token only opens its processes, files and ports: use your own token or key for this"))
+
+// refuseGrant refuses a call with a sandbox's token.
+func refuseGrant(ctx context.Context) error {
+	if access.CallerOf(ctx).Grant != nil {
+		return errBeyondGrant
+	}
+	return nil
+}
+
+// confineAcquire limits an acquire with a sandbox's token to finding that sandbox.
+func confineAcquire(ctx context.Context, spec *sandbox.SandboxAcquireSpec) error {
+	grant := access.CallerOf(ctx).Grant
+	if grant == nil {
+		return nil
+	}
+	if spec.SessionID != grant.Session || spec.Handle != grant.Handle || spec.Declaration != nil || spec.Settings != nil ||
+		spec.KeepUntil != nil || spec.EndAt != nil || spec.IssueToken {
+		return errBeyondGrant
+	}
+	var confined v1alpha1.SandboxAcquireSpec
+	grant.Confine(&confined)
+	spec.MustExist, spec.UID = confined.MustExist, confined.UID
+	spec.ResumeSession, spec.KeepSuspended = confined.ResumeSession, confined.KeepSuspended
+	spec.UsedAt = cmp.Or(confined.UsedAt, spec.UsedAt)
+	return nil
+}
+
+// confineTouch limits a touch with a sandbox's token to keeping that sandbox in use, and finding its pod.
+func confineTouch(ctx context.Context, name string, spec *sandbox.SandboxTouchSpec) error {
+	grant := access.CallerOf(ctx).Grant
+	if grant == nil {
+		return nil
+	}
+	if name != grant.Claim || spec.KeepUntil != nil || spec.EndAt != nil || spec.Suspend || spec.Link != nil || spec.ReportedDisruption != nil {
+		return errBeyondGrant
+	}
+	spec.UID, spec.KeepRelease = grant.UID, true
+	return nil
+}

@@ -1,0 +1,130 @@
+package sandboxclaim
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/rest"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+// SearchREST serves sandboxclaims/-/search, which lists a runtime's sandboxes for callers who may not list claims.
+type SearchREST struct {
+	claims    *claims
+	callers   *callers
+	sandboxes SandboxFinder
+}
+
+var _ rest.NamedCreater = &SearchREST{}
+
+func (*SearchREST) New() runtime.Object { return &sandbox.SandboxSearch{} }
+
+func (*SearchREST) Destroy() {} // the main resource destroys the store
+
+func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, _ *metav1.CreateOptions) (runtime.Object, error) {
+	body, ok := obj.(*sandbox.SandboxSearch)
+	if !ok || name != v1alpha1.AnyClaim {
+		return nil, apierrors.NewBadRequest("send a SandboxSearch to sandboxclaims/-/search")
+	}
+	if err := cmp.Or(refuseGrant(ctx), checkBody(ctx, "SandboxSearch", name, body, validation.ValidateSandboxSearch(body), admit)); err != nil {
+		return nil, err
+	}
+	owner, err := r.callers.authorize(ctx, request.NamespaceValue(ctx), body.Spec.AgentRuntime)
+	if err != nil {
+		return nil, err
+	}
+	selector := fields.Set{"spec.agentRuntimeRef.name": owner.Name}
+	if body.Spec.SessionID != "" {
+		selector[sessionField] = body.Spec.SessionID
+	}
+	list, err := r.claims.store.List(asClaims(ctx), &internalversion.ListOptions{FieldSelector: selector.AsSelector()})
+	if err != nil {
+		return nil, fmt.Errorf("listing the runtime's claims: %w", err)
+	}
+	var found []*v1alpha1.SandboxClaim
+	for _, stored := range list.(*sandbox.SandboxClaimList).Items {
+		if claim := versionedClaim(&stored); !ofEarlier(claim, owner) && matches(claim, &body.Spec) {
+			found = append(found, claim)
+		}
+	}
+	body.ManagedFields = nil
+	body.Status, err = r.page(ctx, found, &body.Spec)
+	return body, err
+}
+
+func matches(claim *v1alpha1.SandboxClaim, spec *sandbox.SandboxSearchSpec) bool {
+	for key, wanted := range spec.Metadata {
+		if value, found := claim.Spec.Metadata[key]; !found || value != wanted {
+			return false
+		}
+	}
+	state, live := lifecycle.StateOf(claim)
+	return live &&
+		(len(spec.States) == 0 || slices.Contains(spec.States, sandbox.SandboxState(state))) &&
+		(spec.UID == "" || spec.UID == claim.UID) &&
+		(spec.Sandbox == "" || spec.Sandbox == lifecycle.SandboxOf(claim.Spec.Handle)) &&
+		(spec.CreatedAfter == nil || !createdAt(claim).Time.Before(spec.CreatedAfter.Time))
+}
+
+// position is a claim's place in the order of a search. It never changes, so pages neither repeat nor skip a claim that exists all along.
+type position struct {
+	createdAt int64
+	uid       types.UID
+}
+
+func positionOf(claim *v1alpha1.SandboxClaim) position {
+	return position{createdAt(claim).UnixMicro(), claim.UID}
+}
+
+func (p position) String() string { return fmt.Sprintf("%d_%s", p.createdAt, p.uid) }
+
+func (p position) compare(other position, oldestFirst bool) int {
+	order := cmp.Or(cmp.Compare(p.createdAt, other.createdAt), cmp.Compare(p.uid, other.uid))
+	if oldestFirst {
+		return order
+	}
+	return -order
+}
+
+func (r *SearchREST) page(ctx context.Context, found []*v1alpha1.SandboxClaim, spec *sandbox.SandboxSearchSpec) (out sandbox.SandboxSearchStatus, _ error) {
+	if spec.Continue != "" {
+		micros, uid, _ := strings.Cut(spec.Continue, "_")
+		at, err := strconv.ParseInt(micros, 10, 64)
+		if err != nil {
+			return out, apierrors.NewBadRequest("spec.continue is not valid: send status.continue of the previous page")
+		}
+		last := position{at, types.UID(uid)}
+		found = slices.DeleteFunc(found, func(claim *v1alpha1.SandboxClaim) bool { return positionOf(claim).compare(last, spec.OldestFirst) <= 0 })
+	}
+	slices.SortFunc(found, func(a, b *v1alpha1.SandboxClaim) int { return positionOf(a).compare(positionOf(b), spec.OldestFirst) })
+	if limit := int(cmp.Or(spec.Limit, v1alpha1.MaxSearchLimit)); len(found) > limit {
+		found = found[:limit]
+		out.Continue = positionOf(found[limit-1]).String()
+	}
+	for _, claim := range found {
+		var s *v1alpha1.Sandbox
+		if claim.Status.SandboxName != "" {
+			var err error
+			if s, err = r.sandboxes(ctx, claim.Status.SandboxName); err != nil && !apierrors.IsNotFound(err) {
+				return out, err
+			}
+		}
+		out.Items = append(out.Items, *internalInfo(infoOf(claim, s)))
+	}
+	return out, nil
+}

@@ -1,0 +1,92 @@
+package sandboxclaim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+)
+
+// clockSkew is how far a caller's clock may be ahead, so that it can ask for the longest keepUntil.
+const clockSkew = time.Minute
+
+// checkKeepUntil refuses a time that is too far ahead.
+func checkKeepUntil(kind, name string, keepUntil *metav1.Time, now time.Time, limit time.Duration) error {
+	if keepUntil == nil || keepUntil.Sub(now) <= limit+clockSkew {
+		return nil
+	}
+	return apierrors.NewInvalid(sandbox.Kind(kind), name, field.ErrorList{field.Invalid(field.NewPath("spec", "keepUntil"), keepUntil.UTC().Format(time.RFC3339),
+		fmt.Sprintf("may be at most %s ahead (the server's --max-keep): ask for less, and extend it later", limit))})
+}
+
+// applySettings refuses what the Sandbox that a new claim would get cannot honour, and decides whether its previews are public. want is nil if
+// the class does not exist; the claim then fails for that reason.
+func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.SandboxSpec) error {
+	fresh.Spec.PublicPreviews = false
+	if want == nil {
+		return nil
+	}
+	settings, class, name := a.terms.settings, &want.Class, fresh.Spec.ClassRef.Name
+	if class.ToolServer == nil && (len(settings.Variables) > 0 || a.req.issueToken) {
+		return noToolServer(fresh)
+	}
+	if settings.RequireNoEgress && hasEgress(want) {
+		return refusal.New(v1alpha1.StatusReasonEgressNotExcluded, fresh.Name,
+			"a sandbox of class %s has Connections or egress, which one sandbox cannot switch off: use a class without them", name)
+	}
+	for _, reserved := range hostobjects.ReservedVariables(want) {
+		if _, set := settings.Variables[reserved]; set {
+			return refusal.New(v1alpha1.StatusReasonVariableReserved, fresh.Name,
+				"the variable %s is set by class %s or for its Connections: drop it, or set it for a single command", reserved, name)
+		}
+	}
+	fresh.Spec.PublicPreviews = class.ToolServer != nil && class.ToolServer.PublicPreviews && !settings.PrivatePreviews
+	return nil
+}
+
+func hasEgress(spec *v1alpha1.SandboxSpec) bool {
+	egress := spec.Class.Egress
+	return spec.Egress != nil || egress != nil && (egress.DNS || len(egress.AllowedServices) > 0)
+}
+
+func noToolServer(claim *sandbox.SandboxClaim) error {
+	return refusal.New(v1alpha1.StatusReasonNoToolServer, claim.Name,
+		"class %s has no toolServer, which variables, processes, streamed files and previews need: add it to the class", claim.Spec.ClassRef.Name)
+}
+
+// adoptSettings refuses an existing claim that lacks what the call asks for. Then it takes over the claim's settings, for a replacement.
+func (a *acquisition) adoptSettings(claim *sandbox.SandboxClaim) error {
+	asked, spec := a.terms.settings, &claim.Spec
+	stored, err := a.variables.open(claim)
+	if err != nil { // their delivery reports it, and a replacement has what the call asks for
+		stored = asked.Variables
+	}
+	differs := map[string]bool{
+		"variables":       len(asked.Variables) > 0 && !maps.Equal(asked.Variables, stored),
+		"metadata":        len(asked.Metadata) > 0 && !maps.Equal(asked.Metadata, spec.Metadata),
+		"suspendAtEnd":    asked.SuspendAtEnd && !spec.SuspendAtEnd,
+		"autoResume":      asked.AutoResume && !spec.AutoResume,
+		"privatePreviews": asked.PrivatePreviews && spec.PublicPreviews,
+		"requireNoEgress": asked.RequireNoEgress && !spec.RequireNoEgress,
+	}
+	for _, setting := range slices.Sorted(maps.Keys(differs)) {
+		if differs[setting] {
+			return refusal.New(v1alpha1.StatusReasonDeclarationMismatch, claim.Name,
+				"sandbox %s exists with other settings.%s, which are fixed when it is created: leave them out, or use a new session", claim.Name, setting)
+		}
+	}
+	a.terms.settings = sandbox.SandboxSettings{
+		Variables: stored, Metadata: spec.Metadata, SuspendAtEnd: spec.SuspendAtEnd, AutoResume: spec.AutoResume,
+		RequireNoEgress: spec.RequireNoEgress, PrivatePreviews: !spec.PublicPreviews,
+	}
+	return nil
+}

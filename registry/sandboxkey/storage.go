@@ -1,0 +1,130 @@
+package sandboxkey
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/generic"
+	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
+	"k8s.io/apiserver/pkg/storage/names"
+	"k8s.io/utils/clock"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+)
+
+// maxKeys is how many keys a namespace may have. Kubernetes enforces no quota on an aggregated group.
+const maxKeys = 200
+
+// Runtimes reads AgentRuntimes.
+type Runtimes interface {
+	AgentRuntime(ctx context.Context, namespace, name string) (*omniav1alpha1.AgentRuntime, error)
+	// ServiceAccount is the name of the ServiceAccount that the runtime's pods run as.
+	ServiceAccount(ctx context.Context, runtime *omniav1alpha1.AgentRuntime) (string, error)
+}
+
+// Config is what the registry of keys needs.
+type Config struct {
+	Scheme      *runtime.Scheme
+	RESTOptions generic.RESTOptionsGetter
+	Runtimes    Runtimes
+	Authorizer  authorizer.Authorizer
+	Clock       clock.PassiveClock
+}
+
+// REST serves SandboxKeys.
+type REST struct {
+	*genericregistry.Store
+	config Config
+}
+
+func (*REST) ShortNames() []string { return []string{"sbkey"} }
+
+// NewREST builds the storage.
+func NewREST(config Config) (*REST, error) {
+	rules := strategy{ObjectTyper: config.Scheme, NameGenerator: names.SimpleNameGenerator}
+	r := &REST{config: config, Store: &genericregistry.Store{
+		NewFunc:                   func() runtime.Object { return &sandbox.SandboxKey{} },
+		NewListFunc:               func() runtime.Object { return &sandbox.SandboxKeyList{} },
+		DefaultQualifiedResource:  sandbox.Resource("sandboxkeys"),
+		SingularQualifiedResource: sandbox.Resource("sandboxkey"),
+		CreateStrategy:            rules,
+		UpdateStrategy:            rules,
+		DeleteStrategy:            rules,
+		ResetFieldsStrategy:       rules,
+		TableConvertor:            tableConvertor{},
+	}}
+	r.BeginCreate = r.beginCreate
+	if err := r.CompleteWithOptions(&generic.StoreOptions{RESTOptions: config.RESTOptions}); err != nil {
+		return nil, fmt.Errorf("building the storage of sandboxkeys: %w", err)
+	}
+	return r, nil
+}
+
+// beginCreate lets only a user who may acquire for the runtime create a key, and records both. The runtime owns the key.
+func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
+	key := obj.(*sandbox.SandboxKey)
+	if errs := validation.ValidateSandboxKey(key); len(errs) > 0 {
+		return nil, apierrors.NewInvalid(sandbox.Kind(v1alpha1.SandboxKeyKind), key.Name, errs)
+	}
+	name, runtimes := key.Spec.AgentRuntimeRef.Name, omniav1alpha1.Resource("agentruntimes")
+	review := access.Review{Authorizer: r.config.Authorizer, Resource: r.DefaultQualifiedResource, Name: key.Name}
+	missing := fmt.Sprintf("a key opens all sandboxes of AgentRuntime %s: ask for the verb acquire on it", name)
+	if err := review.Require(ctx, "acquire", runtimes, name, missing); err != nil {
+		return nil, err
+	}
+	owner, err := r.config.Runtimes.AgentRuntime(ctx, request.NamespaceValue(ctx), name)
+	if err != nil {
+		return nil, err
+	}
+	creator, _ := request.UserFrom(ctx)
+	key.Status = sandbox.SandboxKeyStatus{CreatedBy: creator.GetName(), AgentRuntimeUID: owner.UID}
+	if !slices.ContainsFunc(key.OwnerReferences, func(ref metav1.OwnerReference) bool { return ref.UID == owner.UID }) {
+		key.OwnerReferences = append(key.OwnerReferences, metav1.OwnerReference{
+			APIVersion: omniav1alpha1.SchemeGroupVersion.String(), Kind: "AgentRuntime", Name: owner.Name, UID: owner.UID,
+		})
+	}
+	return func(context.Context, bool) {}, r.checkLimit(ctx, key.Name)
+}
+
+// checkLimit refuses a key in a namespace that has too many. Creates that race may exceed the limit.
+func (r *REST) checkLimit(ctx context.Context, name string) error {
+	existing, err := r.List(ctx, &internalversion.ListOptions{ResourceVersion: txn.FromCache})
+	if err != nil || len(existing.(*sandbox.SandboxKeyList).Items) < maxKeys {
+		return err
+	}
+	return apierrors.NewForbidden(r.DefaultQualifiedResource, name, fmt.Errorf("a namespace may have %d SandboxKeys: revoke those that are not needed", maxKeys))
+}
+
+type tableConvertor struct{}
+
+var columns = []metav1.TableColumnDefinition{
+	printing.NameColumn,
+	{Name: "Runtime", Type: "string", Description: "The AgentRuntime whose sandboxes the key opens."},
+	{Name: "Created-By", Type: "string", Description: "The user who created it."},
+	{Name: "Expires", Type: "string", Description: "When it stops working."},
+	printing.AgeColumn,
+}
+
+func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
+	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
+		key, expires := item.(*sandbox.SandboxKey), "<never>"
+		if at := key.Spec.ExpiresAt; at != nil {
+			expires = at.UTC().Format(time.RFC3339)
+		}
+		return []any{key.Name, key.Spec.AgentRuntimeRef.Name, key.Status.CreatedBy, expires, age}
+	})
+}
