@@ -2,10 +2,15 @@ package gateway
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 )
 
@@ -38,15 +43,39 @@ func PassCallerToken(next http.RoundTripper) http.RoundTripper {
 	})
 }
 
-// caller authenticates a request.
-func (h *handler) caller(r *http.Request) (name, token string, err error) {
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if token = strings.TrimSpace(token); !strings.EqualFold(scheme, "Bearer") {
-		token = ""
+// credentialOf returns a request's own token or key.
+func credentialOf(r *http.Request) string {
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		return strings.TrimSpace(token)
 	}
-	name, err = h.reviews.authenticate(r.Context(), fairshare.HostOf(r.RemoteAddr), token)
+	return r.Header.Get("X-API-Key")
+}
+
+// identify verifies a credential, and returns the name under which its caller shares the limits.
+func identify(r *http.Request, by *reviews, credential string) (string, error) {
+	name, err := by.authenticate(r.Context(), fairshare.HostOf(r.RemoteAddr), credential)
 	if err == nil {
 		fairshare.Authenticated(r, name)
 	}
-	return name, token, err
+	return name, err
+}
+
+// admit verifies a request's own token or key for a runtime, and counts the request as a call until done is called.
+func (h *handler) admit(r *http.Request, namespace, runtime string) (_ *http.Request, caller string, done func(), _ error) {
+	credential := credentialOf(r)
+	if _, isGrant := callertoken.ReadGrant(credential); isGrant {
+		return nil, "", nil, apierrors.NewUnauthorized("a sandbox's token only opens its processes, files and ports: send your own token or key")
+	}
+	caller, err := identify(r, h.reviews, credential)
+	if err != nil {
+		return nil, "", nil, err
+	}
+	if key, isKey := callertoken.ReadKey(credential); isKey && (key.Namespace != namespace || key.Runtime != runtime) {
+		return nil, "", nil, apierrors.NewForbidden(omniav1alpha1.Resource("agentruntimes"), runtime,
+			fmt.Errorf("this key is only for AgentRuntime %s/%s", key.Namespace, key.Runtime))
+	}
+	if !h.calls.Take(caller) {
+		return nil, "", nil, errBusy
+	}
+	return r.WithContext(withToken(r.Context(), credential)), caller, func() { h.calls.Return(caller) }, nil
 }

@@ -32,7 +32,7 @@ const (
 // connectBackoff is the delay between tries to reach a sandbox that is Bound. Step changes it, so each call uses a copy.
 var connectBackoff = wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8, Cap: 2 * time.Second}
 
-// call is one tools/list or tools/call.
+// call is one request that needs a sandbox.
 type call struct {
 	*Gateway
 	*request
@@ -109,35 +109,44 @@ func (c *call) forward(ofSDK context.Context, asked upstream.Call) (*sandboxResu
 	return result, err
 }
 
-// sendOnce acquires and connects until the call has been sent, or the wait is over.
-func (c *call) sendOnce(ctx context.Context, asked upstream.Call) (*sandboxResult, error) {
+// sendOnce sends a call to its sandbox.
+func (c *call) sendOnce(ctx context.Context, asked upstream.Call) (result *sandboxResult, err error) {
+	err = c.withSandbox(ctx, func(sandbox *sandboxclient.Sandbox) (err error) {
+		result, err = c.send(ctx, sandbox, asked)
+		return err
+	})
+	return result, err
+}
+
+// withSandbox acquires the sandbox and calls send, until that returns anything but a NotSentError, or the wait is over.
+func (c *call) withSandbox(ctx context.Context, send func(*sandboxclient.Sandbox) error) error {
 	deadline, delay := c.Clock.Now().Add(c.Wait), connectBackoff
 	key := answerKeyOf(ctx, c.route)
 	if kept := c.answers.reuse(ctx, key); kept != nil {
 		c.loss.note(false, kept.sandbox.Mount, kept.sandbox.LastDisruption)
-		if result, err := c.sendOrDiscard(ctx, kept.sandbox, kept, asked); !isNotSent(err) {
-			return result, err
+		if err := discardUnlessAnswered(kept, send(kept.sandbox)); !isNotSent(err) {
+			return err
 		}
 	}
 	for {
 		sent := c.Clock.Now()
-		sandbox, status, err := c.acquire(ctx, deadline.Sub(sent))
+		sandbox, status, err := c.acquire(ctx, c.route.acquireSpec(), deadline.Sub(sent), nil)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		result, err := c.sendOrDiscard(ctx, sandbox, c.answers.keep(ctx, key, sandbox, status, sent), asked)
-		if !isNotSent(err) {
-			return result, err
+		kept := c.answers.keep(ctx, key, sandbox, status, sent)
+		if err = discardUnlessAnswered(kept, send(sandbox)); !isNotSent(err) {
+			return err
 		}
 		pause := delay.Step()
 		if !c.Clock.Now().Add(2 * pause).Before(deadline) {
-			return nil, refuse(ReasonUnreachable, "sandbox %s accepts no connection (%v); call again, or see kubectl sandbox why %[1]s -n %[3]s", sandbox.Name, err, sandbox.Namespace)
+			return refuse(ReasonUnreachable, "sandbox %s accepts no connection (%v); call again, or see kubectl sandbox why %[1]s -n %[3]s", sandbox.Name, err, sandbox.Namespace)
 		}
 		c.progress.waiting("Bound: connecting to the sandbox")
 		select {
 		case <-c.Clock.After(pause):
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return ctx.Err()
 		}
 	}
 }
@@ -147,29 +156,31 @@ func isNotSent(err error) bool {
 	return notSent
 }
 
-// sendOrDiscard is send. Unless the sandbox answers, it discards the kept answer, which may be nil: the next call must find out what has happened.
-func (c *call) sendOrDiscard(ctx context.Context, sandbox *sandboxclient.Sandbox, kept *answer, asked upstream.Call) (*sandboxResult, error) {
-	result, err := c.send(ctx, sandbox, asked)
+// discardUnlessAnswered discards a kept answer, which may be nil, if its sandbox has not answered: the next call must find out what has happened.
+func discardUnlessAnswered(kept *answer, err error) error {
 	if _, own := errors.AsType[*jsonrpc.Error](err); err != nil && !own {
 		kept.discard()
 	}
-	return result, err
+	return err
 }
 
-// acquire returns the sandbox, and the server's answer.
-func (c *call) acquire(ctx context.Context, timeout time.Duration) (*sandboxclient.Sandbox, v1alpha1.SandboxAcquireStatus, error) {
+// acquire returns the sandbox, and the server's answer. waiting may be nil. Otherwise it hears what the sandbox waits for.
+func (c *call) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, timeout time.Duration,
+	waiting func(v1alpha1.SandboxAcquireStatus)) (*sandboxclient.Sandbox, v1alpha1.SandboxAcquireStatus, error) {
 	route, helper := c.route, sandboxclient.New(c.API, c.route.Namespace)
 	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, c.Clock
 	options := []sandboxclient.AcquireOption{sandboxclient.WithProgress(func(s v1alpha1.SandboxAcquireStatus) {
 		c.loss.note(s.Created, s.Mount, s.LastDisruption)
 		c.progress.waiting(waitsFor(s.Phase, s.Reason, s.Message))
+		if waiting != nil {
+			waiting(s)
+		}
 	})}
 	var status v1alpha1.SandboxAcquireStatus
 	options = append(options, sandboxclient.WithAnswer(func(s v1alpha1.SandboxAcquireStatus) { status = s }))
-	if c.progress != nil {
+	if c.progress != nil || waiting != nil {
 		options = append(options, sandboxclient.WithProgressInterval(progressInterval))
 	}
-	spec := route.acquireSpec()
 	sandbox, err := helper.Handle(spec, route.declare()).Acquire(ctx, options...)
 	if apierrors.ReasonForError(err) == v1alpha1.StatusReasonDelegationRefused {
 		// A client with fixed headers still declares when its delegation token has expired. A sandbox that has the mount already needs none.
@@ -218,11 +229,7 @@ func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *
 	if err != nil {
 		return nil, nil, err
 	}
-	key := sessionKey{namespace: sandbox.Namespace, claim: sandbox.UID, wokenAt: sandbox.WokenAt.UnixMicro(),
-		port: port, path: c.route.path(), sse: c.route.Transport == transportSSE}
-	if last := sandbox.LastDisruption; last != nil {
-		key.disruptedAt = last.At.UnixMicro()
-	}
+	key := sessionKey{run: runOf(sandbox), port: port, path: c.route.path(), sse: c.route.Transport == transportSSE}
 	ctx, cancel := context.WithTimeout(ctx, c.Wait)
 	defer cancel()
 	session, done, err := c.sessions.use(ctx, key, func() (*upstream.Session, error) {

@@ -1,5 +1,5 @@
-// Package gateway gives an MCP client a sandbox: it acquires one for a tool call, and passes the call on. The API server decides who may have
-// which sandbox, and for how long its answer may be reused. A call that a sandbox may have begun is never sent again.
+// Package gateway gives a client a sandbox: it acquires one for a tool call or a stream, and passes that on. The API server decides who may have
+// which sandbox, and for how long its answer may be reused. A request that a sandbox may have begun is never sent again.
 package gateway
 
 import (
@@ -14,7 +14,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
@@ -34,24 +36,33 @@ type Config struct {
 	// Wait is how long a call waits for its sandbox.
 	Wait  time.Duration
 	Clock clock.WithDelayedExecution
+	// Previews is where previews are served, if they are.
+	Previews preview.Domain
+	// Dialer reaches the pods of public previews. Without it, all previews are private.
+	Dialer sandboxclient.Dialer
+	// OwnSeal is set if API has a person's rights, and passes on no caller's token. The gateway then issues and verifies the tokens of
+	// sandboxes itself, and Authenticate verifies keys.
+	OwnSeal *keys.Seal
 }
 
 // Gateway passes tool calls on to sandboxes.
 type Gateway struct {
 	Config
-	sessions *sessions
-	answers  *answers
+	sessions   *sessions
+	answers    *answers
+	transports *transports
 }
 
 // New returns a Gateway, which must be closed.
 func New(config Config) *Gateway {
-	return &Gateway{Config: config, sessions: newSessions(config.Clock), answers: newAnswers(config.API, config.Clock)}
+	return &Gateway{Config: config, sessions: newSessions(config.Clock), answers: newAnswers(config.API, config.Clock), transports: newTransports()}
 }
 
 // Close reports the last calls, and ends the MCP sessions with sandboxes. The sandboxes stay.
 func (g *Gateway) Close() {
 	g.answers.flush(context.Background(), func(Route) bool { return true })
 	g.sessions.close()
+	g.transports.close()
 }
 
 // Serve serves one client on one route, until the client or ctx ends.
@@ -62,8 +73,12 @@ func (g *Gateway) Serve(ctx context.Context, transport mcp.Transport, route Rout
 
 // Release releases the route's sandbox, or all of its session if it names neither a sandbox nor an instance.
 func (g *Gateway) Release(ctx context.Context, route Route) error {
+	return g.release(ctx, route, v1alpha1.SandboxReleaseSpec{})
+}
+
+func (g *Gateway) release(ctx context.Context, route Route, spec v1alpha1.SandboxReleaseSpec) error {
 	g.answers.flush(ctx, route.sameSession) // so the order of this replica's calls and releases depends on no clock
-	spec := v1alpha1.SandboxReleaseSpec{AgentRuntime: route.Runtime, SessionID: route.Session}
+	spec.AgentRuntime, spec.SessionID = route.Runtime, route.Session
 	if route.Sandbox != "" || route.Instance != "" {
 		spec.Handle = route.handle()
 	}

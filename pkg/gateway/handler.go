@@ -39,24 +39,31 @@ var (
 // handler serves the gateway's URLs.
 type handler struct {
 	*Gateway
-	reviews  *reviews
-	mcp      http.Handler
-	requests stateless.Requests
-	// calls and pieces, of upstream.SmallMessage bytes each, are shared by callers.
-	calls, pieces *fairshare.Limit[string]
+	verifier *verifier
+	// reviews verifies credentials, and visits looks up public previews.
+	reviews, visits *reviews
+	holds           holds
+	mcp             http.Handler
+	requests        stateless.Requests
+	// calls, streams and pieces, of upstream.SmallMessage bytes each, are shared by callers.
+	calls, streams, pieces *fairshare.Limit[string]
 }
 
 type requestKey struct{}
 
-// Handler serves /mcp/{namespace}/{runtime}/{session}[/{sandbox}]. One caller gets half of maxCalls at most.
+// Handler serves /mcp/{namespace}/{runtime}/{session}[/{sandbox}], the API of our packages, E2B's routes, the streams of sandboxes, and previews.
+// There may be maxCalls calls in flight, and as many streams. One caller gets half of each at most.
 func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler {
 	server := g.server(func(ctx context.Context) *request { return ctx.Value(requestKey{}).(*request) })
 	// The SDK's check of the Host header would refuse a mesh's proxy, which dials localhost. No web page has a token.
 	options := &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}
 	h := &handler{
 		Gateway: g, mcp: mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, options),
-		reviews: newReviews(authenticate, maxCalls), calls: fairshare.New[string](maxCalls), pieces: fairshare.New[string](maxLarge / upstream.SmallMessage),
+		verifier: newVerifier(g, authenticate), calls: fairshare.New[string](maxCalls), streams: fairshare.New[string](maxCalls),
+		pieces: fairshare.New[string](maxLarge / upstream.SmallMessage),
 	}
+	h.reviews = newReviews(h.verifier.verify, maxCalls)
+	h.visits = newReviews(h.reviewVisit, maxCalls)
 	mux := http.NewServeMux()
 	for _, end := range []string{"", "/{$}", "/{sandbox}", "/{sandbox}/{$}"} {
 		mux.Handle("/mcp/{namespace}/{runtime}/{session}"+end, h)
@@ -64,7 +71,16 @@ func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler 
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "write the URL as /mcp/NAMESPACE/RUNTIME/SESSION/SANDBOX", http.StatusNotFound)
 	})
-	return http.NewCrossOriginProtection().Handler(mux)
+	h.addAPI(mux)
+	h.addStreams(mux)
+	api, previews := http.NewCrossOriginProtection().Handler(mux), counted(h.servePreview)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, isPreview := g.Previews.TargetOf(r.Host); isPreview {
+			previews.ServeHTTP(w, r)
+		} else {
+			api.ServeHTTP(w, r)
+		}
+	})
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -95,21 +111,17 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *handler) serve(w *response, r *http.Request) error {
 	connection := http.NewResponseController(w.ResponseWriter)
 	_ = connection.SetReadDeadline(time.Now().Add(bodyTimeout))
-	caller, token, err := h.caller(r)
+	r, caller, admitted, err := h.admit(r, r.PathValue("namespace"), r.PathValue("runtime"))
 	if err != nil {
 		return err
 	}
+	defer admitted()
 	route, err := routeOf(r)
 	if err != nil {
 		return apierrors.NewBadRequest(err.Error())
 	}
-	if !h.calls.Take(caller) {
-		return errBusy
-	}
-	defer h.calls.Return(caller)
-	r = r.WithContext(withToken(r.Context(), token))
 	if r.Method == http.MethodDelete {
-		return h.release(w, r, route)
+		return h.serveRelease(w, r, route)
 	}
 	memory := &share{of: h.pieces, holder: caller}
 	defer memory.giveBack()
@@ -130,7 +142,7 @@ func (h *handler) serve(w *response, r *http.Request) error {
 	return nil
 }
 
-func (h *handler) release(w http.ResponseWriter, r *http.Request, route Route) error {
+func (h *handler) serveRelease(w http.ResponseWriter, r *http.Request, route Route) error {
 	// With this header a client ends its MCP session, which some frameworks do after every tool call. The conversation goes on.
 	if r.Header.Get(stateless.SessionHeader) == "" {
 		if err := h.Release(r.Context(), route); err != nil {

@@ -1,6 +1,11 @@
 package gateway
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
 
 const metricsPrefix = "sandbox_omnia_gateway_"
 
@@ -20,4 +25,9 @@ var (
 // Metrics are those of all gateways of this process.
 func Metrics() []prometheus.Collector {
 	return []prometheus.Collector{calls, callDuration, requests, inFlight, openSessions}
+}
+
+// counted adds the requests of a handler to the metrics.
+func counted(serve http.HandlerFunc) http.Handler {
+	return promhttp.InstrumentHandlerInFlight(inFlight, promhttp.InstrumentHandlerCounter(requests, serve))
 }

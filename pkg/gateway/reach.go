@@ -28,21 +28,29 @@ const dialTimeout = 1500 * time.Millisecond
 // tenant could point a Service at another tenant's sandbox, and an address that was kept may be that sandbox's by now.
 func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) http.RoundTripper {
 	return func(sandbox *sandboxclient.Sandbox, port string) http.RoundTripper {
-		return &http.Transport{
-			DisableCompression: true, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: sessionIdleTimeout,
-			DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-				status, err := findPod(ctx, sandbox)
-				if err != nil {
-					return nil, err
-				}
-				if !status.LastDisruption.Same(sandbox.LastDisruption) { // the call acquires again, and learns of it
-					return nil, errors.New("the sandbox was disrupted since it was acquired")
-				}
-				ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-				defer cancel()
-				return dialer.DialContext(ctx, network, status.PodAddresses[port])
-			},
-		}
+		return toPod(dialer, func(ctx context.Context) (string, error) {
+			status, err := findPod(ctx, sandbox)
+			if err == nil && !status.LastDisruption.Same(sandbox.LastDisruption) { // the call acquires again, and learns of it
+				err = errors.New("the sandbox was disrupted since it was acquired")
+			}
+			return status.PodAddresses[port], err
+		})
+	}
+}
+
+// toPod returns a transport that calls find for the address of each connection.
+func toPod(dialer sandboxclient.Dialer, find func(context.Context) (string, error)) http.RoundTripper {
+	return &http.Transport{
+		DisableCompression: true, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: sessionIdleTimeout,
+		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			address, err := find(ctx)
+			if err != nil {
+				return nil, err
+			}
+			ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+			defer cancel()
+			return dialer.DialContext(ctx, network, address)
+		},
 	}
 }
 
@@ -63,8 +71,11 @@ func ByProxy(config *rest.Config) (func(*sandboxclient.Sandbox, string) http.Rou
 	if err != nil {
 		return nil, err
 	}
-	transport, err := rest.TransportFor(config)
-	if err != nil {
+	overHTTP1 := rest.CopyConfig(config) // HTTP/2 has no upgrades
+	overHTTP1.NextProtos = []string{"http/1.1"}
+	plain, ofPlain := rest.TransportFor(config)
+	upgrading, ofUpgrading := rest.TransportFor(overHTTP1)
+	if err := errors.Join(ofPlain, ofUpgrading); err != nil {
 		return nil, err
 	}
 	return func(sandbox *sandboxclient.Sandbox, port string) http.RoundTripper {
@@ -78,6 +89,10 @@ func ByProxy(config *rest.Config) (func(*sandboxclient.Sandbox, string) http.Rou
 			r.Header.Set(v1alpha1.PassiveHeader, "true")
 			r.Header.Set(v1alpha1.KeepReleaseHeader, "true")
 			r.Host, r.URL = "", &url.URL{Scheme: server.Scheme, Host: server.Host, Path: proxy + "/" + strings.TrimPrefix(r.URL.Path, "/"), RawQuery: r.URL.RawQuery}
+			transport := plain
+			if r.Header.Get("Upgrade") != "" {
+				transport = upgrading
+			}
 			answer, err := transport.RoundTrip(r)
 			if err != nil || answer.StatusCode < http.StatusBadRequest || answer.Header.Get("Content-Security-Policy") == "sandbox" {
 				return answer, err

@@ -3,10 +3,12 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -29,6 +31,8 @@ const (
 	ReasonNoMCPServer metav1.StatusReason = "NoMCPServer"
 	// ReasonInterrupted says that the call was sent, and no result came. The tool may have run, wholly or in part.
 	ReasonInterrupted metav1.StatusReason = "Interrupted"
+	// ReasonPreviewsDisabled says that the gateway has no domain for previews.
+	ReasonPreviewsDisabled metav1.StatusReason = "PreviewsDisabled"
 
 	reasonCancelled metav1.StatusReason = "Cancelled"
 )
@@ -106,4 +110,38 @@ func (r *refusal) asResult() *toolResult {
 // asError is for tools/list.
 func (r *refusal) asError() error {
 	return &jsonrpc.Error{Code: codeRefused, Message: r.Error(), Data: fmt.Appendf(nil, `{"reason":%q}`, r.reason)}
+}
+
+// reasonHeader has the reason of the gateway's own refusal of a request that is not MCP. No sandbox can set it.
+const reasonHeader = "Omnia-Reason"
+
+// refusalStatuses are the HTTP statuses of the refusals that are not the API server's.
+var refusalStatuses = map[metav1.StatusReason]int{
+	ReasonNotReady: http.StatusServiceUnavailable, ReasonUnreachable: http.StatusServiceUnavailable, ReasonInterrupted: http.StatusBadGateway,
+	metav1.StatusReasonForbidden: http.StatusForbidden, metav1.StatusReasonUnauthorized: http.StatusUnauthorized,
+	v1alpha1.StatusReasonSandboxEnded: http.StatusGone, v1alpha1.StatusReasonPortUnreachable: http.StatusBadGateway,
+}
+
+// explain returns the HTTP status and the refusal for an error of a request that is not MCP.
+func explain(err error) (int, *refusal) {
+	_, waited := errors.AsType[*sandboxclient.NotReadyError](err)
+	if ofServer, ok := errors.AsType[*apierrors.StatusError](err); ok && !waited {
+		return int(ofServer.ErrStatus.Code), refuse(cmp.Or(ofServer.ErrStatus.Reason, metav1.StatusReasonInternalError), "%v", err)
+	}
+	refused := refusalOf(err)
+	if refused.reason == metav1.StatusReasonInternalError {
+		refused = refuse(ReasonNotReady, "the Kubernetes API does not answer: call again")
+	}
+	return cmp.Or(refusalStatuses[refused.reason], http.StatusConflict), refused
+}
+
+// writeRefusal answers in the form of E2B's errors, whose code is a status or the name that Connect has for it.
+func writeRefusal(w http.ResponseWriter, status int, code any, refused *refusal) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set(reasonHeader, string(refused.reason))
+	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", "1")
+	}
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(map[string]any{"code": code, "message": refused.message}) // the caller has gone
 }

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
@@ -27,6 +28,9 @@ type Route struct {
 	Instructions bool
 	// What a new sandbox mounts, the session that it replaces, and the token of the user for whom it does.
 	MountRole, MountID, ReplacesSession, Delegation string
+
+	// grant is set for a request with a sandbox's token.
+	grant callertoken.Grant
 }
 
 const (
@@ -90,7 +94,15 @@ func (r Route) handle() string {
 }
 
 func (r Route) acquireSpec() v1alpha1.SandboxAcquireSpec {
-	return v1alpha1.SandboxAcquireSpec{AgentRuntime: r.Runtime, SessionID: r.Session, Handle: r.handle(), MustExist: r.MustExist, ResumeSession: true}
+	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: r.Runtime, SessionID: r.Session, Handle: r.handle(), MustExist: r.MustExist, ResumeSession: true}
+	if r.grant.UID != "" {
+		r.grant.Confine(&spec)
+	}
+	return spec
+}
+
+func routeOfGrant(grant callertoken.Grant) Route {
+	return Route{Namespace: grant.Namespace, Runtime: grant.Runtime, Session: grant.Session, Sandbox: grant.Sandbox(), Instance: grant.Instance(), grant: grant}
 }
 
 func (r Route) sameSession(other Route) bool {

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
 )
@@ -20,13 +21,26 @@ const (
 	maxSessions, maxSessionsOfClaim = 8192, 4
 )
 
-type sessionKey struct {
-	namespace string
-	claim     types.UID
-	// A session ends with a suspension or another disruption, and not every server says so in a way that allows sending the call again.
+// run identifies a sandbox between two disruptions. A session ends with a suspension or another disruption, and not every server says so in a
+// way that allows sending the call again.
+type run struct {
+	namespace            string
+	claim                types.UID
 	wokenAt, disruptedAt int64
-	port, path           string
-	sse                  bool
+}
+
+func runOf(sandbox *sandboxclient.Sandbox) run {
+	r := run{namespace: sandbox.Namespace, claim: sandbox.UID, wokenAt: sandbox.WokenAt.UnixMicro()}
+	if last := sandbox.LastDisruption; last != nil {
+		r.disruptedAt = last.At.UnixMicro()
+	}
+	return r
+}
+
+type sessionKey struct {
+	run
+	port, path string
+	sse        bool
 }
 
 // sessions are the MCP sessions with sandboxes. They are kept between calls, because a browser or a shell may live in one.

@@ -124,6 +124,12 @@ gateway:
   priorityClassName: ""
   podLabels: {}
   podAnnotations: {}
+  previews:
+    # Previews are served at PORT-ID.DOMAIN, such as previews.example.net. Give them a registrable domain of their own, because their scripts can
+    # set cookies for it. The Ingress or the HTTPRoute below then also gets *.DOMAIN.
+    domain: ""
+    # A Secret in sandbox-system with the certificate of *.DOMAIN, for the Ingress. Browsers need TLS.
+    tlsSecret: ""
   # Either of these lets programs outside the cluster reach the gateway.
   ingress:
     enabled: false

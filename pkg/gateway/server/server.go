@@ -33,6 +33,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/flagerrors"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
@@ -53,18 +54,20 @@ type Options struct {
 	Addr, StatusAddr, Kubeconfig, CertFile, KeyFile string
 	Wait                                            time.Duration
 	MaxCalls                                        int
+	Previews                                        preview.Domain
 }
 
 // AddFlags also sets the defaults.
 func (o *Options) AddFlags(flags *flag.FlagSet) {
-	flags.StringVar(&o.Addr, "addr", ":8080", "where /mcp is served")
+	flags.StringVar(&o.Addr, "addr", ":8080", "where clients and previews are served")
 	flags.StringVar(&o.StatusAddr, "status-addr", ":8081", "where /healthz, /readyz and /metrics are served")
 	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "of the cluster; by default the pod's own ServiceAccount")
 	flags.StringVar(&o.CertFile, "tls-cert-file", "", "certificate with which /mcp is served; read again when it changes")
 	flags.StringVar(&o.KeyFile, "tls-key-file", "", "its key")
 	o.Wait = gateway.DefaultWait
 	flags.Var((*flagerrors.Duration)(&o.Wait), "wait", "the `duration` for which a call waits for its sandbox")
-	flags.IntVar(&o.MaxCalls, "max-calls", gateway.DefaultMaxCalls, "how many requests may be in flight; the callers of one namespace get half at most")
+	flags.IntVar(&o.MaxCalls, "max-calls", gateway.DefaultMaxCalls, "how many calls may be in flight, and how many streams; the callers of one namespace get half at most")
+	flags.Var(&o.Previews, "preview-domain", "the `domain` below which previews are served, with http:// before it if browsers reach it without TLS; by default none are")
 }
 
 func (o *Options) validate() error {
@@ -98,7 +101,8 @@ func (o *Options) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g := gateway.New(gateway.Config{API: api, Reach: gateway.Directly(sandboxDialer(silenceLimit)), Wait: o.Wait, Clock: clock.RealClock{}})
+	dialer := sandboxDialer(silenceLimit)
+	g := gateway.New(gateway.Config{API: api, Reach: gateway.Directly(dialer), Wait: o.Wait, Clock: clock.RealClock{}, Previews: o.Previews, Dialer: dialer})
 	defer g.Close()
 
 	running, ctx := errgroup.WithContext(ctx)

@@ -11,5 +11,8 @@
     {{- $_ = set $gateway "volumeMounts" (list (dict "name" "tls" "mountPath" "/tls")) }}
     {{- $_ = set $pod "volumes" (list (dict "name" "tls" "secret" (dict "secretName" .))) }}
   {{- end }}
+  {{- with (.values.gateway.previews).domain }}
+    {{- $args = append $args (printf "--preview-domain=%s" .) }}
+  {{- end }}
   {{- $_ = set $gateway "args" (concat $args .values.gateway.extraArgs) }}
 {{- end }}

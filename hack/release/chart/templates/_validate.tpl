@@ -34,6 +34,9 @@
     {{- if and (.gateway.httpRoute).enabled (not .gateway.httpRoute.parentRefs) }}
       {{- fail "gateway.httpRoute.parentRefs is empty: name a Gateway, as in [{name: public, namespace: gateways}]" }}
     {{- end }}
+    {{- if and (.gateway.previews).tlsSecret (not (and .gateway.previews.domain (.gateway.ingress).enabled)) }}
+      {{- fail "gateway.previews.tlsSecret is for the Ingress of previews: set gateway.previews.domain and gateway.ingress.enabled=true" }}
+    {{- end }}
     {{- with (.monitoring).serviceAccount }}
       {{- if not (regexMatch "^[-a-z0-9]+/[-.a-z0-9]+$" .) }}
         {{- fail (printf "monitoring.serviceAccount is %q: write NAMESPACE/NAME" .) }}

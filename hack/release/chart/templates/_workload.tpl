@@ -45,6 +45,9 @@
   {{- range .values.ignoredWebhooks }}
     {{- $args = append $args (printf "--ignore-webhook=%s" .) }}
   {{- end }}
+  {{- with (.values.gateway.previews).domain }}
+    {{- $args = append $args (printf "--preview-domain=%s" .) }}
+  {{- end }}
   {{- $_ = set $server "args" (concat $args .values.extraArgs) }}
   {{- $_ = set (first $server.ports) "containerPort" $port }}
   {{- if lt $port 1024 }}

@@ -10,6 +10,11 @@ metadata:
   annotations: {{ toJson . }}
   {{- end }}
 {{- end }}
+{{- $previews := .Values.gateway.previews | default dict }}
+{{- $wildcard := list }}
+{{- with $previews.domain }}
+  {{- $wildcard = list (printf "*.%s" .) }}
+{{- end }}
 {{- $ingress := .Values.gateway.ingress | default dict }}
 {{- if $ingress.enabled }}
 ---
@@ -20,18 +25,25 @@ spec:
   {{- with $ingress.className }}
   ingressClassName: {{ quote . }}
   {{- end }}
-  {{- with $ingress.tlsSecret }}
+  {{- if or $ingress.tlsSecret $previews.tlsSecret }}
   tls:
+    {{- with $ingress.tlsSecret }}
     - {secretName: {{ quote . }}, hosts: [{{ quote $ingress.host }}]}
+    {{- end }}
+    {{- with $previews.tlsSecret }}
+    - {secretName: {{ quote . }}, hosts: {{ toJson $wildcard }}}
+    {{- end }}
   {{- end }}
   rules:
-    - host: {{ quote $ingress.host }}
+    {{- range prepend $wildcard $ingress.host }}
+    - host: {{ quote . }}
       http:
         paths:
           - path: /
             pathType: Prefix
             backend:
               service: {name: sandbox-gateway, port: {number: 8080}}
+    {{- end }}
 {{- end }}
 {{- $route := .Values.gateway.httpRoute | default dict }}
 {{- if $route.enabled }}
@@ -42,7 +54,7 @@ kind: HTTPRoute
 spec:
   parentRefs: {{ toJson $route.parentRefs }}
   {{- with $route.hostnames }}
-  hostnames: {{ toJson . }}
+  hostnames: {{ toJson (concat . $wildcard) }}
   {{- end }}
   rules:
     - backendRefs:

@@ -1,0 +1,180 @@
+package e2b
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+const (
+	defaultTimeout = 5 * time.Minute
+	// cleanupTimeout bounds the release of a sandbox whose create has failed.
+	cleanupTimeout = 15 * time.Second
+)
+
+// defaultTemplates are what the SDKs ask for if the program names none.
+var defaultTemplates = []string{"", "base", "code-interpreter-v1"}
+
+type createRequest struct {
+	TemplateID          string
+	Timeout             *int32
+	EnvVars, Metadata   map[string]string
+	AutoPause           bool
+	AutoPauseMemory     bool
+	AutoResume          struct{ Enabled bool }
+	AllowInternetAccess *bool `json:"allow_internet_access"`
+	Network             map[string]any
+	VolumeMounts        []any
+	MCP, IAM            map[string]any
+	// Secure changes nothing, because a sandbox always needs its token.
+	Secure bool
+}
+
+// settings translates a request, or refuses it.
+func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
+	switch {
+	case len(in.VolumeMounts) > 0:
+		return nil, refuse(http.StatusBadRequest, "volumeMounts: %s", noVolumes)
+	case len(in.IAM) > 0:
+		return nil, refuse(http.StatusBadRequest, "iam: workload tokens and %s", noSecrets)
+	case len(in.MCP) > 0:
+		return nil, refuse(http.StatusBadRequest, "mcp: E2B's MCP gateway is not supported: run the server in a class of its own, and use this gateway's /mcp")
+	}
+	settings := &v1alpha1.SandboxSettings{
+		Variables: in.EnvVars, Metadata: in.Metadata, SuspendAtEnd: in.AutoPause, AutoResume: in.AutoResume.Enabled,
+		RequireNoEgress: in.AllowInternetAccess != nil && !*in.AllowInternetAccess,
+	}
+	for _, name := range slices.Sorted(maps.Keys(in.Network)) {
+		switch value := in.Network[name]; {
+		case isEmpty(value):
+		case name == "allowPublicTraffic":
+			settings.PrivatePreviews = value != true
+		case name == "allowOut", name == "denyOut": // Only a sandbox that reaches nothing is sure to obey.
+			settings.RequireNoEgress = true
+		default:
+			return nil, refuse(http.StatusBadRequest, "network.%.40s is not supported: a sandbox's network is that of its class, so use kubectl sandbox allow", name)
+		}
+	}
+	return settings, nil
+}
+
+func isEmpty(value any) bool {
+	switch value := value.(type) {
+	case []any:
+		return len(value) == 0
+	case map[string]any:
+		return len(value) == 0
+	}
+	return value == nil
+}
+
+// sandboxes returns the names in the ToolRegistry that the template may mean, in the order in which they are tried.
+func (in createRequest) sandboxes() ([]string, error) {
+	switch {
+	case slices.Contains(defaultTemplates, in.TemplateID):
+		return []string{v1alpha1.OnlySandbox, cmp.Or(in.TemplateID, "base")}, nil
+	case len(validation.IsDNS1123Label(in.TemplateID)) > 0:
+		return nil, refuse(http.StatusNotFound, "the template %.100q was not found: name a sandbox of the runtime's ToolRegistry", in.TemplateID)
+	}
+	return []string{in.TemplateID}, nil
+}
+
+// session returns a new session, or the one that a repeated request had.
+func (x exchange) session() string {
+	hash := sha256.Sum256([]byte(cmp.Or(x.r.Header.Get("Idempotency-Key"), rand.Text())))
+	return fmt.Sprintf("e2b-%x", hash[:16])
+}
+
+func timeoutOf(seconds *int32) (time.Duration, error) {
+	if seconds == nil {
+		return defaultTimeout, nil
+	}
+	if *seconds < 0 {
+		return 0, refuse(http.StatusBadRequest, "timeout is %d: give a number of seconds that is not negative", *seconds)
+	}
+	return time.Duration(*seconds) * time.Second, nil
+}
+
+func (x exchange) create() error {
+	var in createRequest
+	if err := x.Decode(x.r, &in); err != nil {
+		return err
+	}
+	settings, ofSettings := in.settings()
+	sandboxes, ofTemplate := in.sandboxes()
+	timeout, ofTimeout := timeoutOf(in.Timeout)
+	if err := cmp.Or(ofSettings, ofTemplate, ofTimeout, x.checkMemory(in.AutoPauseMemory)); err != nil {
+		return err
+	}
+	spec := v1alpha1.SandboxAcquireSpec{SessionID: x.session(), Settings: settings}
+	var status v1alpha1.SandboxAcquireStatus
+	var err error
+	for _, sandbox := range sandboxes {
+		spec.Handle = sandbox + "/default"
+		if status, err = x.start(spec, timeout); !v1alpha1.IsUnknownSandbox(err) {
+			break
+		}
+	}
+	if err = cmp.Or(err, x.r.Context().Err()); err != nil {
+		x.cleanUp(spec, err)
+		return err
+	}
+	writeJSON(x.w, http.StatusCreated, x.accessTo(status))
+	return nil
+}
+
+// cleanUp ends what a create that failed may have left, because its caller has no ID by which to kill it.
+func (x exchange) cleanUp(spec v1alpha1.SandboxAcquireSpec, cause error) {
+	if v1alpha1.IsDeclarationMismatch(cause) || refusalOf(cause).Code == http.StatusBadRequest { // the sandbox, if any, is an earlier request's
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), cleanupTimeout)
+	defer cancel()
+	_ = x.runtime.End(ctx, spec.SessionID, spec.Handle) // If this fails, it ends at its endAt.
+}
+
+// start acquires a sandbox that does not run yet. Its timeout counts from when it does.
+func (x exchange) start(spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) (v1alpha1.SandboxAcquireStatus, error) {
+	first := max(timeout, x.Wait) // it must not end while it starts
+	began := x.Clock.Now()
+	status, err := x.acquire(spec, first)
+	if err != nil || first == timeout && x.Clock.Since(began) < time.Second {
+		return status, err
+	}
+	return status, x.endAfter(status.Info, timeout)
+}
+
+// acquire keeps a sandbox for at least this long. It does not wait in line for a runtime that is full.
+func (x exchange) acquire(spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) (v1alpha1.SandboxAcquireStatus, error) {
+	spec.IssueToken = true
+	spec.EndAt = TimeAfter(x.Clock.Now(), timeout)
+	spec.KeepUntil = spec.EndAt
+	ctx, giveUp := context.WithCancelCause(x.r.Context())
+	defer giveUp(nil)
+	status, err := x.runtime.Acquire(ctx, spec, func(waiting v1alpha1.SandboxAcquireStatus) {
+		if waiting.Phase == v1alpha1.PhaseQueued {
+			giveUp(refuse(http.StatusTooManyRequests, "%s", waiting.Message))
+		}
+	})
+	if full, ok := errors.AsType[*refusal](context.Cause(ctx)); ok {
+		return status, full
+	}
+	return status, err
+}
+
+func (x exchange) endAfter(info *v1alpha1.SandboxInfo, timeout time.Duration) error {
+	at := TimeAfter(x.Clock.Now(), timeout)
+	_, err := x.runtime.Touch(x.r.Context(), info, v1alpha1.SandboxTouchSpec{KeepUntil: at, EndAt: at})
+	return err
+}

@@ -1,0 +1,126 @@
+package e2b
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/version"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+)
+
+// explicitMemory is the first version of the JavaScript SDK that is known to ask for a pause with memory only if the program does.
+var explicitMemory = version.MajorMinor(2, 62)
+
+// checkMemory refuses a pause that is to keep processes. Older SDKs ask for that in every request, so there it says nothing about the program.
+func (x exchange) checkMemory(asked bool) error {
+	sdk, _ := version.ParseGeneric(x.r.Header.Get("package_version"))
+	if !asked || sdk == nil || !strings.EqualFold(x.r.Header.Get("lang"), "js") || sdk.LessThan(explicitMemory) {
+		return nil
+	}
+	return refuse(http.StatusBadRequest, "a pause keeps the files of the workspace, and cannot keep memory or processes: leave the mode out, or use 'filesystem'")
+}
+
+// find returns the sandbox that the URL names. That of another runtime does not exist.
+func (x exchange) find() (*v1alpha1.SandboxInfo, error) {
+	id := x.r.PathValue("id")
+	if uid, ok := callertoken.UIDOf(id); ok {
+		page, err := x.runtime.Search(x.r.Context(), v1alpha1.SandboxSearchSpec{UID: uid})
+		if err != nil {
+			return nil, err
+		}
+		if len(page.Items) > 0 {
+			return &page.Items[0], nil
+		}
+	}
+	return nil, refuse(http.StatusNotFound, "the sandbox %.40q was not found", id)
+}
+
+// change applies a change to a sandbox that is not paused.
+func (x exchange) change(whenPaused string, apply func(*v1alpha1.SandboxInfo) error) error {
+	info, err := x.find()
+	if err != nil {
+		return err
+	}
+	if info.State == v1alpha1.StateSuspended {
+		return refuse(http.StatusConflict, "%s", whenPaused)
+	}
+	if err := apply(info); apierrors.IsForbidden(err) || apierrors.IsConflict(err) { // so a claim looks that has ended meanwhile
+		_, gone := x.find()
+		return cmp.Or(gone, err)
+	} else if err != nil {
+		return err
+	}
+	x.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+type timeoutRequest struct {
+	Timeout *int32
+	// Memory changes nothing at a connect, because a sandbox always resumes with new processes.
+	Memory bool
+}
+
+func (x exchange) connect() error {
+	var in timeoutRequest
+	if err := x.Decode(x.r, &in); err != nil {
+		return err
+	}
+	timeout, ofTimeout := timeoutOf(in.Timeout)
+	info, err := x.find()
+	if err := cmp.Or(ofTimeout, err); err != nil {
+		return err
+	}
+	acquire, code := x.acquire, http.StatusOK
+	if info.State == v1alpha1.StateSuspended {
+		acquire, code = x.start, http.StatusCreated
+	}
+	status, err := acquire(v1alpha1.SandboxAcquireSpec{SessionID: info.SessionID, Handle: info.Handle, MustExist: true, UID: info.ClaimUID}, timeout)
+	if err != nil {
+		return err
+	}
+	writeJSON(x.w, code, x.accessTo(status))
+	return nil
+}
+
+func (x exchange) setTimeout() error {
+	var in timeoutRequest
+	if err := x.Decode(x.r, &in); err != nil {
+		return err
+	}
+	timeout, err := timeoutOf(in.Timeout)
+	if err != nil {
+		return err
+	}
+	return x.change("the sandbox is paused, and has no timeout: connect to it with one", func(info *v1alpha1.SandboxInfo) error {
+		return x.endAfter(info, timeout)
+	})
+}
+
+func (x exchange) pause() error {
+	var in struct{ Memory bool }
+	if err := x.Decode(x.r, &in); err != nil {
+		return err
+	}
+	if err := x.checkMemory(in.Memory); err != nil {
+		return err
+	}
+	return x.change("the sandbox is already paused", func(info *v1alpha1.SandboxInfo) error {
+		_, err := x.runtime.Touch(x.r.Context(), info, v1alpha1.SandboxTouchSpec{Suspend: true})
+		return err
+	})
+}
+
+func (x exchange) kill() error {
+	info, err := x.find()
+	if err == nil {
+		err = x.runtime.End(x.r.Context(), info.SessionID, info.Handle)
+	}
+	if err == nil {
+		x.w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
