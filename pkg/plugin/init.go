@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/distribution/reference"
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -24,6 +26,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxvalidation "github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 //go:embed init.yaml.tmpl
@@ -66,12 +69,14 @@ const registrationTime = 5 * time.Second
 type initOptions struct {
 	Name, Image, Workdir string
 	Memory, Disk         string
-	Root, HasOmnia       bool
-	Pool                 int
-	Connections          []*v1alpha1.Connection
-	access               access
-	apply                bool
-	timeout              time.Duration
+	Root, E2B, HasOmnia  bool
+	// Volume is the name of the workspace volume, if init must create it.
+	Volume      string
+	Pool        int
+	Connections []*v1alpha1.Connection
+	access      access
+	apply       bool
+	timeout     time.Duration
 }
 
 // MaxConcurrent returns the runtime's limit, against which free sandboxes count too.
@@ -88,6 +93,7 @@ func (p *plugin) initCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.Image, "image", "python:3.13-slim", "The image of the sandboxes")
 	cmd.Flags().StringVar(&o.Name, "name", "my-agent", "The name of the AgentRuntime, after which the other objects are named")
 	cmd.Flags().BoolVar(&o.Root, "root", false, "Run as root, in a user namespace and without capabilities")
+	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Behave as E2B's code expects: the user is named user, and a pause keeps its home /home/user")
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, and not in the empty volume /work")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox")
 	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder")
@@ -106,6 +112,9 @@ func (o *initOptions) complete() (err error) {
 	}
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
+	}
+	if o.E2B && o.Root {
+		return errors.New("--e2b and --root cannot be combined, because a sandbox that runs as root has no workspace for a pause to keep: give one of them")
 	}
 	if o.Pool < 0 || o.Pool > maxPool {
 		return fmt.Errorf("--pool is %d: give a number from 1 to %d, or 0 for no pool", o.Pool, maxPool)
@@ -148,6 +157,10 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 		if err := template.Must(manifests.New("hint").Parse(omniaHint)).Execute(p.ErrOut, o); err != nil {
 			return err
 		}
+	}
+	// Omnia has its own volume. Without a cluster or the right to look, it is printed.
+	if volume := lifecycle.VolumeName(p.namespace); o.E2B && !o.HasOmnia && p.get(cmd.Context(), volume, &corev1.PersistentVolumeClaim{}) != nil {
+		o.Volume = volume
 	}
 	var objects bytes.Buffer
 	if err := manifests.Execute(&objects, o); err != nil {

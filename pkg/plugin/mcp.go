@@ -3,19 +3,13 @@ package plugin
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"crypto/subtle"
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"net/http"
 	"strings"
-	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/spf13/cobra"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
@@ -33,19 +27,17 @@ func (p *plugin) mcpCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			g := gateway.New(gateway.Config{API: p.actions, Reach: reach, Wait: gateway.DefaultWait, Clock: clock.RealClock{}})
-			defer g.Close()
-
+			config := gateway.Config{API: p.actions, Reach: reach, Wait: gateway.DefaultWait, Clock: clock.RealClock{}}
 			args = append(args, "", "")
 			route.Runtime, route.Sandbox = cmp.Or(args[0], route.Runtime), args[1]
 			route.MountRole, route.MountID, _ = strings.Cut(mount, "=")
 			switch {
 			case listen == "":
-				return p.serveStdio(cmd.Context(), g, route)
-			case route != gateway.Route{}:
-				return errors.New("with --listen, each URL says which sandbox it calls: leave out the arguments and the other flags")
+				return p.serveStdio(cmd.Context(), config, route)
+			case route != gateway.Route{Runtime: route.Runtime}:
+				return errors.New("with --listen, each URL says which sandbox it calls: name only the runtime, for E2B's SDKs")
 			default:
-				return p.serveURLs(cmd.Context(), g, listen)
+				return p.serveURLs(cmd.Context(), config, listen, route.Runtime)
 			}
 		}),
 	}
@@ -61,7 +53,9 @@ func (p *plugin) mcpCommand() *cobra.Command {
 }
 
 // serveStdio serves one session, and releases it at the end of the input.
-func (p *plugin) serveStdio(ctx context.Context, g *gateway.Gateway, route gateway.Route) (err error) {
+func (p *plugin) serveStdio(ctx context.Context, config gateway.Config, route gateway.Route) (err error) {
+	g := gateway.New(config)
+	defer g.Close()
 	if route.Runtime, err = p.runtime(ctx, route.Runtime); err != nil {
 		return err
 	}
@@ -81,24 +75,3 @@ func (p *plugin) serveStdio(ctx context.Context, g *gateway.Gateway, route gatew
 type keptOpen struct{ io.Writer }
 
 func (keptOpen) Close() error { return nil }
-
-// serveURLs serves whoever has the token that it prints, with the person's rights.
-func (p *plugin) serveURLs(ctx context.Context, g *gateway.Gateway, address string) error {
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return fmt.Errorf("%w: give --listen a free port, as in 127.0.0.1:7777", err)
-	}
-	if !listener.Addr().(*net.TCPAddr).IP.IsLoopback() {
-		fmt.Fprintln(p.ErrOut, "Warning: other machines can reach this address, and the token is sent without TLS. It gives your rights on sandboxes.")
-	}
-	demanded := rand.Text()
-	web := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: g.Handler(func(_ context.Context, token string) (string, error) {
-		if subtle.ConstantTimeCompare([]byte(token), []byte(demanded)) != 1 {
-			return "", apierrors.NewUnauthorized("send the token that kubectl sandbox mcp --listen printed")
-		}
-		return "", nil
-	}, gateway.DefaultMaxCalls)}
-	fmt.Fprintf(p.Out, "export OMNIA_SANDBOX_GATEWAY=http://%s\nexport OMNIA_SANDBOX_TOKEN=%s\nexport OMNIA_SANDBOX_NAMESPACE=%s\n", listener.Addr(), demanded, p.namespace)
-	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
-	return web.Serve(listener)
-}

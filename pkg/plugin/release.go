@@ -28,12 +28,13 @@ func (p *plugin) releaseCommand() *cobra.Command {
 				return p.release(cmd.Context(), v1alpha1.AnyClaim, session)
 			}
 			for _, claim := range claims {
-				err = errors.Join(err, p.release(cmd.Context(), claim, v1alpha1.SandboxReleaseSpec{}))
+				err = errors.Join(err, p.release(cmd.Context(), claim, v1alpha1.SandboxReleaseSpec{Now: session.Now}))
 			}
 			return err
 		}),
 	}
 	cmd.Flags().StringVar(&session.SessionID, "session", "", "Release all sandboxes of this session")
+	cmd.Flags().BoolVar(&session.Now, "now", false, "End them without a grace period, once their work is promoted. No later use brings them back")
 	p.runtimeFlag(cmd, &session.AgentRuntime)
 	return cmd
 }
@@ -52,6 +53,8 @@ func (p *plugin) release(ctx context.Context, name string, spec v1alpha1.Sandbox
 			fmt.Fprintf(p.Out, "claim %s is deleted\n", claim.Name)
 		case claim.ReleaseAt == nil:
 			fmt.Fprintf(p.Out, "claim %s has no sandbox to release\n", claim.Name)
+		case spec.Now:
+			fmt.Fprintf(p.Out, "claim %s is ending\n", claim.Name)
 		default:
 			fmt.Fprintf(p.Out, "claim %s ends in %s, unless it is used again\n", claim.Name, duration.HumanDuration(max(claim.ReleaseAt.Sub(p.clock.Now()), 0)))
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 type runOptions struct {
 	runtime string
 	mount   string
+	env     []string
 	keep    bool
 	timeout time.Duration
 }
@@ -41,6 +43,7 @@ func (p *plugin) runCommand() *cobra.Command {
 	p.runtimeFlag(cmd, &o.runtime)
 	timeoutFlag(cmd, &o.timeout)
 	cmd.Flags().StringVar(&o.mount, "mount", "", "Mount the directory `ROLE[=ID]` of the workspace in your own name, as in project=shop")
+	cmd.Flags().StringArrayVarP(&o.env, "env", "e", nil, "Give the sandbox the variable `NAME=VALUE`, or with NAME alone its value here. Repeat it for each")
 	cmd.Flags().BoolVar(&o.keep, "keep", false, "Do not release the sandbox: it stays until nobody has used it for the runtime's idleTimeout")
 	return cmd
 }
@@ -71,6 +74,9 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 		}
 		spec.Declaration = declaration(role, id)
 	}
+	if spec.Settings, err = settingsWith(o.env); err != nil {
+		return err
+	}
 	claim, err := p.acquire(ctx, spec, o.timeout)
 	if err == nil {
 		err = p.shell(cmd, claim, command)
@@ -91,6 +97,24 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 		fmt.Fprintf(p.ErrOut, "Warning: claim %s stays until it is idle, because it could not be released: %v\n", claim, failed)
 	}
 	return err
+}
+
+// settingsWith returns the settings for the flags --env; nil if there are none.
+func settingsWith(flags []string) (*v1alpha1.SandboxSettings, error) {
+	if len(flags) == 0 {
+		return nil, nil
+	}
+	variables := map[string]string{}
+	for _, flag := range flags {
+		name, value, given := strings.Cut(flag, "=")
+		if !given {
+			if value, given = os.LookupEnv(name); !given {
+				return nil, fmt.Errorf("--env names %.40q, which is not set here: set it, or write NAME=VALUE", name)
+			}
+		}
+		variables[name] = value
+	}
+	return &v1alpha1.SandboxSettings{Variables: variables}, nil
 }
 
 func newSession() string { return "kubectl-" + rand.String(8) }

@@ -166,7 +166,10 @@ func (n installed) barePod(prefix string, withToken bool) func(context.Context, 
 }
 
 // peerWithTools is the peer with a template of init's class.
-type peerWithTools struct{ *peerField }
+type peerWithTools struct {
+	*peerField
+	port string // of the tool server
+}
 
 // startPeer gives the peer the fastest pod that has the tool server: it has no init container, and no entry in /etc/passwd.
 func (n installed) startPeer(ctx context.Context) (_ peerWithTools, stop func() error, _ error) {
@@ -193,7 +196,8 @@ func (n installed) startPeer(ctx context.Context) (_ peerWithTools, stop func() 
 	if err != nil {
 		return peerWithTools{}, nil, errors.Join(err, stop())
 	}
-	return peerWithTools{p}, stop, nil
+	port, _ := class.Spec.ToolPort()
+	return peerWithTools{p, fmt.Sprint(port.Port)}, stop, nil
 }
 
 // firstCommand measures from the peer's SandboxClaim until its pod has answered a command.
@@ -207,7 +211,7 @@ func (p peerWithTools) firstCommand(ctx context.Context, turn int) (time.Duratio
 		return 0, errors.New("the peer's claim is Ready, and names no pod IP")
 	}
 	caller := framework.ToolCaller{Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
-	err := runTrue(ctx, caller, "http://"+net.JoinHostPort(addresses[0], "8080")+"/mcp")
+	err := runTrue(ctx, caller, "http://"+net.JoinHostPort(addresses[0], p.port)+"/mcp")
 	return time.Since(began), errors.Join(err, claims.remove(ctx, name))
 }
 
