@@ -48,6 +48,9 @@ class Gateway(BaseHTTPRequestHandler):
         self.answer(**(self.next_step() or {"status": 204}))
 
     def do_POST(self):
+        if self.path.startswith("/api/"):  # It plays a release without streams, so that the packages must do without them.
+            self.body()
+            return self.answer(404, "write the URL as /mcp/NAMESPACE/RUNTIME/SESSION/SANDBOX")
         body, step = self.body(), self.next_step()
         if "status" in step:
             self.answer(**step)

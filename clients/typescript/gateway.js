@@ -35,7 +35,7 @@ export function errorFor(reason, message, options) {
 }
 
 /** @param {unknown} cause */
-const interrupted = (cause) => errorFor("Interrupted", `no result arrived (${cause}): the call may have run in part or in full`, { cause });
+export const interrupted = (cause) => errorFor("Interrupted", `no result arrived (${cause}): the call may have run in part or in full`, { cause });
 
 /** @param {{message: string, data?: {reason?: string}}} error */
 const rpcError = (error) => errorFor(error.data?.reason ?? "ProtocolError", error.message);
@@ -50,7 +50,7 @@ function optional(action) {
 }
 
 /** @param {Record<string, string | undefined>} values */
-const withoutEmpty = (values) => Object.fromEntries(Object.entries(values).flatMap(([name, value]) => (value ? [[name, value.trim()]] : [])));
+export const withoutEmpty = (values) => Object.fromEntries(Object.entries(values).flatMap(([name, value]) => (value ? [[name, value.trim()]] : [])));
 
 /** Reads the token anew, because projected tokens rotate. */
 function token() {
@@ -173,7 +173,7 @@ function send(method, url, headers, signal, body) {
 }
 
 /** @param {string} url @param {NodeJS.ErrnoException} cause */
-function connectError(url, cause) {
+export function connectError(url, cause) {
   const reason = /ENOTFOUND|CERT|UNABLE_TO_VERIFY/.test(cause.code ?? "") ? "Configuration" : "Unreachable";
   return errorFor(reason, `connecting to the gateway at ${new URL(url).host}: ${cause.message || cause.code}; check OMNIA_SANDBOX_GATEWAY`, { cause });
 }

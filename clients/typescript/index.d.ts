@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export * from "./errors.js";
+export { CodeContexts } from "./code.js";
 /**
  * @typedef {object} ConnectOptions
  * @property {string} [sandbox] One of the runtime's sandboxes. The default is its only one.
@@ -10,16 +11,42 @@ export * from "./errors.js";
  * @property {string} [path] The path of that server.
  * @property {string} [transport] "sse" if that server uses the older transport.
  */
-/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string}} CreateOptions */
+/**
+ * @typedef {object} Settings
+ * @property {Record<string, string>} [envs] Variables for all commands. They are fixed when the sandbox is created, as its metadata is.
+ * @property {Record<string, string>} [metadata] What list finds the sandbox by.
+ * @property {number} [keepFor] As the method of this name.
+ * @property {number} [endAfter] As the method of this name.
+ * @property {boolean} [suspendAtEnd] Suspends the sandbox where it would otherwise end.
+ */
+/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings} CreateOptions */
+/**
+ * @typedef {object} SandboxInfo session, sandbox and instance are what connect takes.
+ * @property {string} session
+ * @property {string} sandbox
+ * @property {string} instance
+ * @property {string} claim
+ * @property {"starting" | "running" | "suspended"} state
+ * @property {Record<string, string>} metadata
+ * @property {Date} createdAt
+ * @property {Date} [keepUntil]
+ * @property {Date} [endAt]
+ */
+/** @typedef {{name: string, type: "create" | "write" | "remove" | "rename" | "chmod"}} FileEvent */
+/** @typedef {{stop: () => void, done: Promise<void>}} Watch done is rejected if the watch ends for another reason than stop. */
 /**
  * @typedef {object} RunOptions
  * @property {string} [cwd]
  * @property {Record<string, string>} [envs]
  * @property {string} [stdin]
- * @property {number} [timeout] After how many seconds the command is killed. The default is the class's, the maximum 3600.
+ * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's, the maximum 3600.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
  * @property {AbortSignal} [signal] Cancels the call, which kills the command.
+ */
+/**
+ * @typedef {Omit<RunOptions, "stdin"> & {background: true, stdin?: string | boolean}} BackgroundOptions
+ * There is no timeout by default, and stdin: true keeps the input open for sendStdin.
  */
 /**
  * @typedef {object} CommandResult
@@ -52,6 +79,16 @@ export class Sandbox {
      * @param {string} runtime @param {string} session @param {ConnectOptions} [options]
      */
     static connect(runtime: string, session: string, options?: ConnectOptions): Promise<Sandbox>;
+    /**
+     * Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count as use.
+     * @param {string} runtime @param {{namespace?: string, metadata?: Record<string, string>, state?: SandboxInfo["state"]}} [options]
+     * @returns {Promise<SandboxInfo[]>}
+     */
+    static list(runtime: string, options?: {
+        namespace?: string;
+        metadata?: Record<string, string>;
+        state?: SandboxInfo["state"];
+    }): Promise<SandboxInfo[]>;
     /** @private @param {string} url @param {string} session @param {string} mcpUrl */
     private constructor();
     /** @readonly */
@@ -62,6 +99,28 @@ export class Sandbox {
     readonly commands: Commands;
     /** @readonly */
     readonly files: Files;
+    /** @readonly */
+    readonly pty: processes.Pty;
+    /** @readonly */
+    readonly codeContexts: CodeContexts;
+    /** Describes the sandbox. It does not count as use. */
+    getInfo(): Promise<SandboxInfo>;
+    /**
+     * Returns a link that opens a port of the sandbox in a browser, for expiresIn seconds: by default an hour, and at most a day.
+     * @param {number} port @param {{expiresIn?: number}} [options]
+     * @returns {Promise<string>}
+     */
+    getUrl(port: number, options?: {
+        expiresIn?: number;
+    }): Promise<string>;
+    /** Keeps the sandbox from being idle for this long, for example while a background process runs. @param {number} seconds */
+    keepFor(seconds: number): Promise<void>;
+    /** Ends the sandbox after this long, even if it is in use. A later call replaces the time. @param {number} seconds */
+    endAfter(seconds: number): Promise<void>;
+    /** Ends the sandbox's processes and keeps the files of its workspace. The next command or file call resumes it. */
+    suspend(): Promise<void>;
+    /** Runs Python code, once. Its variables stay for later code. @param {string} code @param {CodeOptions} [options] */
+    runCode(code: string, options?: CodeOptions): Promise<import("./code.js").Execution>;
     /** Returns the headers that an MCP client must send to mcpUrl. They hold the current token, which expires. */
     mcpHeaders(): {
         Authorization: string;
@@ -70,7 +129,7 @@ export class Sandbox {
      * Calls any tool, once. It throws Interrupted after timeout seconds, by default a little over an hour.
      * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal, timeout?: number}} [options]
      */
-    call(tool: string, args?: Record<string, unknown>, { signal, timeout }?: {
+    call(tool: string, args?: Record<string, unknown>, options?: {
         signal?: AbortSignal;
         timeout?: number;
     }): Promise<ToolResult>;
@@ -79,21 +138,40 @@ export class Sandbox {
      * @returns {Promise<Disruption | undefined>}
      */
     lastDisruption(): Promise<Disruption | undefined>;
-    /** Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. */
-    kill(): Promise<void>;
+    /**
+     * Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. With now, it ends for good.
+     * @param {{now?: boolean}} [options]
+     */
+    kill(options?: {
+        now?: boolean;
+    }): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
     #private;
 }
 /** The commands of a sandbox. */
 export class Commands {
-    /** @param {string} url */
-    constructor(url: string);
+    /** @param {string} url @param {any} [front] The sandbox's own, so that all its parts share one token. */
+    constructor(url: string, front?: any);
+    /** Returns a handle for a background process, whoever has started it. Its output begins with the oldest that the sandbox still has. @param {number} pid */
+    connect(pid: number): Promise<processes.CommandHandle>;
+    /** Returns the background processes that run. */
+    list(): Promise<processes.ProcessInfo[]>;
+    /** Kills a background process with its descendants, and returns false if it has ended. @param {number} pid */
+    kill(pid: number): Promise<boolean>;
+    /**
+     * Starts a command in the background, once.
+     * @overload
+     * @param {string | readonly string[]} cmd @param {BackgroundOptions} options @returns {Promise<processes.CommandHandle>}
+     */
+    run(cmd: string | readonly string[], options: BackgroundOptions): Promise<processes.CommandHandle>;
     /**
      * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
-     * @param {string | readonly string[]} cmd @param {RunOptions} [options]
-     * @returns {Promise<CommandResult>}
+     * @overload
+     * @param {string | readonly string[]} cmd @param {RunOptions & {background?: false}} [options] @returns {Promise<CommandResult>}
      */
-    run(cmd: string | readonly string[], { cwd, envs, stdin, timeout, onStdout, onStderr, signal }?: RunOptions): Promise<CommandResult>;
+    run(cmd: string | readonly string[], options?: (RunOptions & {
+        background?: false;
+    }) | undefined): Promise<CommandResult>;
     #private;
 }
 /**
@@ -103,8 +181,8 @@ export class Commands {
  */
 /** The files of a sandbox. Relative paths start in its working folder. */
 export class Files {
-    /** @param {string} url */
-    constructor(url: string);
+    /** @param {string} url @param {any} [front] The sandbox's own, so that all its parts share one token. */
+    constructor(url: string, front?: any);
     /**
      * Reads a whole file as UTF-8 text.
      * @overload
@@ -122,16 +200,55 @@ export class Files {
         format: "bytes";
     } & ReadLimits): Promise<Uint8Array>;
     /**
-     * Replaces a file, and makes missing folders. After an error, a file of more than 1 MiB may be incomplete.
-     * @param {string} path @param {string | Uint8Array} data
+     * Yields the pieces of a file, without a timeout.
+     * @overload
+     * @param {string} path @param {{format: "stream", maxBytes?: number}} options @returns {Promise<AsyncIterable<Uint8Array>>}
      */
-    write(path: string, data: string | Uint8Array): Promise<void>;
+    read(path: string, options: {
+        format: "stream";
+        maxBytes?: number;
+    }): Promise<AsyncIterable<Uint8Array>>;
+    /**
+     * Replaces a file by text, bytes or a stream, and makes missing folders. A write that breaks off leaves the old file.
+     * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data
+     */
+    write(path: string, data: string | Uint8Array | AsyncIterable<Uint8Array | string>): Promise<void>;
+    /**
+     * Copies a local file to a path, or what is in a local folder into a folder. Modes and symbolic links are kept.
+     * @param {string} local @param {string} path @param {{signal?: AbortSignal}} [options]
+     */
+    upload(local: string, path: string, options?: {
+        signal?: AbortSignal;
+    }): Promise<void>;
+    /**
+     * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
+     * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal}} [options]
+     * @returns {Promise<string[]>} The links that it left out because they lead outside.
+     */
+    download(path: string, local: string, options?: {
+        maxBytes?: number;
+        maxEntries?: number;
+        signal?: AbortSignal;
+    }): Promise<string[]>;
+    /** Describes a file, a folder or a link, with its absolute path. @param {string} path */
+    getInfo(path: string): Promise<import("./index.js").Entry>;
+    /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path */
+    makeDir(path: string): Promise<boolean>;
+    /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath */
+    rename(oldPath: string, newPath: string): Promise<import("./index.js").Entry>;
+    /**
+     * Watches a folder from now on. An event's name is relative to it.
+     * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean}} [options]
+     */
+    watchDir(path: string, onEvent: (event: FileEvent) => unknown, options?: {
+        recursive?: boolean;
+    }): Promise<import("./index.js").Watch>;
     /**
      * Lists a folder, up to 8 levels deep.
      * @param {string} [path] @param {{depth?: number}} [options]
      * @returns {Promise<Entry[]>}
      */
-    list(path?: string, { depth }?: {
+    list(path?: string, options?: {
         depth?: number;
     }): Promise<Entry[]>;
     /** Says whether a file or folder exists. It follows symbolic links. @param {string} path */
@@ -140,11 +257,15 @@ export class Files {
      * Removes a file or an empty folder. With recursive, it removes a folder and its content.
      * @param {string} path @param {{recursive?: boolean}} [options]
      */
-    remove(path: string, { recursive }?: {
+    remove(path: string, options?: {
         recursive?: boolean;
     }): Promise<void>;
     #private;
 }
+export type CodeOptions = import("./code.js").CodeOptions;
+export type Execution = import("./code.js").Execution;
+export type Result = import("./code.js").Result;
+export type ProcessInfo = import("./process.js").ProcessInfo;
 export type ConnectOptions = {
     /**
      * One of the runtime's sandboxes. The default is its only one.
@@ -172,19 +293,66 @@ export type ConnectOptions = {
      */
     transport?: string | undefined;
 };
+export type Settings = {
+    /**
+     * Variables for all commands. They are fixed when the sandbox is created, as its metadata is.
+     */
+    envs?: Record<string, string> | undefined;
+    /**
+     * What list finds the sandbox by.
+     */
+    metadata?: Record<string, string> | undefined;
+    /**
+     * As the method of this name.
+     */
+    keepFor?: number | undefined;
+    /**
+     * As the method of this name.
+     */
+    endAfter?: number | undefined;
+    /**
+     * Suspends the sandbox where it would otherwise end.
+     */
+    suspendAtEnd?: boolean | undefined;
+};
 export type CreateOptions = ConnectOptions & {
     session?: string;
     mountRole?: string;
     mountId?: string;
     replacesSession?: string;
     delegation?: string;
+} & Settings;
+/**
+ * session, sandbox and instance are what connect takes.
+ */
+export type SandboxInfo = {
+    session: string;
+    sandbox: string;
+    instance: string;
+    claim: string;
+    state: "starting" | "running" | "suspended";
+    metadata: Record<string, string>;
+    createdAt: Date;
+    keepUntil?: Date | undefined;
+    endAt?: Date | undefined;
+};
+export type FileEvent = {
+    name: string;
+    type: "create" | "write" | "remove" | "rename" | "chmod";
+};
+/**
+ * done is rejected if the watch ends for another reason than stop.
+ */
+export type Watch = {
+    stop: () => void;
+    done: Promise<void>;
 };
 export type RunOptions = {
     cwd?: string | undefined;
     envs?: Record<string, string> | undefined;
     stdin?: string | undefined;
     /**
-     * After how many seconds the command is killed. The default is the class's, the maximum 3600.
+     * After how many seconds the command is killed. 0 means never. The default is the class's, the maximum 3600.
      */
     timeout?: number | undefined;
     onStdout?: ((text: string) => unknown) | undefined;
@@ -193,6 +361,13 @@ export type RunOptions = {
      * Cancels the call, which kills the command.
      */
     signal?: AbortSignal | undefined;
+};
+/**
+ * There is no timeout by default, and stdin: true keeps the input open for sendStdin.
+ */
+export type BackgroundOptions = Omit<RunOptions, "stdin"> & {
+    background: true;
+    stdin?: string | boolean;
 };
 export type CommandResult = {
     stdout: string;
@@ -248,3 +423,5 @@ export type ReadLimits = {
      */
     timeout?: number | undefined;
 };
+import * as processes from "./process.js";
+export { CommandHandle, Pty } from "./process.js";

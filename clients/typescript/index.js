@@ -3,10 +3,22 @@
 import { isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { CodeContexts, runCode } from "./code.js";
 import { Interrupted, NotReady, SandboxError, ToolError } from "./errors.js";
+import { Front } from "./front.js";
 import * as gateway from "./gateway.js";
+import { checked } from "./options.js";
+import * as processes from "./process.js";
+import * as transfer from "./transfer.js";
 
 export * from "./errors.js";
+export { CodeContexts } from "./code.js";
+export { CommandHandle, Pty } from "./process.js";
+
+/** @typedef {import("./code.js").CodeOptions} CodeOptions */
+/** @typedef {import("./code.js").Execution} Execution */
+/** @typedef {import("./code.js").Result} Result */
+/** @typedef {import("./process.js").ProcessInfo} ProcessInfo */
 
 const pieceBytes = 1 << 20;
 const retryDelays = [0.2, 1];
@@ -16,6 +28,7 @@ const maxReadBytes = 256 << 20;
 const slackSeconds = 120;
 const maxCommandSeconds = 3600;
 const fileSeconds = 600;
+const connectOptions = "sandbox namespace timeout instance port path transport";
 
 /**
  * @typedef {object} ConnectOptions
@@ -28,17 +41,48 @@ const fileSeconds = 600;
  * @property {string} [transport] "sse" if that server uses the older transport.
  */
 
-/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string}} CreateOptions */
+/**
+ * @typedef {object} Settings
+ * @property {Record<string, string>} [envs] Variables for all commands. They are fixed when the sandbox is created, as its metadata is.
+ * @property {Record<string, string>} [metadata] What list finds the sandbox by.
+ * @property {number} [keepFor] As the method of this name.
+ * @property {number} [endAfter] As the method of this name.
+ * @property {boolean} [suspendAtEnd] Suspends the sandbox where it would otherwise end.
+ */
+
+/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings} CreateOptions */
+
+/**
+ * @typedef {object} SandboxInfo session, sandbox and instance are what connect takes.
+ * @property {string} session
+ * @property {string} sandbox
+ * @property {string} instance
+ * @property {string} claim
+ * @property {"starting" | "running" | "suspended"} state
+ * @property {Record<string, string>} metadata
+ * @property {Date} createdAt
+ * @property {Date} [keepUntil]
+ * @property {Date} [endAt]
+ */
+
+/** @typedef {{name: string, type: "create" | "write" | "remove" | "rename" | "chmod"}} FileEvent */
+
+/** @typedef {{stop: () => void, done: Promise<void>}} Watch done is rejected if the watch ends for another reason than stop. */
 
 /**
  * @typedef {object} RunOptions
  * @property {string} [cwd]
  * @property {Record<string, string>} [envs]
  * @property {string} [stdin]
- * @property {number} [timeout] After how many seconds the command is killed. The default is the class's, the maximum 3600.
+ * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's, the maximum 3600.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
  * @property {AbortSignal} [signal] Cancels the call, which kills the command.
+ */
+
+/**
+ * @typedef {Omit<RunOptions, "stdin"> & {background: true, stdin?: string | boolean}} BackgroundOptions
+ * There is no timeout by default, and stdin: true keeps the input open for sendStdin.
  */
 
 /**
@@ -67,18 +111,24 @@ const fileSeconds = 600;
 /** One sandbox, from create or connect. `await using` releases it. */
 export class Sandbox {
   #url;
+  #front;
 
   /** @private @param {string} url @param {string} session @param {string} mcpUrl */
   constructor(url, session, mcpUrl) {
     this.#url = url;
+    this.#front = new Front(url);
     /** @readonly */
     this.session = session;
     /** The URL for a framework's own MCP client. @readonly */
     this.mcpUrl = mcpUrl;
     /** @readonly */
-    this.commands = new Commands(url);
+    this.commands = new Commands(url, this.#front);
     /** @readonly */
-    this.files = new Files(url);
+    this.files = new Files(url, this.#front);
+    /** @readonly */
+    this.pty = new processes.Pty(this.#front);
+    /** @readonly */
+    this.codeContexts = new CodeContexts(this.#front);
   }
 
   /**
@@ -86,6 +136,9 @@ export class Sandbox {
    * @param {string} runtime @param {CreateOptions} [options]
    */
   static async create(runtime, options = {}) {
+    const { envs, metadata, keepFor, endAfter, suspendAtEnd } = checked(
+      options, `${connectOptions} session mountRole mountId replacesSession delegation envs metadata keepFor endAfter suspendAtEnd`,
+    );
     const session = options.session ?? randomUUID();
     const url = gateway.sandboxUrl(runtime, session, options);
     const mount = {
@@ -93,7 +146,12 @@ export class Sandbox {
       "Omnia-Replaces-Session": options.replacesSession, "X-Omnia-Delegation": options.delegation,
     };
     try {
-      await acquire(url, mount, options.timeout);
+      if ([envs, metadata, keepFor, endAfter, suspendAtEnd].some((setting) => setting !== undefined)) {
+        const body = { settings: { variables: envs, metadata, suspendAtEnd }, keepForSeconds: keepFor, endAfterSeconds: endAfter };
+        await new Front(url).acquire(body, gateway.withoutEmpty(mount), options.timeout ?? 180);
+      } else {
+        await acquire(url, mount, options.timeout);
+      }
     } catch (error) {
       // Nobody else knows a random session, so nobody else could release it.
       if (session !== options.session) await gateway.release(url).catch(() => {});
@@ -107,9 +165,63 @@ export class Sandbox {
    * @param {string} runtime @param {string} session @param {ConnectOptions} [options]
    */
   static async connect(runtime, session, options = {}) {
-    const url = gateway.sandboxUrl(runtime, session, options);
+    const url = gateway.sandboxUrl(runtime, session, checked(options, connectOptions));
     await acquire(gateway.mustExist(url), {}, options.timeout);
     return new Sandbox(url, session, gateway.mustExist(url));
+  }
+
+  /**
+   * Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count as use.
+   * @param {string} runtime @param {{namespace?: string, metadata?: Record<string, string>, state?: SandboxInfo["state"]}} [options]
+   * @returns {Promise<SandboxInfo[]>}
+   */
+  static async list(runtime, options = {}) {
+    const { namespace, metadata, state } = checked(options, "namespace metadata state");
+    const front = new Front(gateway.sandboxUrl(runtime, "any", { namespace }));
+    const query = { metadata, states: state && [state[0].toUpperCase() + state.slice(1)], continue: undefined };
+    const found = [];
+    do {
+      const page = await retry(() => front.api("search", query));
+      found.push(...(page.items ?? []).map(infoOf));
+      query.continue = page.continue;
+    } while (query.continue);
+    return found;
+  }
+
+  /** Describes the sandbox. It does not count as use. */
+  async getInfo() {
+    return infoOf(await retry(() => this.#front.api("info", {})));
+  }
+
+  /**
+   * Returns a link that opens a port of the sandbox in a browser, for expiresIn seconds: by default an hour, and at most a day.
+   * @param {number} port @param {{expiresIn?: number}} [options]
+   * @returns {Promise<string>}
+   */
+  async getUrl(port, options = {}) {
+    const { expiresIn } = checked(options, "expiresIn");
+    return (await retry(() => this.#front.api("link", { port, expirationSeconds: expiresIn }))).url;
+  }
+
+  /** Keeps the sandbox from being idle for this long, for example while a background process runs. @param {number} seconds */
+  async keepFor(seconds) {
+    await retry(() => this.#front.api("lifetime", { keepForSeconds: seconds }));
+  }
+
+  /** Ends the sandbox after this long, even if it is in use. A later call replaces the time. @param {number} seconds */
+  async endAfter(seconds) {
+    await retry(() => this.#front.api("lifetime", { endAfterSeconds: seconds }));
+  }
+
+  /** Ends the sandbox's processes and keeps the files of its workspace. The next command or file call resumes it. */
+  async suspend() {
+    await retry(() => this.#front.api("suspend", {}));
+    this.#front.forgetToken();
+  }
+
+  /** Runs Python code, once. Its variables stay for later code. @param {string} code @param {CodeOptions} [options] */
+  runCode(code, options = {}) {
+    return runCode(this.#front, code, options);
   }
 
   /** Returns the headers that an MCP client must send to mcpUrl. They hold the current token, which expires. */
@@ -121,7 +233,8 @@ export class Sandbox {
    * Calls any tool, once. It throws Interrupted after timeout seconds, by default a little over an hour.
    * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal, timeout?: number}} [options]
    */
-  call(tool, args = {}, { signal, timeout = maxCommandSeconds + slackSeconds } = {}) {
+  async call(tool, args = {}, options = {}) {
+    const { signal, timeout = maxCommandSeconds + slackSeconds } = checked(options, "signal timeout");
     return call(this.#url, tool, args, { signal, deadline: after(timeout) });
   }
 
@@ -135,9 +248,14 @@ export class Sandbox {
     return last && { reason: last.reason, message: last.message, kept: last.kept ?? [], at: new Date(last.at) };
   }
 
-  /** Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. */
-  kill() {
-    return retry(() => gateway.release(this.#url));
+  /**
+   * Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. With now, it ends for good.
+   * @param {{now?: boolean}} [options]
+   */
+  async kill(options = {}) {
+    const { now } = checked(options, "now");
+    await retry(() => (now ? this.#front.api("end", {}) : gateway.release(this.#url)));
+    this.#front.forgetToken();
   }
 
   [Symbol.asyncDispose]() {
@@ -148,18 +266,48 @@ export class Sandbox {
 /** The commands of a sandbox. */
 export class Commands {
   #url;
+  /** @type {Front} */
+  #front;
 
-  /** @param {string} url */
-  constructor(url) {
+  /** @param {string} url @param {any} [front] The sandbox's own, so that all its parts share one token. */
+  constructor(url, front = new Front(url)) {
     this.#url = url;
+    this.#front = front;
+  }
+
+  /** Returns a handle for a background process, whoever has started it. Its output begins with the oldest that the sandbox still has. @param {number} pid */
+  connect(pid) {
+    return retry(() => processes.connect(this.#front, pid));
+  }
+
+  /** Returns the background processes that run. */
+  list() {
+    return retry(() => processes.list(this.#front));
+  }
+
+  /** Kills a background process with its descendants, and returns false if it has ended. @param {number} pid */
+  kill(pid) {
+    return new processes.CommandHandle(this.#front, pid).kill();
   }
 
   /**
-   * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
-   * @param {string | readonly string[]} cmd @param {RunOptions} [options]
-   * @returns {Promise<CommandResult>}
+   * Starts a command in the background, once.
+   * @overload
+   * @param {string | readonly string[]} cmd @param {BackgroundOptions} options @returns {Promise<processes.CommandHandle>}
    */
-  async run(cmd, { cwd, envs, stdin, timeout, onStdout, onStderr, signal } = {}) {
+  /**
+   * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
+   * @overload
+   * @param {string | readonly string[]} cmd @param {RunOptions & {background?: false}} [options] @returns {Promise<CommandResult>}
+   */
+  /**
+   * @param {string | readonly string[]} cmd @param {BackgroundOptions | RunOptions & {background?: false}} [options]
+   * @returns {Promise<CommandResult | processes.CommandHandle>}
+   */
+  async run(cmd, options = {}) {
+    const { cwd, envs, stdin, timeout, onStdout, onStderr, signal } = checked(options, "cwd envs stdin timeout onStdout onStderr signal background");
+    if (stdin === true && !options.background) throw new TypeError("stdin: true needs background: true: otherwise give the input as a string");
+    if (options.background || timeout === 0) return processes.run(this.#front, cmd, options);
     const args = { [typeof cmd === "string" ? "command" : "args"]: cmd, cwd, env: envs, stdin, timeout_seconds: timeout };
     const callbacks = new Map([["stdout", onStdout], ["stderr", onStderr]]);
     /** @type {gateway.RequestOptions["onProgress"]} */
@@ -183,10 +331,13 @@ export class Commands {
 /** The files of a sandbox. Relative paths start in its working folder. */
 export class Files {
   #url;
+  /** @type {Front} */
+  #front;
 
-  /** @param {string} url */
-  constructor(url) {
+  /** @param {string} url @param {any} [front] The sandbox's own, so that all its parts share one token. */
+  constructor(url, front = new Front(url)) {
     this.#url = url;
+    this.#front = front;
   }
 
   /**
@@ -199,9 +350,21 @@ export class Files {
    * @overload
    * @param {string} path @param {{format: "bytes"} & ReadLimits} options @returns {Promise<Uint8Array>}
    */
-  /** @param {string} path @param {{format?: "text" | "bytes"} & ReadLimits} [options] @returns {Promise<string | Uint8Array>} */
-  async read(path, { format, maxBytes = maxReadBytes, timeout = fileSeconds } = {}) {
-    const pieces = [];
+  /**
+   * Yields the pieces of a file, without a timeout.
+   * @overload
+   * @param {string} path @param {{format: "stream", maxBytes?: number}} options @returns {Promise<AsyncIterable<Uint8Array>>}
+   */
+  /**
+   * @param {string} path @param {{format?: "text" | "bytes" | "stream"} & ReadLimits} [options]
+   * @returns {Promise<string | Uint8Array | AsyncIterable<Uint8Array>>}
+   */
+  async read(path, options = {}) {
+    const { format = "text", maxBytes = maxReadBytes, timeout = fileSeconds } = checked(options, "format maxBytes timeout");
+    if (format === "stream") return transfer.read(this.#front, path, maxBytes);
+    if (format !== "text" && format !== "bytes") throw new TypeError(`format is "${format}": give "text", "bytes" or "stream"`);
+    /** @type {Uint8Array[]} */
+    let pieces = [];
     const deadline = after(timeout);
     for (let offset = 0; ; ) {
       const { content, encoding, eof, size } = await this.#query("read_file", { path, offset, length: pieceBytes }, deadline);
@@ -212,6 +375,12 @@ export class Files {
         throw new SandboxError(`${path} has more than ${maxBytes} bytes: give a larger maxBytes, or read a part with a command`, "TooLarge");
       }
       if (eof || !piece.length) break;
+      // The rest of a large file comes much faster without MCP.
+      const all = pieces.length === 1 && (await unlessUnsupported(retry(() => this.#readStream(path, maxBytes, deadline), deadline)));
+      if (all) {
+        pieces = all;
+        break;
+      }
     }
     const data = Buffer.concat(pieces);
     if (format === "bytes") return data;
@@ -220,11 +389,13 @@ export class Files {
   }
 
   /**
-   * Replaces a file, and makes missing folders. After an error, a file of more than 1 MiB may be incomplete.
-   * @param {string} path @param {string | Uint8Array} data
+   * Replaces a file by text, bytes or a stream, and makes missing folders. A write that breaks off leaves the old file.
+   * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data
    */
   async write(path, data) {
+    if (typeof data === "object" && Symbol.asyncIterator in data) return transfer.write(this.#front, path, data);
     const bytes = Buffer.from(data);
+    if (bytes.length > pieceBytes && (await unlessUnsupported(transfer.write(this.#front, path, bytes).then(() => true)))) return;
     for (let offset = 0; offset < Math.max(bytes.length, 1); offset += pieceBytes) {
       const content = bytes.toString("base64", offset, offset + pieceBytes);
       await call(this.#url, "write_file", { path, content, encoding: "base64", append: offset > 0 });
@@ -232,11 +403,53 @@ export class Files {
   }
 
   /**
+   * Copies a local file to a path, or what is in a local folder into a folder. Modes and symbolic links are kept.
+   * @param {string} local @param {string} path @param {{signal?: AbortSignal}} [options]
+   */
+  async upload(local, path, options = {}) {
+    await transfer.upload(this.#front, local, path, checked(options, "signal").signal);
+  }
+
+  /**
+   * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
+   * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal}} [options]
+   * @returns {Promise<string[]>} The links that it left out because they lead outside.
+   */
+  async download(path, local, options = {}) {
+    const { maxBytes = 4 * 2 ** 30, maxEntries = 200_000, signal } = checked(options, "maxBytes maxEntries signal");
+    return transfer.download(this.#front, path, local, { maxBytes, maxEntries, signal });
+  }
+
+  /** Describes a file, a folder or a link, with its absolute path. @param {string} path */
+  getInfo(path) {
+    return retry(() => transfer.describe(this.#front, "Stat", { path }));
+  }
+
+  /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path */
+  makeDir(path) {
+    return transfer.makeDir(this.#front, path);
+  }
+
+  /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath */
+  rename(oldPath, newPath) {
+    return transfer.describe(this.#front, "Move", { source: oldPath, destination: newPath });
+  }
+
+  /**
+   * Watches a folder from now on. An event's name is relative to it.
+   * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean}} [options]
+   */
+  async watchDir(path, onEvent, options = {}) {
+    return transfer.watch(this.#front, path, checked(options, "recursive").recursive, onEvent);
+  }
+
+  /**
    * Lists a folder, up to 8 levels deep.
    * @param {string} [path] @param {{depth?: number}} [options]
    * @returns {Promise<Entry[]>}
    */
-  async list(path = ".", { depth } = {}) {
+  async list(path = ".", options = {}) {
+    const { depth } = checked(options, "depth");
     const { entries, truncated } = await this.#query("list_files", { path, depth });
     if (truncated) throw new SandboxError(`${path} has too many entries for one list: give a smaller depth, or run find`, "TooManyEntries");
     return entries.map((/** @type {{modified: string}} */ entry) => ({ ...entry, modified: new Date(entry.modified) }));
@@ -258,14 +471,44 @@ export class Files {
    * Removes a file or an empty folder. With recursive, it removes a folder and its content.
    * @param {string} path @param {{recursive?: boolean}} [options]
    */
-  async remove(path, { recursive } = {}) {
+  async remove(path, options = {}) {
+    const { recursive } = checked(options, "recursive");
     await call(this.#url, "remove_file", { path, recursive });
+  }
+
+  /** @param {string} path @param {number} maxBytes @param {number} deadline */
+  async #readStream(path, maxBytes, deadline) {
+    const signal = AbortSignal.timeout(Math.min(Math.max(Math.ceil(deadline - performance.now()), 0), maxTimerMs));
+    const pieces = [];
+    try {
+      for await (const piece of transfer.read(this.#front, path, maxBytes, signal)) pieces.push(piece);
+    } catch (error) {
+      throw signal.aborted ? gateway.interrupted("timed out") : error;
+    }
+    return pieces;
   }
 
   /** @param {string} tool @param {object} args */
   async #query(tool, args, deadline = after(fileSeconds)) {
     return (await retry(() => call(this.#url, tool, args, { deadline }), deadline)).structuredContent;
   }
+}
+
+/** @param {any} item @returns {SandboxInfo} */
+function infoOf(item) {
+  const [sandbox, instance] = item.handle.split("/");
+  return {
+    session: item.sessionID, sandbox, instance, claim: item.claimName, state: item.state.toLowerCase(), metadata: item.metadata ?? {},
+    createdAt: new Date(item.createdAt), ...(item.keepUntil && { keepUntil: new Date(item.keepUntil) }), ...(item.endAt && { endAt: new Date(item.endAt) }),
+  };
+}
+
+/** Gives undefined if the gateway or the sandbox has no streams, so that the caller can use MCP. @template T @param {Promise<T>} outcome */
+function unlessUnsupported(outcome) {
+  return outcome.catch((error) => {
+    if (!(error instanceof SandboxError && ["Unsupported", "NoToolServer"].includes(error.reason))) throw error;
+    return undefined;
+  });
 }
 
 /** @param {number} seconds */

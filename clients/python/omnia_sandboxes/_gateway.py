@@ -11,6 +11,7 @@ import ssl
 import time
 from collections.abc import Callable, Generator, Mapping
 from contextlib import closing, suppress
+from contextvars import ContextVar
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from pathlib import Path
 from typing import Any
@@ -24,6 +25,8 @@ PROTOCOL_VERSION = "2026-07-28"
 CONNECT_SECONDS = 10
 # The gateway sends a comment every 30 seconds, so a connection that is silent for this long is dead.
 SILENCE_SECONDS = 120
+# In a call of AsyncSandbox, this is told of each new connection, so that a cancellation can close it.
+CANCELLATION: ContextVar[Callable[[socket.socket], None]] = ContextVar("cancellation")
 STATUS_REASONS = {
     400: "BadRequest", 401: "Unauthorized", 403: "Forbidden", 404: "NotFound", 413: "RequestEntityTooLarge",
     429: "TooManyRequests", 503: "NotReady",
@@ -150,6 +153,8 @@ def _connect(connection: HTTPConnection) -> None:
         if isinstance(error, ssl.SSLCertVerificationError) or (isinstance(error, socket.gaierror) and error.errno != socket.EAI_AGAIN):
             raise SandboxError(message, "Configuration") from error
         raise NotReady(message, "Unreachable") from error
+    if register := CANCELLATION.get(None):
+        register(connection.sock)
 
 
 def _rpc_error(error: Mapping[str, Any]) -> SandboxError:

@@ -1,0 +1,121 @@
+"""Python code in contexts that keep their state."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+from urllib.parse import quote
+
+from ._errors import SandboxError, interrupted
+from ._front import Front
+from ._process import OnText, Tail, milliseconds
+
+# How many bytes the results of one execution may have together.
+MAX_RESULT_BYTES = 64 << 20
+
+
+@dataclass(frozen=True)
+class Result:
+    """Something that code has displayed, in each form that it offers. is_main_result marks the value of the last expression."""
+
+    text: str | None = None
+    html: str | None = None
+    markdown: str | None = None
+    svg: str | None = None
+    latex: str | None = None
+    json: Any = None
+    png: bytes | None = field(default=None, repr=False)
+    jpeg: bytes | None = field(default=None, repr=False)
+    pdf: bytes | None = field(default=None, repr=False)
+    is_main_result: bool = False
+
+
+@dataclass(frozen=True)
+class ExecutionError:
+    """An exception of the code. The name TimeoutError means that it was interrupted, and ContextDied that its variables are gone."""
+
+    name: str
+    value: str
+    traceback: str
+
+
+@dataclass(frozen=True)
+class Execution:
+    """stdout and stderr hold at most the last MiB each, and results 64 MiB. truncated says that something is missing."""
+
+    results: list[Result]
+    stdout: str
+    stderr: str
+    error: ExecutionError | None
+    truncated: bool
+
+    @property
+    def text(self) -> str | None:
+        """The value of the last expression."""
+        return next((result.text for result in self.results if result.is_main_result), None)
+
+
+def _result(event: Mapping[str, Any]) -> Result:
+    forms: dict[str, Any] = {name: event.get(name) for name in ("text", "html", "markdown", "svg", "latex", "json", "is_main_result")}
+    forms.update({name: base64.b64decode(event[name]) for name in ("png", "jpeg", "pdf") if name in event})
+    return Result(**forms)
+
+
+def run(
+    front: Front, code: str, context: str | None, language: str | None, envs: Mapping[str, str] | None, timeout: float,
+    on_stdout: OnText | None, on_stderr: OnText | None, on_result: Callable[[Result], object] | None,
+) -> Execution:
+    request = {"code": code, "context_id": context, "language": language, "env_vars": dict(envs or {}), "timeout_ms": milliseconds(timeout)}
+    tails, callbacks = {"stdout": Tail(), "stderr": Tail()}, {"stdout": on_stdout, "stderr": on_stderr}
+    results: list[Result] = []
+    error, size = None, 0
+    with front.open("POST", "/execute", body=json.dumps(request).encode()) as response:
+        for event in response.lines():
+            kind = event["type"]
+            if kind in tails:
+                tails[kind].add(event["text"].encode())
+                if callback := callbacks[kind]:
+                    callback(event["text"])
+            elif kind == "result":
+                result = _result(event)
+                size += sum(len(str(value)) for value in event.values()) + 512
+                if size <= MAX_RESULT_BYTES:
+                    results.append(result)
+                if on_result:
+                    on_result(result)
+            elif kind == "error" and event["name"] in ("UnsupportedLanguage", "InterpreterUnavailable"):
+                raise SandboxError(event["value"], event["name"])
+            elif kind == "error":
+                error = ExecutionError(event["name"], event["value"], event["traceback"])
+            elif kind == "end_of_execution":
+                response.read()
+                truncated = size > MAX_RESULT_BYTES or any(tail.truncated for tail in tails.values())
+                return Execution(results, tails["stdout"].text(), tails["stderr"].text(), error, truncated)
+    raise interrupted("the response ended early")
+
+
+class CodeContexts:
+    """The contexts of a sandbox, by their IDs. Each is a Python process of its own. The one with the ID "default" always exists."""
+
+    def __init__(self, front: Front) -> None:
+        self._front = front
+
+    def create(self, cwd: str | None = None) -> str:
+        return str(self._request("POST", "/contexts", json.dumps({"cwd": cwd}).encode())["id"])
+
+    def list(self) -> list[str]:
+        return [context["id"] for context in self._request("GET", "/contexts")]
+
+    def restart(self, context: str = "default") -> None:
+        """Drops a context's variables, and ends the code that runs in it."""
+        self._request("POST", f"/contexts/{quote(context, safe='')}/restart")
+
+    def remove(self, context: str) -> None:
+        self._request("DELETE", f"/contexts/{quote(context, safe='')}")
+
+    def _request(self, method: str, path: str, body: bytes | None = None) -> Any:
+        with self._front.open(method, path, body=body) as response:
+            return response.json()

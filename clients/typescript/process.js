@@ -1,0 +1,236 @@
+// Processes that outlive a call, and terminals.
+import { randomUUID } from "node:crypto";
+import { StringDecoder } from "node:string_decoder";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Interrupted, NotReady, ToolError } from "./errors.js";
+import { interrupted } from "./gateway.js";
+import { checked, milliseconds } from "./options.js";
+import { Tail } from "./tail.js";
+
+const service = "/process.Process/";
+const inputPieceBytes = 1 << 20;
+// The pauses in seconds before each new attempt to attach. They outlast the restart of a gateway.
+const reattachDelays = [0, 0.2, 0.5, 1, 2, 4, 8];
+
+/**
+ * @typedef {object} OutputCallbacks
+ * @property {(text: string) => unknown} [onStdout] A terminal writes to stdout.
+ * @property {(text: string) => unknown} [onStderr]
+ * @property {(data: Uint8Array) => unknown} [onData] Gets the bytes of all streams.
+ */
+/** @typedef {{pid: number, cmd: string, args: string[], cwd?: string}} ProcessInfo */
+/** @typedef {OutputCallbacks & {cmd?: string | readonly string[], rows?: number, cols?: number, cwd?: string, envs?: Record<string, string>, timeout?: number}} PtyOptions */
+
+/** A process in a sandbox. It runs whether or not anybody waits for it, and keeps its sandbox in use only while somebody follows its output. */
+export class CommandHandle {
+  #front;
+  #selector;
+  #offset = 0;
+  #streams = { stdout: { tail: new Tail(), decoder: new StringDecoder() }, stderr: { tail: new Tail(), decoder: new StringDecoder() } };
+  /** @type {OutputCallbacks} */
+  #callbacks = {};
+  /** @type {{exitCode: number, timedOut?: boolean, outOfMemory?: boolean} | undefined} */
+  #end;
+  /** @type {{done: Promise<void>, abort: AbortController} | undefined} */
+  #following;
+
+  /**
+   * @param {any} front @param {number} pid
+   * @param {{tag?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController}} [options]
+   */
+  constructor(front, pid, { tag, callbacks = {}, stream, abort } = {}) {
+    this.#front = front;
+    // Another process may get the pid after a restart of the sandbox, but not the tag.
+    this.#selector = tag ? { tag } : { pid };
+    this.#callbacks = callbacks;
+    /** @readonly */
+    this.pid = pid;
+    /** How much output the sandbox had already dropped when this handle asked for it. It keeps the last 512 KiB. */
+    this.missedBytes = 0;
+    if (stream) this.#follow(stream, abort).catch(() => {}); // wait reports it
+  }
+
+  /**
+   * Passes output to the callbacks until the process ends, and attaches again if its connection breaks. The signal ends only the wait.
+   * @param {OutputCallbacks & {signal?: AbortSignal}} [options]
+   * @returns {Promise<import("./index.js").CommandResult>}
+   */
+  async wait(options = {}) {
+    const { signal, ...callbacks } = checked(options, "onStdout onStderr onData signal");
+    signal?.throwIfAborted();
+    this.#callbacks = { ...this.#callbacks, ...callbacks };
+    const done = this.#following?.done ?? this.#follow();
+    const onAbort = () => this.#following?.abort.abort(signal?.reason);
+    signal?.addEventListener("abort", onAbort);
+    try {
+      await done;
+    } finally {
+      signal?.removeEventListener("abort", onAbort);
+      if (this.#following?.done === done) this.#following = undefined;
+    }
+    const { stdout, stderr } = this.#streams;
+    return {
+      stdout: stdout.tail.text(), stderr: stderr.tail.text(), exitCode: Number(this.#end?.exitCode), timedOut: this.#end?.timedOut ?? false,
+      truncated: stdout.tail.truncated || stderr.tail.truncated || this.missedBytes > 0, ...(this.#end?.outOfMemory && { outOfMemory: true }),
+    };
+  }
+
+  /** Stops following the output. The process goes on, and a later wait continues where this one stopped. */
+  async disconnect() {
+    const following = this.#following;
+    this.#following = undefined;
+    following?.abort.abort();
+    await following?.done.catch(() => {});
+  }
+
+  /** Writes to the process's input or terminal. Ctrl-C is "\x03". @param {string | Uint8Array} data */
+  async sendStdin(data) {
+    const bytes = Buffer.from(data);
+    for (let offset = 0; offset < bytes.length; offset += inputPieceBytes) {
+      await this.#call("SendInput", { input: { stdin: bytes.toString("base64", offset, offset + inputPieceBytes) } });
+    }
+  }
+
+  /** Makes the process read the end of its input. */
+  async closeStdin() {
+    await this.#call("CloseStdin", {});
+  }
+
+  /** Changes the size of the process's terminal. @param {{rows: number, cols: number}} size */
+  async resize(size) {
+    await this.#call("Update", { pty: { size: checked(size, "rows cols") } });
+  }
+
+  /** Sends a signal, and returns false if the process has ended. SIGKILL reaches all its descendants, and any other its process group. */
+  async kill(signal = "SIGKILL") {
+    try {
+      await this.#call("SendSignal", { signal });
+      return true;
+    } catch (error) {
+      if (error instanceof ToolError && error.reason === "NotFound") return false;
+      throw error;
+    }
+  }
+
+  /** @param {string} method @param {object} fields */
+  #call(method, fields) {
+    return this.#front.call(service + method, { process: this.#selector, ...fields });
+  }
+
+  /** @param {AsyncGenerator<any, void>} [stream] One that is open already, with its abort. */
+  #follow(stream, abort = new AbortController()) {
+    this.#following = { abort, done: this.#read(stream, abort.signal) };
+    return this.#following.done;
+  }
+
+  /** @param {AsyncGenerator<any, void> | undefined} stream @param {AbortSignal} signal */
+  async #read(stream, signal) {
+    for (let failures = 0; !this.#end; stream = undefined) {
+      let inCallback = false;
+      try {
+        for await (const { event } of stream ?? this.#front.stream(`${service}Connect`, { process: this.#selector, offset: this.#offset }, signal)) {
+          if (!event.start) failures = 0;
+          inCallback = true;
+          await this.#take(event);
+          inCallback = false;
+        }
+        if (!this.#end) throw interrupted("the stream ended early");
+      } catch (error) {
+        if (inCallback || !(error instanceof Interrupted || error instanceof NotReady) || failures === reattachDelays.length) throw error;
+        await sleep(reattachDelays[failures++] * 1000, undefined, { signal });
+      }
+    }
+  }
+
+  /** @param {any} event */
+  async #take({ start, data, end }) {
+    if (start) {
+      this.#offset = start.offset ?? 0;
+      this.missedBytes += start.missed ?? 0;
+    }
+    this.#end ??= end;
+    if (!data) return;
+    const bytes = Buffer.from(data.stdout ?? data.stderr ?? data.pty, "base64");
+    const { tail, decoder } = data.stderr ? this.#streams.stderr : this.#streams.stdout;
+    const onText = data.stderr ? this.#callbacks.onStderr : this.#callbacks.onStdout;
+    this.#offset += bytes.length;
+    tail.add(bytes);
+    await this.#callbacks.onData?.(bytes);
+    const text = onText && decoder.write(bytes);
+    if (text) await onText(text);
+  }
+}
+
+/**
+ * Starts a process. Its output is followed from the start if follow is set or there is a callback.
+ * @param {any} front @param {string | readonly string[]} cmd
+ * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object, follow?: boolean, signal?: AbortSignal}} options
+ * @param {OutputCallbacks} callbacks
+ */
+export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, follow, signal }, callbacks) {
+  if (!cmd.length) throw new TypeError("cmd is empty: give a command line, or a program and its arguments");
+  signal?.throwIfAborted();
+  const [program, ...args] = typeof cmd === "string" ? ["", "-c", cmd] : cmd; // Without a program, the class's shell runs.
+  const tag = randomUUID();
+  const abort = new AbortController();
+  const request = { process: { cmd: program, args, cwd, envs }, tag, stdin: stdin ?? false, pty, timeoutMs: milliseconds(timeout) };
+  const stream = front.stream(`${service}Start`, request, abort.signal);
+  const { value } = await stream.next();
+  if (!value) throw interrupted("the stream ended early");
+  if (follow || Object.values(callbacks).some(Boolean)) return new CommandHandle(front, value.event.start.pid, { tag, callbacks, stream, abort });
+  await stream.return();
+  return new CommandHandle(front, value.event.start.pid, { tag });
+}
+
+/**
+ * Runs a command as a process. In the foreground it waits for it, and kills it if the wait ends otherwise.
+ * @param {any} front @param {string | readonly string[]} cmd
+ * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | boolean, background?: boolean}} options
+ */
+export async function run(front, cmd, { background, stdin, onStdout, onStderr, ...options }) {
+  const handle = await start(front, cmd, { ...options, stdin: Boolean(stdin), follow: !background }, { onStdout, onStderr });
+  try {
+    if (stdin && typeof stdin === "string") {
+      await handle.sendStdin(stdin).then(() => handle.closeStdin()).catch((error) => {
+        if (!(error instanceof ToolError)) throw error; // The process need not read all of it.
+      });
+    }
+    return background ? handle : await handle.wait({ signal: options.signal });
+  } catch (error) {
+    await Promise.allSettled([handle.disconnect(), handle.kill()]);
+    throw error;
+  }
+}
+
+/** Fails at once if the sandbox does not know the process. @param {any} front @param {number} pid */
+export async function connect(front, pid) {
+  const stream = front.stream(`${service}Connect`, { process: { pid }, offset: 0 });
+  await stream.next();
+  await stream.return();
+  return new CommandHandle(front, pid);
+}
+
+/** @param {any} front @returns {Promise<ProcessInfo[]>} */
+export async function list(front) {
+  const { processes = [] } = await front.call(`${service}List`, {});
+  return processes.map((/** @type {any} */ { pid, config }) => ({ pid, cmd: config.cmd, args: config.args ?? [], ...(config.cwd && { cwd: config.cwd }) }));
+}
+
+/** The terminals of a sandbox. */
+export class Pty {
+  #front;
+
+  /** @param {any} front */
+  constructor(front) {
+    this.#front = front;
+  }
+
+  /**
+   * Starts a command in a new terminal, by default the class's shell. It is killed after timeout seconds, by default never.
+   * @param {PtyOptions} [options]
+   */
+  async create(options = {}) {
+    const { cmd = ["", "-i"], rows, cols, cwd, envs, timeout, ...callbacks } = checked(options, "cmd rows cols cwd envs timeout onStdout onStderr onData");
+    return start(this.#front, cmd, { cwd, envs: { TERM: "xterm-256color", ...envs }, timeout, pty: { size: { rows, cols } } }, callbacks);
+  }
+}

@@ -1,0 +1,34 @@
+const keptBytes = 1 << 20;
+
+/** The last MiB of a stream. */
+export class Tail {
+  #buffer = Buffer.alloc(0);
+  #size = 0;
+  #total = 0;
+
+  get truncated() {
+    return this.#total > keptBytes;
+  }
+
+  /** @param {Buffer} data */
+  add(data) {
+    const piece = data.subarray(-keptBytes);
+    this.#total += data.length;
+    if (this.#size + piece.length > this.#buffer.length) {
+      const kept = this.#kept();
+      // It grows to twice the limit, so that most calls move nothing.
+      const wanted = Math.min(2 * (kept.length + piece.length), 2 * keptBytes);
+      if (wanted > this.#buffer.length) this.#buffer = Buffer.alloc(wanted);
+      this.#size = kept.copy(this.#buffer);
+    }
+    this.#size += piece.copy(this.#buffer, this.#size);
+  }
+
+  text() {
+    return this.#kept().toString();
+  }
+
+  #kept() {
+    return this.#buffer.subarray(Math.max(this.#size - keptBytes, 0), this.#size);
+  }
+}
