@@ -29,8 +29,8 @@ type hold struct {
 	streams int
 }
 
-// join adds the stream of ctx until that ends. It calls cut if the token stops working before.
-func (all *holds) join(ctx context.Context, clock clock.Clock, grant callertoken.Grant, sandbox *sandboxclient.Sandbox, cut func()) {
+// join adds the stream of ctx until that ends, or leave is called. It calls cut if the token stops working before.
+func (all *holds) join(ctx context.Context, clock clock.Clock, grant callertoken.Grant, sandbox *sandboxclient.Sandbox, cut func()) (leave func()) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	token := tokenOf(ctx)
@@ -46,10 +46,12 @@ func (all *holds) join(ctx context.Context, clock clock.Clock, grant callertoken
 	}
 	h.streams++
 	spare := context.AfterFunc(h.ctx, cut)
-	context.AfterFunc(ctx, func() {
+	leave = sync.OnceFunc(func() {
 		spare()
 		all.leave(token, h)
 	})
+	context.AfterFunc(ctx, leave)
+	return leave
 }
 
 func (all *holds) leave(token string, h *hold) {

@@ -56,6 +56,7 @@ func paceBody(w http.ResponseWriter, r *http.Request) (done func(), _ error) {
 	}
 	paced := &pacedBody{body: r.Body, connection: http.NewResponseController(w)}
 	_ = paced.connection.EnableFullDuplex() // a refusal may come before the end of the body
+	w.Header().Set("Connection", "close")   // and what is left of it must not be read as the next request
 	r.Body = io.NopCloser(paced)
 	return paced.abandon, nil
 }

@@ -87,8 +87,10 @@ func (h *handler) servePublic(w http.ResponseWriter, r *http.Request, visit prev
 	})
 }
 
-// reviewVisit is an Authenticate whose credential is the UID of a claim with public previews. Their visitors share limits of their own, so
-// that they cannot lock the namespace's agents out.
+// visitorsOf names the visitors of a namespace's previews. They share limits of their own, so that they cannot lock its agents out.
+func visitorsOf(namespace string) string { return "visitors of " + namespace }
+
+// reviewVisit is an Authenticate whose credential is the UID of a claim with public previews.
 func (h *handler) reviewVisit(ctx context.Context, uid string) (string, error) {
 	key := sha256.Sum256([]byte("public " + uid))
 	if caller, known := h.verifier.verified.Get(key); known {
@@ -101,7 +103,7 @@ func (h *handler) reviewVisit(ctx context.Context, uid string) (string, error) {
 	case err != nil:
 		return "", errors.New(err.Error()) // Its status is about the gateway, and not about the visitor.
 	}
-	caller := "visitors of " + found.Namespace
+	caller := visitorsOf(found.Namespace)
 	h.verifier.verified.Add(key, caller, keyVerifiedFor)
 	return caller, nil
 }

@@ -119,7 +119,8 @@ const reasonHeader = "Omnia-Reason"
 var refusalStatuses = map[metav1.StatusReason]int{
 	ReasonNotReady: http.StatusServiceUnavailable, ReasonUnreachable: http.StatusServiceUnavailable, ReasonInterrupted: http.StatusBadGateway,
 	metav1.StatusReasonForbidden: http.StatusForbidden, metav1.StatusReasonUnauthorized: http.StatusUnauthorized,
-	v1alpha1.StatusReasonSandboxEnded: http.StatusGone, v1alpha1.StatusReasonPortUnreachable: http.StatusBadGateway,
+	metav1.StatusReasonTooManyRequests: http.StatusTooManyRequests,
+	v1alpha1.StatusReasonSandboxEnded:  http.StatusGone, v1alpha1.StatusReasonPortUnreachable: http.StatusBadGateway,
 }
 
 // explain returns the HTTP status and the refusal for an error of a request that is not MCP.

@@ -73,7 +73,7 @@ func explainStream(err error) (int, *refusal) {
 
 // serveStream passes a request on to the HTTP front of the sandbox that its token opens.
 func (h *handler) serveStream(w http.ResponseWriter, r *http.Request) error {
-	token := cmp.Or(r.Header.Get("X-Access-Token"), r.Header.Get(preview.TrafficHeader))
+	token := cmp.Or(r.Header.Get(preview.AccessHeader), r.Header.Get(preview.TrafficHeader))
 	grant, isGrant := callertoken.ReadGrant(token)
 	switch id := r.Header.Get("E2b-Sandbox-Id"); {
 	case token == "" && r.URL.Query().Has("signature"):
@@ -105,6 +105,9 @@ func (h *handler) admitStream(w http.ResponseWriter, r *http.Request, by *review
 	caller, err := identify(r, by, credential)
 	if err != nil {
 		return nil, nil, err
+	}
+	if grant, _ := callertoken.ReadGrant(credential); grant.IsLink() {
+		caller = visitorsOf(grant.Namespace)
 	}
 	if !h.streams.Take(caller) {
 		return nil, nil, errTooManyStreams
@@ -145,14 +148,16 @@ func (h *handler) sendWithGrant(ctx context.Context, grant callertoken.Grant, po
 	ctx, cut := context.WithCancel(ctx) // it also ends with its parent, after the answer has been read
 	c := &call{Gateway: h.Gateway, request: &request{ctx: ctx, route: routeOfGrant(grant)}}
 	err = c.withSandbox(ctx, func(sandbox *sandboxclient.Sandbox) (err error) {
-		h.holds.join(ctx, h.Clock, grant, sandbox, cut)
+		leave := h.holds.join(ctx, h.Clock, grant, sandbox, cut)
 		transport := h.transports.get(transportKey{runOf(sandbox), port}, func() http.RoundTripper {
 			if port == 0 {
 				return h.Reach(sandbox, grant.ToolPort)
 			}
 			return throughTunnel(h.Reach(sandbox, grant.ToolPort), port)
 		})
-		answer, err = roundTrip(ctx, transport, r)
+		if answer, err = roundTrip(ctx, transport, r); isNotSent(err) { // the next attempt may have to resume the sandbox
+			leave()
+		}
 		return err
 	})
 	if err != nil {

@@ -24,7 +24,7 @@ const (
 	maxTransports = 4096
 	// tunnelProtocol is what the tool server upgrades a connection to, to lead it to a local port.
 	tunnelProtocol = "sandbox-tunnel"
-	// tunnelIdleTimeout is short, because each tunnel counts against its sandbox's limit of open requests.
+	// tunnelIdleTimeout is short, because each tunnel counts against its sandbox's limit.
 	tunnelIdleTimeout = 30 * time.Second
 )
 
@@ -110,11 +110,13 @@ func openTunnel(ctx context.Context, toolServer http.RoundTripper, port int32) (
 	switch answer.StatusCode {
 	case http.StatusForbidden:
 		return nil, refuse(metav1.StatusReasonForbidden, "port %d is the tool server's, which no preview may show", port)
+	case http.StatusTooManyRequests:
+		return nil, refuse(metav1.StatusReasonTooManyRequests, "the previews of this sandbox have 256 connections open, which is the limit: close some")
 	case http.StatusBadGateway: // E2B's SDKs look for these words.
 		return nil, refuse(v1alpha1.StatusReasonPortUnreachable, "the sandbox is running, but the port is not open: start a server on port %d", port)
 	}
 	return nil, refuse(v1alpha1.StatusReasonPortUnreachable,
-		"the sandbox opened no tunnel (status %d): it has too many connections, or was started before this version", answer.StatusCode)
+		"the sandbox opened no tunnel (status %d): if it was started before this version, create a new one", answer.StatusCode)
 }
 
 // tunnelConn has as much of a net.Conn as http.Transport uses.

@@ -212,6 +212,10 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	if want == nil {
 		return Placement{Claim: claim, Verdict: verdict}
 	}
+	if claim.Spec.RequireNoEgress && HasEgress(want) {
+		return Placement{Claim: claim, Verdict: failed(string(v1alpha1.StatusReasonEgressNotExcluded),
+			"the claim requires a sandbox without egress, and its class has Connections or egress by now: use a class without them")}
+	}
 	if !Admitted(claim) {
 		if limit := session.fullFor(claim); limit != "" {
 			return Placement{Claim: claim, Verdict: waitsFor(limit, claim, p.Runtime)}
@@ -225,6 +229,12 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 		return Placement{Claim: claim, Verdict: waitsFor(LimitConcurrent, claim, p.Runtime)}
 	}
 	return Placement{Claim: claim, Verdict: creating(), Create: want}
+}
+
+// HasEgress reports whether a sandbox may open any connection.
+func HasEgress(spec *v1alpha1.SandboxSpec) bool {
+	egress := spec.Class.Egress
+	return spec.Egress != nil || egress != nil && (egress.DNS || len(egress.AllowedServices) > 0)
 }
 
 // complete adds to the spec of a new Sandbox what the server and the namespace determine. If its Connections are refused, or it needs a

@@ -94,7 +94,8 @@ func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 	case Suspending(claim):
 		return Expiry{Suspend: ptr.To(suspended("its caller asked for that"))}, 0
 	case expiry.Stop != nil:
-		expiry.Stop.Suspend = claim.Spec.SuspendAtEnd
+		// A wake that has not succeeded must not cost the files.
+		expiry.Stop.Suspend = claim.Spec.SuspendAtEnd || wasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
 	case Asleep(claim) && claim.Status.LastUsedAt != nil:
 		end := slices.MaxFunc([]time.Time{claim.Status.LastUsedAt.Time, s.StoreSince}, time.Time.Compare).Add(s.Retention)
 		if left := end.Sub(now); left > 0 {

@@ -55,7 +55,7 @@ func (r *PreviewREST) Create(ctx context.Context, uid string, _ runtime.Object, 
 	if state, _ := lifecycle.StateOf(versionedClaim(claim)); state != v1alpha1.StateRunning {
 		return nil, unknown
 	}
-	s, addresses, err := r.touch.findPod(request.WithNamespace(ctx, claim.Namespace), claim)
+	s, addresses, err := r.touch.findPod(request.WithNamespace(ctx, claim.Namespace), claim, "visitors of "+claim.Namespace)
 	if err != nil {
 		return nil, err
 	}

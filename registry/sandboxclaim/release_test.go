@@ -233,7 +233,7 @@ func TestReleaseDecidesAgainWhenTheClaimChanged(t *testing.T) {
 func (w *world) releasesAsDecidedAgain(read *sandbox.SandboxClaim, deleted bool, after time.Duration) {
 	t := w.t
 	t.Helper()
-	got, err := w.Release.release(w.agent(), read, w.runtimes["my-agent"], false)
+	got, err := w.Release.release(w.agent(), read, w.runtimes["my-agent"], releaseOptions{})
 	require.NoError(t, err)
 	if !deleted && after == 0 {
 		assert.Nil(t, got)

@@ -13,6 +13,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
@@ -39,7 +40,7 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 	if class.ToolServer == nil && (len(settings.Variables) > 0 || a.req.issueToken) {
 		return noToolServer(fresh)
 	}
-	if settings.RequireNoEgress && hasEgress(want) {
+	if settings.RequireNoEgress && lifecycle.HasEgress(want) {
 		return refusal.New(v1alpha1.StatusReasonEgressNotExcluded, fresh.Name,
 			"a sandbox of class %s has Connections or egress, which one sandbox cannot switch off: use a class without them", name)
 	}
@@ -51,11 +52,6 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 	}
 	fresh.Spec.PublicPreviews = class.ToolServer != nil && class.ToolServer.PublicPreviews && !settings.PrivatePreviews
 	return nil
-}
-
-func hasEgress(spec *v1alpha1.SandboxSpec) bool {
-	egress := spec.Class.Egress
-	return spec.Egress != nil || egress != nil && (egress.DNS || len(egress.AllowedServices) > 0)
 }
 
 func noToolServer(claim *sandbox.SandboxClaim) error {

@@ -1,6 +1,7 @@
 package sandboxclaim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,8 +159,12 @@ func (a *acquisition) await(ctx context.Context, claim *sandbox.SandboxClaim) (p
 	return waitFor(claim), nil
 }
 
-// replace deletes a failed claim. The new claim gets its requestedBy.
+// replace deletes a failed claim. The new claim gets its requestedBy, its settings and its lifetime.
 func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) error {
+	if _, err := a.variables.open(claim); err != nil && len(a.terms.settings.Variables) == 0 {
+		return refusal.New(v1alpha1.StatusReasonSandboxFailed, claim.Name,
+			"sandbox %s has failed, and a new one would lack its variables (%v): give them again, or release it", claim.Name, err)
+	}
 	if err := a.waiters.backlog.admit(claim.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 		return err
 	}
@@ -170,6 +175,8 @@ func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) 
 	a.waiters.endings.add(claim)
 	a.history.replaces = claim.UID
 	a.terms.requestedBy = claim.Spec.RequestedBy
+	a.req.lifetime.KeepUntil = cmp.Or(a.req.lifetime.KeepUntil, claim.Status.KeepUntil)
+	a.req.lifetime.EndAt = cmp.Or(a.req.lifetime.EndAt, claim.Status.EndAt)
 	return nil
 }
 

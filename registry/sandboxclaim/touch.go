@@ -104,7 +104,7 @@ func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec
 // addAccess adds the pod's addresses and a link to the answer, if the touch asks for them.
 func (r *TouchREST) addAccess(ctx context.Context, claim *sandbox.SandboxClaim, body *sandbox.SandboxTouch) (err error) {
 	if body.Spec.FindPod {
-		if _, body.Status.PodAddresses, err = r.findPod(ctx, claim); err != nil {
+		if _, body.Status.PodAddresses, err = r.findPod(ctx, claim, claim.Namespace); err != nil {
 			return err
 		}
 	}
@@ -117,15 +117,15 @@ func (r *TouchREST) addAccess(ctx context.Context, claim *sandbox.SandboxClaim, 
 	return err
 }
 
-// findPod returns a claim's Sandbox and the addresses of its pod, which has its variables then.
-func (r *TouchREST) findPod(ctx context.Context, claim *sandbox.SandboxClaim) (*v1alpha1.Sandbox, map[string]string, error) {
+// findPod returns a claim's Sandbox and the addresses of its pod, which has its variables then. The calls of one share are limited together.
+func (r *TouchREST) findPod(ctx context.Context, claim *sandbox.SandboxClaim, share string) (*v1alpha1.Sandbox, map[string]string, error) {
 	if err := checkBound(claim); err != nil {
 		return nil, nil, err
 	}
-	if !r.finding.Take(claim.Namespace) {
+	if !r.finding.Take(share) {
 		return nil, nil, apierrors.NewTooManyRequests("too many touches of this namespace ask for a pod: try again", retryAfterSeconds)
 	}
-	defer r.finding.Return(claim.Namespace)
+	defer r.finding.Return(share)
 	if err := r.variables.deliver(ctx, claim); err != nil {
 		return nil, nil, err
 	}

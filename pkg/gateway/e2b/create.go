@@ -21,6 +21,8 @@ const (
 	defaultTimeout = 5 * time.Minute
 	// cleanupTimeout bounds the release of a sandbox whose create has failed.
 	cleanupTimeout = 15 * time.Second
+
+	idempotencyHeader = "Idempotency-Key"
 )
 
 // defaultTemplates are what the SDKs ask for if the program names none.
@@ -92,7 +94,7 @@ func (in createRequest) sandboxes() ([]string, error) {
 
 // session returns a new session, or the one that a repeated request had.
 func (x exchange) session() string {
-	hash := sha256.Sum256([]byte(cmp.Or(x.r.Header.Get("Idempotency-Key"), rand.Text())))
+	hash := sha256.Sum256([]byte(cmp.Or(x.r.Header.Get(idempotencyHeader), rand.Text())))
 	return fmt.Sprintf("e2b-%x", hash[:16])
 }
 
@@ -141,6 +143,12 @@ func (x exchange) cleanUp(spec v1alpha1.SandboxAcquireSpec, cause error) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), cleanupTimeout)
 	defer cancel()
+	if x.r.Header.Get(idempotencyHeader) != "" { // Another request with this key may have been given the sandbox.
+		started := v1alpha1.SandboxSearchSpec{SessionID: spec.SessionID, States: []v1alpha1.SandboxState{v1alpha1.StateRunning, v1alpha1.StateSuspended}}
+		if page, err := x.runtime.Search(ctx, started); err != nil || len(page.Items) > 0 {
+			return
+		}
+	}
 	_ = x.runtime.End(ctx, spec.SessionID, spec.Handle) // If this fails, it ends at its endAt.
 }
 

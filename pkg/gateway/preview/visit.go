@@ -17,6 +17,8 @@ const (
 	// TokenHeader and TrafficHeader open a preview for a program. They take a link's token or the sandbox's own. The second is E2B's.
 	TokenHeader   = "Omnia-Preview-Token"
 	TrafficHeader = "E2b-Traffic-Access-Token"
+	// AccessHeader has the sandbox's token in a request for its processes and files. It opens no preview.
+	AccessHeader = "X-Access-Token"
 
 	// The prefix keeps other previews from setting the cookie for this one.
 	cookieName = "__Host-sandbox-preview"
@@ -118,6 +120,7 @@ func (v Visit) rewrite(p *httputil.ProxyRequest) {
 	}
 	header.Del(TokenHeader)
 	header.Del(TrafficHeader)
+	header.Del(AccessHeader)
 	if strings.Contains(header.Get("Referer"), LinkParameter) {
 		header.Del("Referer")
 	}

@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// maxRequests is how many requests may be open at once. Streams, uploads, downloads and tunnels all count.
+	// maxRequests is how many requests may be open at once. Streams, uploads and downloads all count. There may be as many tunnels beside
+	// them, so that the visitors of a preview cannot lock its owner out.
 	maxRequests = 256
 	// maxMessage is the limit of a message that is read as a whole.
 	maxMessage = 4 << 20
@@ -54,14 +55,14 @@ type Config struct {
 // Front serves the routes that Register adds.
 type Front struct {
 	Config
-	open     chan struct{} // has an element for each open request
-	watchers filesystem.Watchers
-	polled   polledWatchers
+	open, tunnels chan struct{} // have an element for each open request
+	watchers      filesystem.Watchers
+	polled        polledWatchers
 }
 
 // New returns a Front.
 func New(config Config) *Front {
-	return &Front{Config: config, open: make(chan struct{}, maxRequests)}
+	return &Front{Config: config, open: make(chan struct{}, maxRequests), tunnels: make(chan struct{}, maxRequests)}
 }
 
 // Register adds the front's routes to a mux.
@@ -71,7 +72,7 @@ func (f *Front) Register(mux *http.ServeMux) {
 		"GET /files": f.download, "POST /files": f.upload, "GET /archive": f.downloadFolder, "POST /archive": f.uploadFolder,
 		"POST /execute": f.execute, "GET /contexts": f.listContexts, "POST /contexts": f.createContext,
 		"DELETE /contexts/{id}": f.removeContext, "POST /contexts/{id}/restart": f.restartContext,
-		"GET /tunnel/{port}": tunnel,
+		tunnelPattern: tunnel,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := f.admit(r, func() error { return serve(w, r) }); err != nil {
@@ -121,9 +122,13 @@ func (f *Front) admit(r *http.Request, serve func() error) error {
 				"(kubectl sandbox init --root writes one for root)", own, user)
 		}
 	}
+	open := f.open
+	if r.Pattern == tunnelPattern {
+		open = f.tunnels
+	}
 	select {
-	case f.open <- struct{}{}:
-		defer func() { <-f.open }()
+	case open <- struct{}{}:
+		defer func() { <-open }()
 		return serve()
 	default:
 		return errTooManyRequests

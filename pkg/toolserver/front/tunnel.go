@@ -13,6 +13,7 @@ import (
 const (
 	// tunnelProtocol is what a connection is upgraded to. From then on it carries the bytes of a local port, unchanged.
 	tunnelProtocol = "sandbox-tunnel"
+	tunnelPattern  = "GET /tunnel/{port}"
 	dialTimeout    = 3 * time.Second
 )
 
