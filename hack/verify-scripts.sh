@@ -39,6 +39,7 @@ install_python_tools
 
 checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
 sources '*.py' | on_input "$python_env/bin/mypy" --strict --follow-imports=silent
-checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings
+checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings \
+	--ignore-pattern '*.d.ts' # tsc writes those
 sources '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict --skipLibCheck \
 	--target esnext --module nodenext --typeRoots "$config/node_modules/@types"

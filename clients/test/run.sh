@@ -13,7 +13,7 @@ cd clients/python
 "${with_gateway[@]}" python3 -m unittest
 
 cd ../typescript
-"${with_gateway[@]}" node --test index.test.js
+"${with_gateway[@]}" node --test index.test.js archive.test.js
 npm ci --include=dev --ignore-scripts --prefer-offline
 node_modules/.bin/tsc
 for types in *.d.ts; do

@@ -161,6 +161,9 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 		},
 		// As after `helm upgrade --reuse-values` from a release without these.
 		"bindAuthenticated=null,allPods=null,monitoring=null,resources=null,podLabels=null,userNamespaces=null,gateway.ingress=null,gateway.httpRoute=null,gateway.previews=null": {},
+		"gateway.previews.domain=example.net": {
+			serverContainer + "args.--preview-domain": "example.net", gatewayContainer + "args.--preview-domain": "example.net",
+		},
 		"securePort=443": {
 			serverContainer + "args.--secure-port":                       "443",
 			serverContainer + "ports.https.containerPort":                "443",

@@ -39,7 +39,7 @@ func mountedFolders(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSp
 // Suspended describes the suspension of a claim's Sandbox.
 func Suspended(s *v1alpha1.Sandbox, now time.Time) *v1alpha1.Disruption {
 	return &v1alpha1.Disruption{
-		Reason: v1alpha1.ReasonSuspended, Message: "The sandbox was suspended while it was not in use.",
+		Reason: v1alpha1.ReasonSuspended, Message: "The sandbox was suspended.",
 		Kept: WorkspaceFolders(s), At: metav1.MicroTime{Time: now},
 	}
 }

@@ -92,7 +92,7 @@ func (s *server) describeRunCommand() string {
 
 func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*commandResult, error) {
 	if in.TimeoutSeconds < 0 || in.TimeoutSeconds > maxTimeoutSeconds {
-		return nil, fmt.Errorf("timeout_seconds must be between 0 and %d: use start_process for longer work, or start it in the background", maxTimeoutSeconds)
+		return nil, fmt.Errorf("timeout_seconds must be between 0 and %d: start longer work in the background, as start_process does", maxTimeoutSeconds)
 	}
 	limit, err := s.outputLimit(c, in.MaxOutputBytes)
 	if err != nil {

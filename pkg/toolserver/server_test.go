@@ -1,6 +1,7 @@
 package toolserver
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -47,10 +48,16 @@ func newSandbox(t *testing.T, changes ...func(*server)) *sandbox {
 	}
 	backend := httptest.NewServer(s.handler(t.Context()))
 	t.Cleanup(backend.Close)
-	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(&url.URL{Scheme: "http", Host: backend.Listener.Addr().String()})
 		r.Out.Host = "sandbox.example"
-	}})
+	}}
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Otherwise an early answer closes the body while the proxy reads its end, and the proxy breaks the call off.
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		forward.ServeHTTP(w, r)
+	}))
 	t.Cleanup(proxy.Close)
 	return &sandbox{server: s, t: t, url: proxy.URL + "/mcp"}
 }

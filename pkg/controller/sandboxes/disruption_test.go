@@ -66,7 +66,7 @@ func TestDisruption_SaysWhatIsGoneAndWhy(t *testing.T) {
 		"OutOfMemory: The sandbox was killed and started again because it reached its memory limit of 512Mi." + volumesStay: func(w *world) {
 			w.pod("-0", container(corev1.ContainerStatus{State: endedWith(137, "OOMKilled")}))
 		},
-		"Suspended: The sandbox was suspended while it was not in use." + all: func(w *world) {
+		"Suspended: The sandbox was suspended." + all: func(w *world) {
 			setuptest.Update(w.World, w.name, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) { s.Spec.OperatingMode = v1alpha1.OperatingSuspended })
 			w.settle()
 			w.EndPod(w.name + "-0")
