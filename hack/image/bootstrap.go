@@ -2,6 +2,7 @@ package image
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
@@ -62,4 +64,25 @@ func WriteSystem(ctx context.Context, file string, system System) error {
 		return fmt.Errorf("writing the image %s: %w", system.Reference, err)
 	}
 	return os.Rename(written, file)
+}
+
+// WriteExtended writes to file the image of the tarball base, with the tar archive files as a further layer, and with this environment.
+func WriteExtended(file, reference, base, files string, env []string) error {
+	tag, ofName := name.NewTag(reference, name.StrictValidation)
+	img, ofBase := tarball.ImageFromPath(base, nil)
+	layer, ofLayer := tarball.LayerFromFile(files, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
+	err := errors.Join(ofName, ofBase, ofLayer)
+	if err == nil {
+		img, err = mutate.AppendLayers(img, layer)
+	}
+	if err == nil {
+		img, err = mutate.Config(img, v1.Config{Cmd: []string{"bash"}, Env: env})
+	}
+	if err == nil {
+		err = tarball.WriteToFile(file+".partial", tag, img)
+	}
+	if err != nil {
+		return fmt.Errorf("writing the image %s: %w", reference, err)
+	}
+	return os.Rename(file+".partial", file)
 }

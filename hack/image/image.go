@@ -1,7 +1,7 @@
 // Package image makes container images without a registry or a container builder: one static Go binary, a numeric
 // user, and a tarball that `ctr images import` and `docker load` read. The same binary gives the same bytes.
 //
-// Every image has one layer. For tests, WriteSystem makes that of a whole Debian system.
+// Every image has one layer. For tests, WriteSystem makes that of a whole Debian system, and WriteExtended adds another.
 package image
 
 import (

@@ -47,6 +47,7 @@ func TestHostileTenant_ServerLives_AndServesTheOthers(t *testing.T) {
 	for _, attack := range r.attacks {
 		assert.True(t, answered(attack), "%s: the server was not reached, so nothing is proved", attack.Name)
 	}
+	s.hoardsStreams()
 	if rounds > 1 {
 		// The attackers, the Kubernetes API server and all else share this machine's processors. What that costs is not the server's fault.
 		most := 2 * max(1, r.times.slowdown(configMap))

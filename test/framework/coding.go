@@ -27,13 +27,17 @@ var debianSystem = image.System{
 
 // LoadDebianImage loads DebianImage on the real node. The first time it builds the image, which takes about two minutes.
 func (c *Cluster) LoadDebianImage(ctx context.Context) error {
-	file := c.Info.Bin(fmt.Sprintf("debian-%.4x.tar", sha256.Sum256(fmt.Append(nil, debianSystem))))
+	file := c.debianFile()
 	if _, err := os.Stat(file); err != nil {
 		if err := image.WriteSystem(ctx, file, debianSystem); err != nil {
 			return err
 		}
 	}
 	return c.launcher(ctx, "load", file)
+}
+
+func (c *Cluster) debianFile() string {
+	return c.Info.Bin(fmt.Sprintf("debian-%.4x.tar", sha256.Sum256(fmt.Append(nil, debianSystem))))
 }
 
 // CodingHosts are the git host and the package host that a coding agent uses.

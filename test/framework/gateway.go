@@ -72,7 +72,8 @@ func (c *Cluster) applyGateway(ctx context.Context, files ...string) error {
 			return err
 		}
 		apply := c.KubectlCommand(ctx, "apply", "--server-side", "--force-conflicts", "--filename=-")
-		apply.Stdin = strings.NewReader(strings.Replace(string(text), "image: "+GatewayName, "image: "+GatewayImage, 1))
+		apply.Stdin = strings.NewReader(strings.NewReplacer("image: "+GatewayName, "image: "+GatewayImage,
+			"- --addr=:8080", "- --addr=:8080\n            - --preview-domain=previews.example.net").Replace(string(text)))
 		if out, err := apply.CombinedOutput(); err != nil {
 			return fmt.Errorf("applying the gateway's %s: %w: %s", file, err, out)
 		}

@@ -29,7 +29,20 @@ func TestCodingAgent(t *testing.T) {
 	hosts, err := tracker.ServeCodingHosts(ctx, t.TempDir())
 	require.NoError(t, err)
 
+	node, ofNode := p.InstallE2BClients(ctx)
+	if !errors.Is(ofNode, framework.ErrNoMicromamba) {
+		require.NoError(t, ofNode)
+	}
+
+	t.Run("a job outlives its client and the gateway", func(t *testing.T) { coder{p.in(t), hosts}.keepsAJob() })
 	for name, test := range map[string]func(coder){
+		"previews a server":                  coder.previewsAServer,
+		"both packages":                      coder.usesBothPackages,
+		"keeps its variables":                coder.keepsVariables,
+		"E2B's SDK and frameworks":           func(c coder) { c.usesE2B(node, ofNode) },
+		"E2B's older SDK":                    coder.usesOlderE2B,
+		"E2B's refusals":                     func(c coder) { c.isRefusedByE2B(node, ofNode) },
+		"E2B's code interpreter":             func(c coder) { c.plots(node, ofNode) },
 		"fixes a test and pushes":            coder.fixesATest,
 		"everyday commands":                  coder.runsEverydayCommands,
 		"as root":                            coder.worksAsRoot,

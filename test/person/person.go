@@ -1,4 +1,4 @@
-// Package person plays a person in front of an enrolment's page: a real browser on this machine, with a keyboard and a mouse. It refuses to call the page's
+// Package person plays a person in front of an enrolment's page or a preview: a real browser on this machine, with a keyboard and a mouse. It refuses to call the page's
 // scripts, or the browser in the cluster.
 package person
 
@@ -9,6 +9,7 @@ import (
 	"image"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -33,11 +34,11 @@ type Person struct {
 }
 
 // Opens opens a page, until the test ends.
-func Opens(t testing.TB, url string) *Person {
+func Opens(t testing.TB, url string, options ...chromedp.ExecAllocatorOption) *Person {
 	t.Helper()
 	_, err := hackimage.DebianFiles(t.Context(), hackimage.Browser...)
 	require.NoError(t, err)
-	allocator, stop := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
+	allocator, stop := chromedp.NewExecAllocator(context.Background(), append(slices.Concat(chromedp.DefaultExecAllocatorOptions[:], options),
 		chromedp.ExecPath(hackimage.Chromium.Path), chromedp.DisableGPU, chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true))...)
 	t.Cleanup(stop)
 	tab, closeTab := chromedp.NewContext(allocator)
@@ -45,6 +46,11 @@ func Opens(t testing.TB, url string) *Person {
 	p := &Person{t, tab}
 	p.do(chromedp.EmulateViewport(1000, 640), chromedp.Navigate(url))
 	return p
+}
+
+// Resolving makes the browser find the hosts that match a pattern at an address.
+func Resolving(pattern, address string) chromedp.ExecAllocatorOption {
+	return chromedp.Flag("host-resolver-rules", "MAP "+pattern+" "+address)
 }
 
 func (p *Person) do(steps ...chromedp.Action[chromedp.Void]) {

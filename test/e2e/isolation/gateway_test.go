@@ -49,6 +49,8 @@ func TestGateway_ToStrangersAndSandboxes_GivesAwayNothing(t *testing.T) {
 	victim, stranger := newTenant(t, gateway), newTenant(t, gateway)
 
 	stranger.triesTokens(victim)
+	stranger.triesItsSandboxToken(victim)
+	victim.triesItsPreview(stranger)
 	stranger.pointsItsServiceAt(victim.bound("tools", "s"), gateway)
 	stranger.bound(plain, "inside").shut(t, []target{
 		tcp("gateway: a sandbox does not reach it", gateway.Address),

@@ -1,0 +1,62 @@
+// The unmodified @e2b/code-interpreter, against an image with IPython, pandas and matplotlib.
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+
+import { Sandbox, TimeoutError } from "@e2b/code-interpreter";
+
+const sandbox = await Sandbox.create({ envs: { OWN: "value" }, timeoutMs: 900_000, requestTimeoutMs: 120_000 });
+const run = (code, options) => sandbox.runCode(code, { timeoutMs: 120_000, ...options });
+after(() => sandbox.kill());
+
+test("state, output and the last expression", async () => {
+  const printed = [];
+  const first = await run("import os, sys; x = 20; print('é'); print('err', file=sys.stderr)", { onStdout: ({ line }) => printed.push(line) });
+  assert.deepEqual([first.logs.stdout.join(""), first.logs.stderr.join(""), printed.join("")], ["é\n", "err\n", "é\n"]);
+  assert.equal((await run("x + 22")).text, "42");
+  assert.equal((await run("os.environ['OWN'] + os.environ['ONCE']", { envs: { ONCE: "!" } })).text, "'value!'");
+  assert.equal((await run("'ONCE' in os.environ")).text, "False");
+});
+
+test("IPython's syntax, with the image's PATH", async () => {
+  assert.match((await run("!which python3")).logs.stdout.join(""), /^\/opt\/python\/bin\/python3/);
+  assert.equal((await sandbox.commands.run("which python3")).stdout, "/opt/python/bin/python3\n");
+});
+
+test("an error has a traceback", async () => {
+  const { error } = await run("def half(n):\n    return n / 0\nhalf(1)");
+  assert.deepEqual([error.name, error.value], ["ZeroDivisionError", "division by zero"]);
+  assert.match(error.traceback, /half/);
+});
+
+test("a table is HTML, and a figure PNG", async () => {
+  const table = await run("import pandas as pd; frame = pd.DataFrame({'a': [1, 2]}); frame");
+  assert.match(table.results[0].html, /<table/);
+  const figure = await run("import matplotlib.pyplot as plt; frame.plot(); plt.show()");
+  assert.deepEqual(figure.results.map(({ png }) => Buffer.from(png, "base64").toString("latin1", 1, 4)), ["PNG"]);
+});
+
+test("a timeout interrupts the code, and keeps the context", async () => {
+  await assert.rejects(run("while True: pass", { timeoutMs: 500 }), TimeoutError);
+  assert.equal((await run("x")).text, "20");
+});
+
+test("contexts", async () => {
+  const context = await sandbox.createCodeContext({ cwd: "/tmp" });
+  assert.equal((await run("import os; y = os.getcwd(); y", { context })).text, "'/tmp'");
+  assert.equal((await run("y")).error.name, "NameError");
+  await sandbox.restartCodeContext(context);
+  assert.equal((await run("y", { context })).error.name, "NameError");
+  assert.deepEqual((await sandbox.listCodeContexts()).map(({ id }) => id), ["default", context.id]);
+  await sandbox.removeCodeContext(context);
+  await assert.rejects(run("1", { context }), /no such context/);
+});
+
+test("a context that died says so", async () => {
+  assert.match((await run("os._exit(3)")).error.value, /exit code 3, and the context's variables are gone/);
+  assert.equal((await run("1 + 1")).text, "2");
+});
+
+test("other languages are refused", async () => {
+  assert.match((await run("1", { language: "js" })).error.value, /only Python/);
+  await assert.rejects(sandbox.createCodeContext({ language: "r" }), /only Python/);
+});

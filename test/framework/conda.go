@@ -1,0 +1,77 @@
+package framework
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
+)
+
+// DataImage stands for the image of a data analyst: DebianImage with a Python that has IPython, pandas and matplotlib.
+const DataImage = "sandbox.omnia/data:dev"
+
+// ErrNoMicromamba means that a program from conda-forge cannot be installed on this machine.
+var ErrNoMicromamba = errors.New("this needs programs from conda-forge: install micromamba")
+
+// withConda creates the environment $1 with the packages that follow, unless it is complete.
+const withConda = `prefix=$1; shift
+test ! -e "$prefix/complete" || exit 0
+rm -rf "$prefix"
+micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@"
+touch "$prefix/complete"`
+
+// condaEnvironment installs packages of conda-forge, and returns their folder.
+func (c *Cluster) condaEnvironment(ctx context.Context, packages ...string) (string, error) {
+	if _, err := exec.LookPath("micromamba"); err != nil {
+		return "", ErrNoMicromamba
+	}
+	prefix := filepath.Join(c.Root, "bin", fmt.Sprintf("conda-%.4x", sha256.Sum256(fmt.Append(nil, packages))))
+	return prefix, runScript(ctx, withConda, append([]string{prefix}, packages...)...)
+}
+
+func runScript(ctx context.Context, script string, args ...string) error {
+	if output, err := exec.CommandContext(ctx, "sh", append([]string{"-ec", script, "sh"}, args...)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", script, err, output)
+	}
+	return nil
+}
+
+// InstallE2BClients installs the npm packages of test/e2b, and returns a Node that is new enough for all of them.
+func (c *Cluster) InstallE2BClients(ctx context.Context) (node string, _ error) {
+	const install = `cd "$1"; hack/install-interpreters.sh; cd test/e2b
+[ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --ignore-scripts --prefer-offline`
+	if err := runScript(ctx, install, c.Root); err != nil {
+		return "", err
+	}
+	prefix, err := c.condaEnvironment(ctx, "nodejs=26")
+	return filepath.Join(prefix, "bin", "node"), err
+}
+
+// packPython writes what the Python of the environment $1 needs to run into the archive $2, below /opt/python.
+const packPython = `tar -cf "$2" -C "$1" --transform='s,^,opt/python/,S' --owner=0 --group=0 --exclude=tests --exclude='*.a' bin lib`
+
+// LoadDataImage loads DataImage on the real node, after LoadDebianImage. The first time it builds the image, which takes about a minute.
+func (c *Cluster) LoadDataImage(ctx context.Context) error {
+	prefix, err := c.condaEnvironment(ctx, "python=3.12", "ipython", "pandas", "matplotlib-base")
+	if err != nil {
+		return err
+	}
+	file := prefix + "-" + filepath.Base(c.debianFile())
+	if _, err := os.Stat(file); err != nil {
+		files := prefix + ".tar"
+		defer func() { _ = os.Remove(files) }()
+		if err := runScript(ctx, packPython, prefix, files); err != nil {
+			return err
+		}
+		path := "PATH=/opt/python/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+		if err := image.WriteExtended(file, DataImage, c.debianFile(), files, []string{path}); err != nil {
+			return err
+		}
+	}
+	return c.launcher(ctx, "load", file)
+}

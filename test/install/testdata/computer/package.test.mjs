@@ -1,0 +1,97 @@
+// The TypeScript package's streams, against a real gateway.
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import fs from "node:fs";
+import { tmpdir } from "node:os";
+import { after, test } from "node:test";
+
+import { Ended, Sandbox } from "../../../../clients/typescript/index.js";
+
+const sandbox = await Sandbox.create("my-agent", { session: "node", envs: { OWN: "value" }, metadata: { language: "node" }, keepFor: 3600 });
+const local = fs.mkdtempSync(`${tmpdir()}/package-`);
+const { commands, files } = sandbox;
+
+after(async () => {
+  fs.rmSync(local, { recursive: true });
+  await sandbox.kill({ now: true });
+  await assert.rejects(commands.run("true"), Ended);
+});
+
+test("a background process", async () => {
+  const cat = await commands.run("cat; echo $OWN >&2", { background: true, stdin: true });
+  assert.ok((await commands.list()).some(({ pid }) => pid === cat.pid));
+  await cat.sendStdin("é");
+  await cat.disconnect();
+  await cat.closeStdin();
+  const { stdout, stderr, exitCode } = await (await commands.connect(cat.pid)).wait();
+  assert.deepEqual([stdout, stderr, exitCode], ["é", "value\n", 0]);
+  assert.equal(await commands.kill(cat.pid), false);
+});
+
+test("all output reaches the callback", async () => {
+  let size = 0;
+  const result = await commands.run("head -c 5000000 /dev/zero", { timeout: 0, onStdout: (text) => (size += text.length) });
+  assert.deepEqual([size, result.stdout.length, result.truncated], [5_000_000, 1 << 20, true]);
+});
+
+test("a terminal", async () => {
+  const terminal = await sandbox.pty.create({ cmd: "read -r; stty size" });
+  await terminal.resize({ rows: 50, cols: 132 });
+  await terminal.sendStdin("\n");
+  assert.match((await terminal.wait()).stdout, /50 132/);
+});
+
+test("a folder keeps modes and links", async () => {
+  const [name, large] = ["é".repeat(100), randomBytes(3 << 20)];
+  fs.mkdirSync(`${local}/up/bin`, { recursive: true });
+  fs.writeFileSync(`${local}/up/bin/hello`, "#!/bin/sh\necho hello", { mode: 0o755 });
+  fs.writeFileSync(`${local}/up/${name}`, large);
+  fs.symlinkSync("bin/hello", `${local}/up/link`);
+  await files.upload(`${local}/up`, "folder");
+  assert.equal((await commands.run("folder/link; ln -s /etc/passwd folder/outside")).stdout, "hello\n");
+  assert.deepEqual(await files.download("folder", `${local}/down`), ["outside"]);
+  fs.accessSync(`${local}/down/link`, fs.constants.X_OK);
+  assert.ok(large.equals(fs.readFileSync(`${local}/down/${name}`)));
+  assert.ok(large.equals(await files.read(`folder/${name}`, { format: "bytes" })));
+});
+
+test("an upload that breaks off leaves the old file", async () => {
+  async function* failing() {
+    yield new Uint8Array(600_000);
+    throw new Error("the disk has gone");
+  }
+  await files.write("old", "old");
+  await assert.rejects(files.write("old", failing()), /the disk has gone/);
+  assert.equal(await files.read("old"), "old");
+});
+
+test("entries and their changes", async () => {
+  assert.deepEqual([await files.makeDir("watched"), await files.makeDir("watched")], [true, false]);
+  let seen;
+  const event = new Promise((resolve) => (seen = resolve));
+  const watch = await files.watchDir("watched", seen);
+  await files.write("watched/a", "abc");
+  assert.deepEqual(await event, { name: "a", type: "create" });
+  watch.stop();
+  await files.rename("watched/a", "/tmp/b");
+  assert.equal((await files.getInfo("/tmp/b")).size, 3);
+});
+
+test("code", async () => {
+  assert.equal((await sandbox.runCode("x = 20; print('set')")).stdout, "set\n");
+  assert.equal((await sandbox.runCode("x + 22")).text, "42");
+  assert.equal((await sandbox.runCode("x", { context: await sandbox.codeContexts.create() })).error.name, "NameError");
+});
+
+test("list and lifetime", async () => {
+  await sandbox.endAfter(1800);
+  const [info, ...others] = await Sandbox.list("my-agent", { metadata: { language: "node" } });
+  assert.deepEqual([info.session, info.state, others], ["node", "running", []]);
+  assert.ok(info.endAt < info.keepUntil);
+  assert.match(await sandbox.getUrl(3000), /^http:\/\/3000-\w+\.previews\.localhost:8080\//);
+});
+
+test("an unknown option is an error", async () => {
+  await assert.rejects(commands.run("true", { backgruond: true }), /backgruond/);
+  await assert.rejects(Sandbox.create("my-agent", { timeoutMs: 1 }), /timeoutMs/);
+});

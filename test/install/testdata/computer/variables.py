@@ -1,0 +1,45 @@
+"""usage: variables.py SECRET. Creates a sandbox with a variable, and says after each loss of its pod whether commands still have it."""
+
+import subprocess
+import sys
+import time
+
+from omnia_sandboxes import Interrupted, NotReady, Sandbox
+
+secret = sys.argv[1]
+
+
+def kubectl(arguments):
+    return subprocess.check_output(f"kubectl -n $NS {arguments}", shell=True, text=True, stderr=subprocess.DEVNULL).strip()
+
+
+def values_until_lost():
+    """Returns each value that a command saw, until the first one in a new pod."""
+    seen = set()
+    for _ in range(900):
+        try:
+            value, state = sandbox.commands.run('echo "[$API_KEY]" $(test -e /tmp/old && echo old || echo new)').stdout.split()
+        except (Interrupted, NotReady):
+            continue
+        seen.add(value == f"[{secret}]")
+        if state == "new":
+            return seen
+        time.sleep(0.1)
+    raise AssertionError("the sandbox has kept its pod")
+
+
+def survives(what, lose):
+    sandbox.files.write("/tmp/old", "")
+    lose()
+    print(f"{what}:", values_until_lost())
+
+
+pooled = kubectl("get pods -o jsonpath={..items[*].metadata.name}").split()
+sandbox = Sandbox.create("my-agent", "variables", envs={"API_KEY": secret}, metadata={"user": "a b"})
+pod = sandbox.commands.run("hostname").stdout.strip()
+print("from the pool:", pod in pooled, sandbox.commands.run("echo $API_KEY").stdout == secret + "\n")
+
+survives("in a new pod", lambda: kubectl(f"delete pod {pod}"))
+sandbox.files.write("kept", "a file")
+survives("after a wake", sandbox.suspend)
+print(sandbox.files.read("kept"), [(info.session, info.state) for info in Sandbox.list("my-agent", metadata={"user": "a b"})])
