@@ -157,10 +157,12 @@ export async function unpack(response, target, maxBytes, maxEntries) {
   const folders = new Set([""]); // known to be no links
   let total = 0;
   let count = 0;
+  let pathsLength = 0; // of folders and links, which are kept in memory
   for await (const { name, type, size, mode, link } of headers(response)) {
     if ((total += size + name.length) > maxBytes || ++count > maxEntries) {
       throw new SandboxError(`the folder has more than ${maxBytes} bytes or ${maxEntries} entries: give a larger maxBytes or maxEntries`, "TooLarge");
     }
+    if (type !== types.file && (pathsLength += name.length) > 32 << 20) throw hostile("more than 32 MiB of paths");
     const parts = name.split("/");
     if (parts.some((part) => ["", ".", ".."].includes(part)) || hasForbidden(name) || !folders.has(parts.slice(0, -1).join("/"))) {
       throw hostile(`the path ${JSON.stringify(name.slice(0, 200))}`);

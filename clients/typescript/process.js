@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Interrupted, NotReady, ToolError } from "./errors.js";
-import { interrupted } from "./gateway.js";
+import { errorFor, interrupted } from "./gateway.js";
 import { checked, milliseconds } from "./options.js";
 import { Tail } from "./tail.js";
 
@@ -80,7 +80,7 @@ export class CommandHandle {
     const following = this.#following;
     this.#following = undefined;
     following?.abort.abort();
-    await following?.done.catch(() => {});
+    following?.done.catch(() => {}); // It is not awaited, because a callback may be the caller.
   }
 
   /** Writes to the process's input or terminal. Ctrl-C is "\x03". @param {string | Uint8Array} data */
@@ -125,10 +125,14 @@ export class CommandHandle {
 
   /** @param {AsyncGenerator<any, void> | undefined} stream @param {AbortSignal} signal */
   async #read(stream, signal) {
-    for (let failures = 0; !this.#end; stream = undefined) {
+    for (let failures = 0, broke = false; !this.#end; stream = undefined, broke = true) {
       let inCallback = false;
       try {
+        if (broke && (await this.#front.api("info", {}, { signal })).state === "Suspended") { // Attaching would resume it.
+          throw errorFor("Suspended", "the sandbox was suspended, which has ended its processes");
+        }
         for await (const { event } of stream ?? this.#front.stream(`${service}Connect`, { process: this.#selector, offset: this.#offset }, signal)) {
+          signal.throwIfAborted();
           if (!event.start) failures = 0;
           inCallback = true;
           await this.#take(event);
@@ -155,8 +159,8 @@ export class CommandHandle {
     const onText = data.stderr ? this.#callbacks.onStderr : this.#callbacks.onStdout;
     this.#offset += bytes.length;
     tail.add(bytes);
-    await this.#callbacks.onData?.(bytes);
     const text = onText && decoder.write(bytes);
+    await this.#callbacks.onData?.(bytes);
     if (text) await onText(text);
   }
 }

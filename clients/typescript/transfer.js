@@ -1,6 +1,7 @@
 // Files of any size, folders, and their changes.
 import fs from "node:fs";
 import { dirname } from "node:path";
+import { Readable } from "node:stream";
 import { pack, save, unpack } from "./archive.js";
 import { SandboxError, ToolError } from "./errors.js";
 
@@ -13,7 +14,12 @@ const types = { FILE_TYPE_FILE: "file", FILE_TYPE_DIRECTORY: "directory" };
 /** @param {Front} front @param {string} path @param {import("./front.js").Body} body @param {{mode?: number, signal?: AbortSignal}} [options] */
 export async function write(front, path, body, { mode, signal } = {}) {
   const query = { path, ...(mode !== undefined && { mode: (mode & 0o777).toString(8) }) };
-  await (await front.open("POST", "/files", { query, body, type: "application/octet-stream", signal })).json();
+  if (body instanceof Readable) body.on("error", () => {}); // It may fail before it is read, which then throws the error.
+  try {
+    await (await front.open("POST", "/files", { query, body, type: "application/octet-stream", signal })).json();
+  } finally {
+    if (body instanceof Readable) body.destroy();
+  }
 }
 
 /** @param {Front} front @param {string} path @param {number} maxBytes @param {AbortSignal} [signal] @returns {AsyncGenerator<Uint8Array, void>} */

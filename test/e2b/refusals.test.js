@@ -76,3 +76,8 @@ test("one sandbox", async (t) => {
   await sandbox.kill();
   await noneIsLeft();
 });
+
+test("a key ends with its runtime", async () => {
+  kubectl("delete agentruntime my-agent --cascade=orphan");
+  await until("the key is refused", async () => (await statusWith(process.env.E2B_API_KEY)) === 401);
+});

@@ -99,7 +99,8 @@ func (c coder) keepsVariables() {
 	c.inits(framework.DebianImage, "--e2b --pool 1")
 	c.sees("1", "kubectl get sbp -n $NS -o jsonpath={..status.readyReplicas}")
 	secret := rand.Text()
-	assert.Equal(c.t, "from the pool: True True\nin a new pod: {True}\nafter a wake: {True}\na file [('variables', 'running')]",
+	assert.Equal(c.t, "from the pool: True True\nin a new pod: {True}\na reader is told: Suspended suspended\n"+
+		"after a wake: {True}\na file [('variables', 'running')]",
 		c.prints(c.withToken().exports()+inComputer+"python3 variables.py $1", secret))
 
 	readable := c.does(`kubectl get -n $NS sbclaim,sbx,pods,secrets,configmaps,events -o yaml

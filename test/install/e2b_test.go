@@ -46,6 +46,7 @@ func (c coder) isRefusedByE2B(node string, ofNode error) {
 	c.needs(ofNode)
 	c.inits(framework.DebianImage, "--e2b")
 	c.does(`kubectl patch agentruntime -n $NS my-agent --type=merge -p '{"spec": {"sandbox": {"maxConcurrent": 1}}}'`)
+	assert.Contains(c.t, c.as("editor", "omnia-sandboxes:key-editor").does("kubectl sandbox key create my-agent || true"), "ask for the verb acquire")
 	stranger := coder{c.in(c.t), c.hosts}
 	stranger.inits(framework.DebianImage, "--internet")
 	theirs := stranger.does("kubectl sandbox key create -n $NS 2>/dev/null | grep -o 'e2b_.*'")

@@ -16,6 +16,8 @@ from ._front import PIECE_BYTES, Response, reading
 
 BLOCK = tarfile.BLOCKSIZE
 MAX_HEADER_BYTES = 64 << 10
+# How long the paths of all folders and links may be together. They are kept in memory.
+MAX_PATHS_LENGTH = 32 << 20
 # On Windows these would name another folder or drive.
 NOT_IN_NAME = re.compile(r"[\\:\0]" if os.name == "nt" else r"\0")
 
@@ -78,11 +80,14 @@ def unpack(response: Response, target: Path, max_bytes: int, max_entries: int) -
     target.mkdir(parents=True, exist_ok=True)
     skipped: list[str] = []
     folders: set[tuple[str, ...]] = {()}  # known to be no links
-    size = 0
+    size = paths_length = 0
     for count, header in enumerate(_headers(response), start=1):
         size += header.size + len(header.name)
         if size > max_bytes or count > max_entries:
             raise SandboxError(f"the folder has more than {max_bytes} bytes or {max_entries} entries: give a larger max_bytes or max_entries", "TooLarge")
+        paths_length += 0 if header.type == tarfile.REGTYPE else len(header.name)
+        if paths_length > MAX_PATHS_LENGTH:
+            raise _hostile("more than 32 MiB of paths")
         parts = tuple(header.name.rstrip("/").split("/"))
         if any(part in ("", ".", "..") for part in parts) or NOT_IN_NAME.search(header.name) or parts[:-1] not in folders:
             raise _hostile(f"the path {header.name[:200]!r}")

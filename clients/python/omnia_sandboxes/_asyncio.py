@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     P = ParamSpec("P")
 T = TypeVar("T")
 U = TypeVar("U")
+# How long a call that is cancelled waits for its thread.
+CLEANUP_SECONDS = 5
 
 
 class Cancellation:
@@ -67,6 +69,9 @@ async def in_thread(action: Callable[[], T], cancellation: Cancellation | None =
         return await asyncio.wrap_future(outcome)
     except asyncio.CancelledError:
         connections.cancel()
+        ended = asyncio.wrap_future(outcome)  # The thread may still have to kill a command, or release a sandbox.
+        ended.add_done_callback(lambda done: done.cancelled() or done.exception())
+        await asyncio.wait([ended], timeout=CLEANUP_SECONDS)
         raise
 
 

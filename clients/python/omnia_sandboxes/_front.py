@@ -198,7 +198,8 @@ class Front:
             with reading():
                 connection.sock.settimeout(min(timeout, _gateway.SILENCE_SECONDS))
             try:
-                connection.request(method, self._prefix + target.rstrip("?"), _guarded(body), dict(headers))
+                length = {"Content-Length": str(len(body))} if isinstance(body, bytes) else {}
+                connection.request(method, self._prefix + target.rstrip("?"), _guarded(body), {**headers, **length})
             except _SourceError as error:
                 raise error.cause from None
             except ConnectionError:  # A refusal may come before all is sent.
@@ -256,4 +257,6 @@ def _guarded(body: bytes | Iterable[bytes] | None) -> bytes | Iterable[bytes] | 
         except OSError as error:
             raise _SourceError(error) from error
 
+    if isinstance(body, bytes) and len(body) > PIECE_BYTES:  # The socket's timeout is for a whole write.
+        return (body[offset : offset + PIECE_BYTES] for offset in range(0, len(body), PIECE_BYTES))
     return body if body is None or isinstance(body, bytes) else pieces(body)

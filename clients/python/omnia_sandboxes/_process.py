@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import codecs
+import threading
 import time
 import uuid
 from collections.abc import Callable, Generator, Mapping, Sequence
@@ -12,7 +13,7 @@ from contextvars import Context
 from dataclasses import dataclass
 from typing import Any
 
-from ._errors import Interrupted, NotReady, SandboxError, ToolError, interrupted
+from ._errors import Interrupted, NotReady, SandboxError, ToolError, error_for, interrupted
 from ._front import Front
 from ._results import CommandResult
 
@@ -116,9 +117,11 @@ class CommandHandle:
         return self._front.stream(SERVICE + "Connect", {"process": self._selector, "offset": self._offset}, deadline)
 
     def _follow(self, stream: Generator[Any, None, None] | None, deadline: float | None) -> Generator[tuple[str, bytes], None, None]:
-        failures = 0
+        failures, broke = 0, False
         while self._end is None:
             try:
+                if broke and self._front.api("info", {})["state"] == "Suspended":  # Attaching would resume it.
+                    raise error_for("Suspended", "the sandbox was suspended, which has ended its processes")
                 with closing(stream or self._attach(deadline)) as messages:
                     for message in messages:
                         failures = 0 if "start" not in message["event"] else failures
@@ -130,7 +133,7 @@ class CommandHandle:
                 if failures == len(REATTACH_DELAYS):
                     raise
                 time.sleep(REATTACH_DELAYS[failures])
-                failures, stream = failures + 1, None
+                failures, broke, stream = failures + 1, True, None
 
     def _take(self, event: Mapping[str, Any]) -> tuple[str, bytes] | None:
         if "start" in event:
@@ -188,21 +191,39 @@ def run(
     """Starts a process. In the foreground it waits for it, and kills it if the wait ends otherwise."""
     handle, stream = _start(front, cmd, cwd, envs, {"stdin": bool(stdin), "timeoutMs": milliseconds(timeout)}, on_stdout, on_stderr)
     try:
-        if background or stdin:  # An open stream that nobody reads would stop the process, and with it the writing of its input.
-            stream.close()
-        if isinstance(stdin, str) and stdin:
-            with suppress(ToolError):  # The process need not read all of it.
-                handle.send_stdin(stdin)
-                handle.close_stdin()
         if background:
+            stream.close()  # An open stream that nobody reads would stop the process, and with it the writing of its input.
+            _feed(handle, stdin)
             return handle
-        with closing(handle._follow(None if stdin else stream, None)) as output:
-            return handle._drain(output, None, None, None)
+        failures: list[SandboxError] = []
+
+        def feed() -> None:
+            try:
+                _feed(handle, stdin)
+            except SandboxError as error:
+                failures.append(error)
+                with suppress(SandboxError):
+                    handle.kill()  # It would wait for its input for ever.
+
+        if stdin:
+            threading.Thread(target=feed, daemon=True).start()
+        with closing(handle._follow(stream, None)) as output:
+            result = handle._drain(output, None, None, None)
+        if failures:
+            raise failures[0]
+        return result
     except BaseException:
         stream.close()
         with suppress(SandboxError):
             Context().run(handle.kill)  # outside of the context in which a cancellation has closed all connections
         raise
+
+
+def _feed(handle: CommandHandle, stdin: str | bool | None) -> None:
+    if isinstance(stdin, str) and stdin:
+        with suppress(ToolError):  # The process need not read all of it.
+            handle.send_stdin(stdin)
+            handle.close_stdin()
 
 
 def connect(front: Front, pid: int) -> CommandHandle:

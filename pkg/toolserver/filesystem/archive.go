@@ -68,8 +68,8 @@ func packFile(archive *tar.Writer, header *tar.Header, path string, buffer []byt
 	return err
 }
 
-// Unpack writes the entries of a tar archive into a folder, which it makes if necessary. Each file is written as by Write, so an archive that
-// breaks off leaves whole files only.
+// Unpack writes the entries of a tar archive into a folder, which it makes if necessary. Each file replaces what has its name, also a link
+// or a read-only file, and an archive that breaks off leaves whole files only.
 func Unpack(from io.Reader, folder string) error {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
@@ -94,15 +94,15 @@ func Unpack(from io.Reader, folder string) error {
 
 func unpackEntry(path string, header *tar.Header, content io.Reader) error {
 	mode := header.FileInfo().Mode().Perm()
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
 	switch header.Typeflag {
 	case tar.TypeReg:
-		return Write(path, content, &mode)
+		return Replace(path, content, mode)
 	case tar.TypeDir:
 		return os.MkdirAll(path, mode|0o700)
 	case tar.TypeSymlink:
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return err
-		}
 		_ = syscall.Unlink(path) // what cannot be removed makes Symlink fail
 		return os.Symlink(header.Linkname, path)
 	case tar.TypeXGlobalHeader:

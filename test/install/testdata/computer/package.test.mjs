@@ -34,6 +34,13 @@ test("all output reaches the callback", async () => {
   assert.deepEqual([size, result.stdout.length, result.truncated], [5_000_000, 1 << 20, true]);
 });
 
+test("a callback may disconnect", async () => {
+  const job = await commands.run("echo ready; read -r; echo done", { background: true, stdin: true });
+  await assert.rejects(job.wait({ onStdout: () => job.disconnect() }), { name: "AbortError" });
+  await job.sendStdin("\n");
+  assert.equal((await job.wait({ onStdout: undefined })).stdout, "ready\ndone\n");
+});
+
 test("a terminal", async () => {
   const terminal = await sandbox.pty.create({ cmd: "read -r; stty size" });
   await terminal.resize({ rows: 50, cols: 132 });
@@ -62,6 +69,7 @@ test("an upload that breaks off leaves the old file", async () => {
   }
   await files.write("old", "old");
   await assert.rejects(files.write("old", failing()), /the disk has gone/);
+  await assert.rejects(files.write("old", fs.createReadStream(`${local}/missing`)), /ENOENT/);
   assert.equal(await files.read("old"), "old");
 });
 

@@ -38,7 +38,7 @@ class Package(unittest.TestCase):
 
     def test_all_output_reaches_the_callback(self):
         pieces = []
-        result = self.sandbox.commands.run("head -c 5000000 /dev/zero", timeout=0, on_stdout=lambda text: pieces.append(len(text)))
+        result = self.sandbox.commands.run("cat", stdin="x" * 5_000_000, timeout=0, on_stdout=lambda text: pieces.append(len(text)))
         self.assertEqual((sum(pieces), len(result.stdout), result.truncated), (5_000_000, 1 << 20, True))
 
     def test_folder_keeps_modes_and_links(self):
@@ -47,12 +47,15 @@ class Package(unittest.TestCase):
         (self.local / "up/bin/hello").chmod(0o755)
         (self.local / "up" / ("é" * 100)).write_bytes(large := os.urandom(3 << 20))
         (self.local / "up/link").symlink_to("bin/hello")
-        self.sandbox.files.upload(self.local / "up", "folder")
+        (self.local / "up/read-only").touch(0o444)
+        for _ in range(2):
+            self.sandbox.files.upload(self.local / "up", "folder")
         self.assertEqual(self.sandbox.commands.run("folder/link; ln -s /etc/passwd folder/outside").stdout, "hello\n")
         self.assertEqual(self.sandbox.files.download("folder", self.local / "down"), ["outside"])
         self.assertTrue(os.access(self.local / "down/link", os.X_OK))
         self.assertEqual((self.local / "down" / ("é" * 100)).read_bytes(), large)
-        self.assertEqual(self.sandbox.files.read("folder/" + "é" * 100, "bytes"), large)
+        self.sandbox.files.write("large", large)
+        self.assertEqual(self.sandbox.files.read("large", "bytes"), large)
 
     def test_upload_that_breaks_off_leaves_the_old_file(self):
         class Failing:
@@ -106,3 +109,16 @@ class Package(unittest.TestCase):
             return result.stdout
 
         self.assertEqual(asyncio.run(both()), "went\n")
+
+    def test_a_cancelled_command_is_killed(self):
+        async def cancel():
+            sandbox, begun = await AsyncSandbox.connect("my-agent", "python"), asyncio.Event()
+            running = asyncio.create_task(sandbox.commands.run("echo begun; sleep 600", timeout=0, on_stdout=lambda _: begun.set()))
+            await begun.wait()
+            (process,) = await sandbox.commands.list()
+            running.cancel()
+            with self.assertRaises(asyncio.CancelledError):
+                await running
+            return process.pid
+
+        self.assertEqual(self.sandbox.commands.connect(asyncio.run(cancel())).wait(timeout=60).exit_code, 137)

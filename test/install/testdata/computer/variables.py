@@ -4,7 +4,7 @@ import subprocess
 import sys
 import time
 
-from omnia_sandboxes import Interrupted, NotReady, Sandbox
+from omnia_sandboxes import Interrupted, NotReady, Sandbox, SandboxError
 
 secret = sys.argv[1]
 
@@ -34,6 +34,13 @@ def survives(what, lose):
     print(f"{what}:", values_until_lost())
 
 
+def suspend_under_a_reader():
+    try:
+        sandbox.commands.run("echo begun; sleep 600", background=True).wait(on_stdout=lambda _: sandbox.suspend())
+    except SandboxError as error:
+        print("a reader is told:", error.reason, sandbox.get_info().state)
+
+
 pooled = kubectl("get pods -o jsonpath={..items[*].metadata.name}").split()
 sandbox = Sandbox.create("my-agent", "variables", envs={"API_KEY": secret}, metadata={"user": "a b"})
 pod = sandbox.commands.run("hostname").stdout.strip()
@@ -41,5 +48,5 @@ print("from the pool:", pod in pooled, sandbox.commands.run("echo $API_KEY").std
 
 survives("in a new pod", lambda: kubectl(f"delete pod {pod}"))
 sandbox.files.write("kept", "a file")
-survives("after a wake", sandbox.suspend)
+survives("after a wake", suspend_under_a_reader)
 print(sandbox.files.read("kept"), [(info.session, info.state) for info in Sandbox.list("my-agent", metadata={"user": "a b"})])
