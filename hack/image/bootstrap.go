@@ -1,6 +1,7 @@
 package image
 
 import (
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -66,11 +67,12 @@ func WriteSystem(ctx context.Context, file string, system System) error {
 	return os.Rename(written, file)
 }
 
-// WriteExtended writes to file the image of the tarball base, with the tar archive files as a further layer, and with this environment.
+// WriteExtended writes to file the image of the tarball base, with the tar archive files as a further layer, and with this environment. The
+// layer is not compressed, which would take longer than all else.
 func WriteExtended(file, reference, base, files string, env []string) error {
 	tag, ofName := name.NewTag(reference, name.StrictValidation)
 	img, ofBase := tarball.ImageFromPath(base, nil)
-	layer, ofLayer := tarball.LayerFromFile(files, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
+	layer, ofLayer := tarball.LayerFromFile(files, tarball.WithMediaType(types.OCILayer), tarball.WithCompressionLevel(gzip.NoCompression))
 	err := errors.Join(ofName, ofBase, ofLayer)
 	if err == nil {
 		img, err = mutate.AppendLayers(img, layer)

@@ -67,8 +67,9 @@ func explainStream(err error) (int, *refusal) {
 		return http.StatusBadGateway, refuse(refused.reason, "a running sandbox was not found: it is suspended (paused), and connecting to it resumes it")
 	case metav1.StatusReasonUnauthorized:
 		return status, refuse(refused.reason, "%v", errInvalidGrant)
+	default:
+		return status, refused
 	}
-	return status, refused
 }
 
 // serveStream passes a request on to the HTTP front of the sandbox that its token opens.

@@ -41,8 +41,9 @@ func Pack(to io.Writer, folder string) error {
 				return err
 			}
 			return archive.WriteHeader(header)
+		default:
+			return nil
 		}
-		return nil
 	}
 	if err := eachEntry(folder, add); err != nil {
 		_ = archive.WriteHeader(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{errorRecord: err.Error()}})

@@ -119,6 +119,7 @@ func copyTree(from, to string, info fs.FileInfo) error {
 			return copyTree(path, filepath.Join(to, entry.Name()), entry)
 		}
 		return errors.Join(eachEntry(from, copyEntry), os.Chmod(to, info.Mode().Perm()))
+	default:
+		return refuse("%s is a pipe, a socket or a device, and cannot be moved to another volume: remove it first", from)
 	}
-	return refuse("%s is a pipe, a socket or a device, and cannot be moved to another volume: remove it first", from)
 }

@@ -111,7 +111,7 @@ func bodyOf(r *http.Request) (io.Reader, error) {
 func eachFile(form *multipart.Reader, visit func(name string, content io.Reader) error) error {
 	for {
 		part, err := form.NextRawPart()
-		if err == io.EOF { //nolint:errorlint // a form that breaks off gives a wrapped EOF
+		if err == io.EOF { // not errors.Is: a form that breaks off gives a wrapped EOF
 			return nil
 		}
 		if err != nil {

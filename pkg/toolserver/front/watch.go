@@ -113,7 +113,7 @@ func (f *Front) watcherEvents(ctx context.Context, in *watchRequest) (*watcherEv
 		}
 		out.Events = append(out.Events, fileEventOf(event))
 	}
-	return out, nil
+	return out, nil //nolint:nilerr // the next call gets the error, after these events
 }
 
 func (f *Front) removeWatcher(_ context.Context, in *watchRequest) (*empty, error) {
