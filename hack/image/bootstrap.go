@@ -68,7 +68,7 @@ func WriteSystem(ctx context.Context, file string, system System) error {
 }
 
 // WriteExtended writes to file the image of the tarball base, with the tar archive files as a further layer, and with this environment. The
-// layer is not compressed, which would take longer than all else.
+// layer is not compressed, because it is only loaded on this machine.
 func WriteExtended(file, reference, base, files string, env []string) error {
 	tag, ofName := name.NewTag(reference, name.StrictValidation)
 	img, ofBase := tarball.ImageFromPath(base, nil)

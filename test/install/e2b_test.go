@@ -58,7 +58,7 @@ func (c coder) plots(node string, ofNode error) {
 	c.needs(ofNode)
 	c.needs(c.LoadDataImage(c.t.Context()))
 	c.inits(framework.DataImage, "--e2b --memory 1Gi")
-	c.passes(c.withKey()+"$1"+nodeTest+"code.test.js", node)
+	c.passes(c.withKey()+"$1"+nodeTest+"--test-force-exit code.test.js", node) // after an error, the SDK leaves a timer running
 
 	folder := c.t.TempDir()
 	assert.Regexp(c.t, `north +291\nsouth +302\nsaved sales.png$`,
