@@ -12,8 +12,9 @@ import (
 
 func TestAuditEvents_HaveNoVariablesTokensOrLinks(t *testing.T) {
 	for subresource, bodies := range map[string][2]string{
-		"acquire": {`{"spec": {"settings": {"variables": {"A": "secret"}, "autoResume": true}}, "status": {"token": "secret"}}`, `{"spec": {"settings": {"autoResume": true}}, "status": {}}`},
-		"touch":   {`{"status": {"link": {"token": "secret"}}}`, `{"status": {}}`},
+		"acquire": {`{"spec": {"settings": {"variables": {"A": "secret"}, "autoResume": true}}, "status": {"token": "secret"}}`,
+			`{"spec": {"settings": {"autoResume": true}}, "status": {}}`},
+		"touch": {`{"status": {"link": {"token": "secret"}}}`, `{"status": {}}`},
 	} {
 		var written []*auditinternal.Event
 		body := &runtime.Unknown{Raw: []byte(bodies[0])}

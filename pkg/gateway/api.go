@@ -185,7 +185,8 @@ func (a runtimeAPI) serveSuspend(ctx context.Context, _ apiRequest) (any, error)
 
 func (a runtimeAPI) serveLink(ctx context.Context, body apiRequest) (any, error) {
 	if !a.Previews.Enabled() {
-		return nil, refuse(ReasonPreviewsDisabled, "this gateway serves no previews: ask its operator to set gateway.previews.domain, or use kubectl sandbox mcp --listen")
+		return nil, refuse(ReasonPreviewsDisabled,
+			"this gateway serves no previews: ask its operator to set gateway.previews.domain, or use kubectl sandbox mcp --listen")
 	}
 	status, err := a.touchFound(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true, Link: &body.PreviewLinkRequest})
 	return status.Link, err

@@ -140,7 +140,8 @@ func (c *call) withSandbox(ctx context.Context, send func(*sandboxclient.Sandbox
 		}
 		pause := delay.Step()
 		if !c.Clock.Now().Add(2 * pause).Before(deadline) {
-			return refuse(ReasonUnreachable, "sandbox %s accepts no connection (%v); call again, or see kubectl sandbox why %[1]s -n %[3]s", sandbox.Name, err, sandbox.Namespace)
+			return refuse(ReasonUnreachable, "sandbox %s accepts no connection (%v); call again, or see kubectl sandbox why %[1]s -n %[3]s",
+				sandbox.Name, err, sandbox.Namespace)
 		}
 		c.progress.waiting("Bound: connecting to the sandbox")
 		select {

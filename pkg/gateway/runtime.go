@@ -27,7 +27,8 @@ func (a runtimeAPI) routeTo(session, handle string) Route {
 }
 
 // Acquire waits until a sandbox is Bound. waiting may be nil. Otherwise it hears what the sandbox waits for.
-func (a runtimeAPI) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, waiting func(v1alpha1.SandboxAcquireStatus)) (v1alpha1.SandboxAcquireStatus, error) {
+func (a runtimeAPI) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec,
+	waiting func(v1alpha1.SandboxAcquireStatus)) (v1alpha1.SandboxAcquireStatus, error) {
 	spec.AgentRuntime = a.route.Runtime
 	c := &call{Gateway: a.Gateway, request: &request{ctx: ctx, route: a.routeTo(spec.SessionID, spec.Handle)}}
 	sent := a.Clock.Now()

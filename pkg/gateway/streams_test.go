@@ -19,7 +19,8 @@ import (
 
 // sandboxToken passes for genuine with the played API server.
 var sandboxToken = strings.Replace(
-	callertoken.Grant{Namespace: "team", Runtime: "agent", Session: "s", Handle: "shell/default", Claim: "claim", UID: "1", ToolPort: "mcp"}.Token(keys.Seal{}, callertoken.Holder{}),
+	callertoken.Grant{Namespace: "team", Runtime: "agent", Session: "s", Handle: "shell/default", Claim: "claim",
+		UID: "1", ToolPort: "mcp"}.Token(keys.Seal{}, callertoken.Holder{}),
 	"."+keys.Seal{}.ID()+".", "."+goodToken+".", 1)
 
 func streamsWorld(t *testing.T, serve http.HandlerFunc) *world {

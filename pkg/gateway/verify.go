@@ -71,7 +71,8 @@ func (v *verifier) verify(ctx context.Context, credential string) (string, error
 func isName(name string) bool { return len(validation.IsDNS1123Label(name)) == 0 }
 
 // ask makes a call that changes nothing. A credential is genuine if the server gets as far as to refuse that for another reason.
-func (v *verifier) ask(ctx context.Context, credential, namespace string, lasts time.Duration, invalid error, call func(context.Context) error) (string, error) {
+func (v *verifier) ask(ctx context.Context, credential, namespace string, lasts time.Duration, invalid error,
+	call func(context.Context) error) (string, error) {
 	if caller, known := v.verified.Get(sha256.Sum256([]byte(credential))); known {
 		return caller.(string), nil
 	}

@@ -10,7 +10,8 @@ import (
 )
 
 // changeLifetime writes what change does to the status of a claim that runs or starts. It writes nothing if change returns false.
-func (c *claims) changeLifetime(ctx context.Context, claim *sandbox.SandboxClaim, change func(*v1alpha1.SandboxClaimStatus) bool) (*sandbox.SandboxClaim, error) {
+func (c *claims) changeLifetime(ctx context.Context, claim *sandbox.SandboxClaim,
+	change func(*v1alpha1.SandboxClaimStatus) bool) (*sandbox.SandboxClaim, error) {
 	if !change(&versionedClaim(claim).Status) {
 		return claim, nil
 	}

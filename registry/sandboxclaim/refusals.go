@@ -31,7 +31,8 @@ func (a *acquisition) refusal(ctx context.Context, why lifecycle.AcquireStep, cl
 	case lifecycle.RefuseDeleted:
 		return ended(a.req.name, "it is being deleted")
 	case lifecycle.RefuseSuspended:
-		return refusal.New(v1alpha1.StatusReasonSuspended, claim.Name, "sandbox %s is suspended: connect to it with your own token or key, which resumes it", claim.Name)
+		return refusal.New(v1alpha1.StatusReasonSuspended, claim.Name,
+			"sandbox %s is suspended: connect to it with your own token or key, which resumes it", claim.Name)
 	case lifecycle.RefuseVanished:
 		return ended(a.req.name, "it was deleted twice while this call waited for it")
 	case lifecycle.RefuseFailed:

@@ -132,7 +132,8 @@ type releaseOptions struct {
 
 // release deletes a claim whose conversation has ended, or schedules its deletion. It gives nil if there is nothing to do. If the claim has changed
 // meanwhile, it decides again, because the claim may have become Bound.
-func (r *ReleaseREST) release(ctx context.Context, claim *sandbox.SandboxClaim, owner *omniav1alpha1.AgentRuntime, how releaseOptions) (*sandbox.ReleasedClaim, error) {
+func (r *ReleaseREST) release(ctx context.Context, claim *sandbox.SandboxClaim, owner *omniav1alpha1.AgentRuntime,
+	how releaseOptions) (*sandbox.ReleasedClaim, error) {
 	for uid := claim.UID; claim.UID == uid; {
 		now := r.clock.Now()
 		due := lifecycle.Release(versionedClaim(claim), owner, now)

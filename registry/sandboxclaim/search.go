@@ -36,7 +36,8 @@ func (*SearchREST) New() runtime.Object { return &sandbox.SandboxSearch{} }
 
 func (*SearchREST) Destroy() {} // the main resource destroys the store
 
-func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, _ *metav1.CreateOptions) (runtime.Object, error) {
+func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
+	_ *metav1.CreateOptions) (runtime.Object, error) {
 	body, ok := obj.(*sandbox.SandboxSearch)
 	if !ok || name != v1alpha1.AnyClaim {
 		return nil, apierrors.NewBadRequest("send a SandboxSearch to sandboxclaims/-/search")

@@ -104,7 +104,8 @@ func TestGrant_OnlyFindsItsOwnClaim(t *testing.T) {
 	_, refused["another session"] = w.acquire(ctx, anyClaim, acquireOf("other", "shell/default", 0))
 	_, refused["release"] = w.release(ctx, own.ClaimName, sandbox.SandboxReleaseSpec{})
 	_, refused["search"] = w.search(ctx, sandbox.SandboxSearchSpec{})
-	_, refused["endAt"] = w.Touch.Create(ctx, own.ClaimName, &sandbox.SandboxTouch{Spec: sandbox.SandboxTouchSpec{EndAt: &metav1.Time{Time: began}}}, nil, &metav1.CreateOptions{})
+	_, refused["endAt"] = w.Touch.Create(ctx, own.ClaimName,
+		&sandbox.SandboxTouch{Spec: sandbox.SandboxTouchSpec{EndAt: &metav1.Time{Time: began}}}, nil, &metav1.CreateOptions{})
 	for what, err := range refused {
 		assert.True(t, apierrors.IsForbidden(err), "%s: %v", what, err)
 	}

@@ -81,7 +81,8 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 }
 
 // write records the use of a claim, and the other changes that a touch asks for.
-func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec *sandbox.SandboxTouchSpec, idleTimeout time.Duration) (*sandbox.SandboxClaim, error) {
+func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec *sandbox.SandboxTouchSpec,
+	idleTimeout time.Duration) (*sandbox.SandboxClaim, error) {
 	if err := awake(claim); err != nil {
 		return nil, err
 	}

@@ -72,8 +72,10 @@ func (s *server) memoryLimit() memory {
 
 // peakMemory is the most memory that the server's process has had so far. The kernel counts it, so that no short peak is missed. It is 0 if the
 // process has ended.
-func (s *server) peakMemory() memory {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.process.Pid))
+func (s *server) peakMemory() memory { return peakOf(s.process) }
+
+func peakOf(process *os.Process) memory {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", process.Pid))
 	if err != nil {
 		return 0
 	}

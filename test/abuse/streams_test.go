@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 
 	"github.com/stretchr/testify/assert"
@@ -79,9 +78,8 @@ func (s *server) hoardsStreams() {
 	}
 	process, err := framework.ProcessOf(replica.UID, framework.GatewayName)
 	require.NoError(s.t, err)
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", process.Pid))
-	require.NoError(s.t, err)
-	most, limit := peakIn(string(status)), memory(replica.Spec.Containers[0].Resources.Limits.Memory().Value())
+	most, limit := peakOf(process), memory(replica.Spec.Containers[0].Resources.Limits.Memory().Value())
+	require.NotZero(s.t, most, "the gateway's process has ended")
 	assert.Less(s.t, most, limit/2)
 	s.t.Logf("one tenant got %d streams and was then refused; another opened %d beside them; the gateway had at most %s of %s", open, victimsStreams, most, limit)
 }

@@ -1,5 +1,5 @@
-// Package person plays a person in front of an enrolment's page or a preview: a real browser on this machine, with a keyboard and a mouse. It refuses to call the page's
-// scripts, or the browser in the cluster.
+// Package person simulates a user of an enrolment's page or a preview, with a real browser, keyboard and mouse. It never calls the page's
+// scripts or the browser in the cluster directly.
 package person
 
 import (

@@ -25,15 +25,16 @@ class SandboxInfo:
     end_at: datetime | None
 
 
-def _time(text: str) -> datetime:
+def parse_time(text: str) -> datetime:
     return datetime.fromisoformat(text.replace("Z", "+00:00"))
 
 
 def info_of(item: Mapping[str, Any]) -> SandboxInfo:
     sandbox, instance = item["handle"].split("/")
-    keep_until, end_at = (_time(item[name]) if name in item else None for name in ("keepUntil", "endAt"))
+    keep_until, end_at = (parse_time(item[name]) if name in item else None for name in ("keepUntil", "endAt"))
     return SandboxInfo(
-        item["sessionID"], sandbox, instance, item["claimName"], item["state"].lower(), item.get("metadata", {}), _time(item["createdAt"]), keep_until, end_at,
+        item["sessionID"], sandbox, instance, item["claimName"], item["state"].lower(), item.get("metadata", {}),
+        parse_time(item["createdAt"]), keep_until, end_at,
     )
 
 

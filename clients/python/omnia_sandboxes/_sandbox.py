@@ -55,9 +55,9 @@ class Sandbox:
         self._url = url
         self.session = session
         self.mcp_url = mcp_url
-        self.commands = Commands(url)
-        self.files = Files(url)
-        self._front = self.commands._front = self.files._front
+        self._front = Front(url)
+        self.commands = Commands(url, self._front)
+        self.files = Files(url, self._front)
         self.pty = Pty(self._front)
         self.code_contexts = CodeContexts(self._front)
 
@@ -149,7 +149,7 @@ class Sandbox:
         """Returns the sandbox's most recent loss of processes or files, if it had one."""
         listed = _retry(lambda: _gateway.request(_gateway.must_exist(self._url), "tools/list", {}, deadline=_after(SLACK_SECONDS)))
         last = listed.get("_meta", {}).get("sandbox.omnia/disruption")
-        return Disruption(last["reason"], last["message"], tuple(last.get("kept", ())), _time(last["at"])) if last else None
+        return Disruption(last["reason"], last["message"], tuple(last.get("kept", ())), _info.parse_time(last["at"])) if last else None
 
     def kill(self, now: bool = False) -> None:
         """Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. With now, it ends for good."""
@@ -170,9 +170,9 @@ class Sandbox:
 class Commands:
     """The commands of a sandbox."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, front: Front | None = None) -> None:
         self._url = url
-        self._front = Front(url)
+        self._front = front or Front(url)
 
     def connect(self, pid: int) -> CommandHandle:
         """Returns a handle for a background process, whoever has started it. Its output begins with the oldest that the sandbox still has."""
@@ -229,9 +229,9 @@ class Commands:
 class Files:
     """The files of a sandbox. Relative paths start in its working folder."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, front: Front | None = None) -> None:
         self._url = url
-        self._front = Front(url)
+        self._front = front or Front(url)
 
     @overload
     def read(self, path: str, format: Literal["stream"], *, max_bytes: int = ...) -> Generator[bytes, None, None]: ...
@@ -307,7 +307,7 @@ class Files:
         if result["truncated"]:
             raise SandboxError(f"{path} has too many entries for one list: give a smaller depth, or run find", "TooManyEntries")
         return [
-            Entry(e["path"], e["type"], e["size"], e["mode"], _time(e["modified"]), e.get("note"))
+            Entry(e["path"], e["type"], e["size"], e["mode"], _info.parse_time(e["modified"]), e.get("note"))
             for e in result["entries"]
         ]
 
@@ -341,10 +341,6 @@ def _unless_unsupported() -> Generator[None, None, None]:
 
 def _after(seconds: float) -> float:
     return time.monotonic() + seconds
-
-
-def _time(text: str) -> datetime:
-    return datetime.fromisoformat(text.replace("Z", "+00:00"))
 
 
 def _acquire(url: str, headers: Mapping[str, str], timeout: float) -> None:

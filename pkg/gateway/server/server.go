@@ -66,8 +66,10 @@ func (o *Options) AddFlags(flags *flag.FlagSet) {
 	flags.StringVar(&o.KeyFile, "tls-key-file", "", "its key")
 	o.Wait = gateway.DefaultWait
 	flags.Var((*flagerrors.Duration)(&o.Wait), "wait", "the `duration` for which a call waits for its sandbox")
-	flags.IntVar(&o.MaxCalls, "max-calls", gateway.DefaultMaxCalls, "how many calls may be in flight, and how many streams; the callers of one namespace get half at most")
-	flags.Var(&o.Previews, "preview-domain", "the `domain` below which previews are served, with http:// before it if browsers reach it without TLS; by default none are")
+	flags.IntVar(&o.MaxCalls, "max-calls", gateway.DefaultMaxCalls,
+		"how many calls may be in flight, and how many streams; the callers of one namespace get half at most")
+	flags.Var(&o.Previews, "preview-domain",
+		"the `domain` below which previews are served, with http:// before it if browsers reach it without TLS; by default none are")
 }
 
 func (o *Options) validate() error {

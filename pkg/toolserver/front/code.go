@@ -52,7 +52,7 @@ func (f *Front) execute(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	out := &eventWriter{w: w, failed: cancel}
 	defer out.keepAlive()()
-	request := interpreter.Request{Code: in.Code, Context: in.ContextID, Env: in.EnvVars, Timeout: time.Duration(min(in.TimeoutMs, maxTimeoutMs)) * time.Millisecond}
+	request := interpreter.Request{Code: in.Code, Context: in.ContextID, Env: in.EnvVars, Timeout: timeoutOf(in.TimeoutMs)}
 	if err := interpreter.CheckLanguage(in.Language); err != nil {
 		out.refuse("UnsupportedLanguage", err)
 	} else if err := f.Interpreter.Run(ctx, request, out.write); err != nil {

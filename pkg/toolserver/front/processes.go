@@ -97,8 +97,7 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 	if err != nil {
 		return invalidError{err}
 	}
-	spec := process.Spec{Cmd: cmd, Asked: asked, Terminal: in.PTY.size(), Input: in.Stdin == nil || *in.Stdin}
-	spec.Timeout = time.Duration(min(in.TimeoutMs, maxTimeoutMs)) * time.Millisecond
+	spec := process.Spec{Cmd: cmd, Asked: asked, Terminal: in.PTY.size(), Input: in.Stdin == nil || *in.Stdin, Timeout: timeoutOf(in.TimeoutMs)}
 	if deadline, limited := ctx.Deadline(); limited {
 		spec.Timeout = max(time.Until(deadline), time.Millisecond)
 	}
@@ -114,6 +113,10 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 
 // maxTimeoutMs is a year. It keeps a duration from overflowing.
 const maxTimeoutMs = 365 * 24 * 3600 * 1000
+
+func timeoutOf(milliseconds int64) time.Duration {
+	return time.Duration(min(milliseconds, maxTimeoutMs)) * time.Millisecond
+}
 
 func (f *Front) attach(ctx context.Context, request *connect.Request[processRequest], stream *connect.ServerStream[processResponse]) error {
 	p, err := f.find(request.Msg.Process)

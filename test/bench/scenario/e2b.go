@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
 )
@@ -53,7 +52,7 @@ func (n installed) e2b(ctx context.Context) (_ report.Section, err error) {
 }
 
 func (n installed) firstByE2B(ctx context.Context, sdk *program) ([]report.Row, error) {
-	free := pool{n.Bench, newObject(v1alpha1.SchemeGroupVersion.WithKind(v1alpha1.SandboxPoolKind), n.namespace, n.runtime+"-"+initSandbox, nil)}
+	free := n.initPool()
 	whenFull := func(name string, begin, end func(session string) error) measure.Path {
 		return measure.Path{Name: name, Take: func(ctx context.Context, turn int) (time.Duration, error) {
 			if err := errors.Join(free.settle(ctx, poolSize, 0), pause(ctx, time.Second)); err != nil {

@@ -103,6 +103,11 @@ func (n installed) initClass(ctx context.Context) (*v1alpha1.SandboxClass, error
 	return n.Sandbox.SandboxV1alpha1().SandboxClasses(n.namespace).Get(ctx, n.runtime+"-"+initSandbox, metav1.GetOptions{})
 }
 
+// initPool is the pool of init --pool.
+func (n installed) initPool() pool {
+	return pool{n.Bench, newObject(v1alpha1.SchemeGroupVersion.WithKind(v1alpha1.SandboxPoolKind), n.namespace, n.runtime+"-"+initSandbox, nil)}
+}
+
 // addWorkspaceSandbox declares a copy of init's sandbox that has a workspace, and is suspended when it is idle.
 func (n installed) addWorkspaceSandbox(ctx context.Context) error {
 	class, err := n.initClass(ctx)
@@ -226,7 +231,7 @@ func (n installed) warmStarts(ctx context.Context) (_ report.Section, err error)
 		return section, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	ours := pool{n.Bench, newObject(v1alpha1.SchemeGroupVersion.WithKind(v1alpha1.SandboxPoolKind), n.namespace, n.runtime+"-"+initSandbox, nil)}
+	ours := n.initPool()
 	whenFull := func(name string, take func(context.Context, int) (time.Duration, error)) measure.Path {
 		return measure.Path{Name: name, Take: func(ctx context.Context, turn int) (time.Duration, error) {
 			if err := errors.Join(ours.settle(ctx, poolSize, 0), peer.pool.settle(ctx, poolSize, 0), pause(ctx, time.Second)); err != nil {

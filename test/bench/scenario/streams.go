@@ -180,7 +180,8 @@ func (s streamed) keyPress(ctx context.Context) ([]report.Row, error) {
 		return nil, err
 	}
 	ours, ofOurs := typing(ctx, what, through)
-	floor, ofFloor := typing(ctx, theDirectCall, framework.Streams{Client: &http.Client{Transport: &http.Transport{DialContext: from.Dial}}, Base: "http://" + s.address})
+	floor, ofFloor := typing(ctx, theDirectCall,
+		framework.Streams{Client: &http.Client{Transport: &http.Transport{DialContext: from.Dial}}, Base: "http://" + s.address})
 	if err := errors.Join(ofOurs, ofFloor); err != nil {
 		return nil, err
 	}
