@@ -23,7 +23,7 @@ linters:
     - unused
     - usetesting
   settings:
-    # The design's arrows run one way: cmd, pkg/apiserver, registry, apis; pkg/controller, lifecycle, mounts, hostobjects and explain, apis.
+    # Imports run one way: cmd, pkg/apiserver, registry, apis; pkg/controller, lifecycle, mounts, hostobjects and explain, apis.
     depguard:
       rules:
         pure:

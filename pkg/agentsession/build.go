@@ -80,7 +80,7 @@ func (in Setting) allow(spec *v1alpha1.SandboxSpec, url string) {
 	}
 }
 
-// SandboxSpec is the spec of a session's Sandbox (spec/session-lifecycle.md, step 12). forked is the Sandbox whose files it begins with, or nil.
+// SandboxSpec is the spec of a session's Sandbox. forked is the Sandbox whose files it begins with, or nil.
 func (in Setting) SandboxSpec(s *v1alpha1.AgentSession, forked *v1alpha1.Sandbox) (*v1alpha1.SandboxSpec, error) {
 	spec, obstacle := in.specFor(s.AgentName(), s.Status.Run)
 	if obstacle != nil {

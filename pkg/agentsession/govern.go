@@ -27,8 +27,8 @@ type Governance struct {
 	DefaultTTL time.Duration
 }
 
-// Govern judges a session that is not admitted yet (spec/session-lifecycle.md, steps 2 and 4 to 6). The first time that its Agent and its tier
-// exist, it sets status.run and the conditions that follow from them. The reason is Accepted if nothing is against the session.
+// Govern judges a session that is not admitted yet. The first time that its Agent and its tier exist, it sets
+// status.run and the conditions that follow from them. The reason is Accepted if nothing is against the session.
 func Govern(s *v1alpha1.AgentSession, by Governance, f Facts) Verdict {
 	judged := by.judge(s, f.Now)
 	if ended, ok := End(s, f); ok {

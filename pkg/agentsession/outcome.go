@@ -24,8 +24,8 @@ const (
 	usageTimeoutInNamespace = 2 * time.Minute // that is being deleted
 )
 
-// End gives the verdict on a session that ends now; false if it goes on (spec/session-lifecycle.md, steps 16 and 17). A fact counts only if it held
-// before the first thing that ended the session, so a server that was away judges like one that was there.
+// End gives the verdict on a session that ends now; false if it goes on. A fact counts only if it held before the first
+// thing that ended the session, so a server that was away judges like one that was there.
 func End(s *v1alpha1.AgentSession, f Facts) (Verdict, bool) {
 	exit := exitOf(s, f)
 	var ends []time.Time
@@ -142,7 +142,7 @@ func KeepsFiles(s *v1alpha1.AgentSession, box *v1alpha1.Sandbox) bool {
 	return s.DeletionTimestamp == nil && box != nil && box.DeletionTimestamp == nil && box.Spec.Workspace != nil && box.Status.ReadyAt != nil
 }
 
-// UsageDeadline is when a usage report that is not taken is Lost (spec/session-lifecycle.md, step 18).
+// UsageDeadline is when a usage report that is not taken is Lost.
 func UsageDeadline(s *v1alpha1.AgentSession, namespaceDeleted *metav1.Time) time.Time {
 	deadline := s.Status.Outcome.FinishedAt.Add(usageTimeout)
 	if namespaceDeleted != nil && namespaceDeleted.Add(usageTimeoutInNamespace).Before(deadline) {

@@ -25,7 +25,7 @@ const (
 	StepResume          // do the same, and set the Sandbox's operatingMode back
 )
 
-// Next decides about a session that is admitted and has not ended (spec/session-lifecycle.md, steps 7 to 16).
+// Next decides about a session that is admitted and has not ended.
 func Next(s *v1alpha1.AgentSession, f Facts) (Verdict, Step) {
 	if ended, ok := End(s, f); ok {
 		return ended, StepNone
@@ -181,7 +181,7 @@ func SetNoToken(s *v1alpha1.AgentSession, reason, message string, now time.Time)
 	SetCondition(s, v1alpha1.ConditionTokenReady, false, reason, message, now)
 }
 
-// Deadline is after how long an admitted session expires, is idle or needs a token, whichever comes first (spec/session-lifecycle.md, step 14).
+// Deadline is after how long an admitted session expires, is idle or needs a token, whichever comes first.
 func Deadline(s *v1alpha1.AgentSession, now time.Time) time.Duration {
 	next := s.Status.ExpiresAt.Time
 	for _, at := range []time.Time{idleAt(s), renewAt(s)} {

@@ -43,7 +43,7 @@ func NotAttested(refusal error) *Obstacle {
 	return refuses(v1alpha1.ReasonAttestationFailed, "%v", refusal)
 }
 
-// PrincipalOf gives the user of a session whose ID token was reviewed (spec/session-lifecycle.md, step 3).
+// PrincipalOf gives the user of a session whose ID token was reviewed.
 func PrincipalOf(s *v1alpha1.AgentSession, review authenticationv1.TokenReviewStatus) (*v1alpha1.Principal, error) {
 	switch secret := s.Spec.UserAssertionRef.Name; {
 	case !review.Authenticated:
@@ -54,7 +54,7 @@ func PrincipalOf(s *v1alpha1.AgentSession, review authenticationv1.TokenReviewSt
 	return &v1alpha1.Principal{User: review.User.Username, Groups: review.User.Groups, VerifiedBy: v1alpha1.VerifiedByIDToken}, nil
 }
 
-// TaskOf gives a session's task (spec/session-lifecycle.md, step 9). read reads a ConfigMap of its namespace.
+// TaskOf gives a session's task. read reads a ConfigMap of its namespace.
 func TaskOf(s *v1alpha1.AgentSession, read func(name string) (*corev1.ConfigMap, error)) (string, error) {
 	task := s.Spec.Input.Task
 	if ref := s.Spec.Input.ConfigMapRef; ref != nil {
@@ -100,7 +100,7 @@ type Fork struct {
 	Sandbox *v1alpha1.Sandbox
 }
 
-// Check gives an obstacle unless the session may copy the files now (spec/session-lifecycle.md, step 10).
+// Check gives an obstacle unless the session may copy the files now.
 func (f Fork) Check(s *v1alpha1.AgentSession) error {
 	source, name := f.Source, s.Spec.Fork.SessionName
 	mismatch := func(why string) error {

@@ -30,8 +30,8 @@ func Receive(s *v1alpha1.AgentSession, by Governance, f Facts) {
 // Change is a session as it was read, and a copy with its new status.
 type Change struct{ Before, After *v1alpha1.AgentSession }
 
-// Admit decides about each session of an Agent that waits, the oldest first (spec/session-lifecycle.md, step 8). One that is suspended or blocked holds
-// up no other. It also gives after how long to decide again; zero if there is no need.
+// Admit decides about each session of an Agent that waits, the oldest first. One that is suspended or blocked holds up
+// no other. It also gives after how long to decide again; zero if there is no need.
 func Admit(sessions []*v1alpha1.AgentSession, by Governance, f Facts) (changes []Change, after time.Duration) {
 	admitted := 0
 	for _, s := range sessions {

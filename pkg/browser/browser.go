@@ -22,7 +22,7 @@ import (
 // shutdownTimeout is how long the last answers may take to be sent.
 const shutdownTimeout = 2 * time.Second
 
-// Options are the flags. Those of an enrolment have the names of the specification's class.
+// Options are the flags. Those of an enrolment are set by the enrolment.args of its class.
 type Options struct {
 	Chromium, Addr, Connection string
 

@@ -42,7 +42,7 @@ func IsRefusal(reason string) bool {
 		v1alpha1.StatusReasonNotEnrolled, v1alpha1.StatusReasonUserNotVerified, v1alpha1.StatusReasonInvalidClass}, metav1.StatusReason(reason))
 }
 
-// Resolve gives the binding of each role of a class: the AgentRuntime's, else the ToolRegistry sandbox's (spec/sandboxclaim.md, "connections"). Bindings of
+// Resolve gives the binding of each role of a class: the AgentRuntime's, else the ToolRegistry sandbox's. Bindings of
 // other roles are ignored, so that one runtime serves several classes. The runtime has sandboxes enabled.
 func Resolve(class *v1alpha1.SandboxClassSpec, runtime *omniav1alpha1.AgentRuntime, declared omniav1alpha1.RegistrySandbox) []v1alpha1.ConnectionBinding {
 	all := slices.Concat(runtime.Spec.Sandbox.Connections, declared.Connections)

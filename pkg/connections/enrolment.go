@@ -14,8 +14,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
-// EnrolmentRole is the role that an enrolment binds: the class's first with a session. It refuses a class that runs no enrolments, and one that is nil
-// (spec/sandboxclaim.md, "Enrolment classes").
+// EnrolmentRole is the role that an enrolment binds: the class's first with a session. It refuses a class that runs no
+// enrolments, and one that is nil.
 func EnrolmentRole(ref v1alpha1.ClassReference, class *v1alpha1.SandboxClassSpec) (string, *Refusal) {
 	if class == nil {
 		return "", refuse(v1alpha1.StatusReasonEnrolmentNotConfigured,

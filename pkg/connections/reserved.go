@@ -7,8 +7,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// reserved refuses a Connection's variable that the class sets, or that points into a directory of HOME into which one of the class's does
-// (spec/sandboxclaim.md, "SandboxClass and ClusterSandboxClass", env).
+// reserved refuses a Connection's variable that the class sets, or that points into a directory of HOME into which one
+// of the class's does.
 func reserved(class *v1alpha1.SandboxClassSpec, c *v1alpha1.Connection) *Refusal {
 	home, _ := valueOf(class.Env, "HOME")
 	for _, e := range c.Spec.Env {

@@ -68,8 +68,7 @@ func NotEnrolled(namespace, connection string, perUser bool) string {
 	return fmt.Sprintf("nobody has signed in to Connection %s, or the session has ended: a person with the verb enrol on it runs %s", connection, command)
 }
 
-// Add adds the browser sessions and their arguments to the egress that Bind has given for the same class and bindings (spec/sandboxclaim.md,
-// "connections[].session").
+// Add adds the browser sessions and their arguments to the egress that Bind has given for the same class and bindings.
 func (s Sessions) Add(egress *v1alpha1.SandboxEgress, class *v1alpha1.SandboxClassSpec, bindings []v1alpha1.ConnectionBinding, find Finder) *Refusal {
 	for i, role := range class.Connections {
 		bound := slices.IndexFunc(bindings, func(b v1alpha1.ConnectionBinding) bool { return b.Role == role.Role })

@@ -78,8 +78,8 @@ func HeldBack(pod *corev1.Pod) bool {
 	return slices.Contains([]string{task.ReasonEgressNotIsolated, task.ReasonWaitingForEgressProxy}, ObservePod(pod).PrepareReason)
 }
 
-// EnrolmentExit says how the pod of an enrolment ended, in the words for one that has stored nothing. The pod is nil if nothing is known of it
-// (spec/sandboxclaim.md, "enrolment").
+// EnrolmentExit says how the pod of an enrolment ended, in the words for one that has stored nothing. The pod is nil if
+// nothing is known of it.
 func EnrolmentExit(pod *corev1.Pod, now time.Time) *v1alpha1.SandboxExit {
 	out := lifecycle.Disruption("its pod was deleted before a session was stored: enrol again", now)
 	if pod == nil {

@@ -58,7 +58,7 @@ const (
 	RefuseFull       // its session has no room for the claim; if this call created it, delete it first
 )
 
-// NextStep says what an acquire does next (spec/sandboxclaim.md, "How agents get a claim").
+// NextStep says what an acquire does next.
 func NextStep(in AcquireFacts) AcquireStep {
 	claim := in.Claim
 	deleted := in.OfEarlier || claim != nil && claim.DeletionTimestamp != nil

@@ -24,7 +24,7 @@ func Refuse(in Admission) (Verdict, bool) {
 		return refuse(v1alpha1.ReasonAgentRuntimeNotFound, "AgentRuntime %s does not exist: create it, then delete the claim and create it again", runtime)
 	case in.Runtime.Invalid != "":
 		return refuse(v1alpha1.ReasonInvalidConfiguration, "%s", in.Runtime.Invalid)
-	case !in.Runtime.SandboxesEnabled(): // "a misconfiguration, not resource contention, so it does not queue" (spec/sandboxclaim.md, "agentRuntimeRef")
+	case !in.Runtime.SandboxesEnabled(): // Waiting would not help, so the claim fails instead of being queued.
 		return refuse(v1alpha1.ReasonSandboxesDisabled,
 			"AgentRuntime %s may not have sandboxes: set its spec.sandbox.enabled to true, then delete the claim and create it again", runtime)
 	case byHand && MountsAnything(spec):

@@ -9,8 +9,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// The times of an enrolment. The first three follow each other from the claim's creation, with its maxDuration after the first
-// (spec/sandboxclaim.md, "enrolment").
+// The times of an enrolment. The first three follow each other from the claim's creation, with its maxDuration after
+// the first.
 const (
 	enrolmentStart   = 5 * time.Minute  // for its pod to run
 	enrolmentUpload  = 2 * time.Minute  // for a session that is on its way

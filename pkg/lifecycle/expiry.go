@@ -86,8 +86,8 @@ const (
 	ExpiredFailed  ExpiryCause = "FailedExpired"                  // it was Failed for long enough
 )
 
-// Expire says what is due for a claim at this time. If nothing is, it gives after how long to ask again; zero means that nothing will be due
-// unless the claim changes. Without a runtime, the default timeouts apply (spec/sandboxclaim.md, "Reaping" and "Release at conversation end").
+// Expire says what is due for a claim at this time. If nothing is, it gives after how long to ask again; zero means
+// that nothing will be due unless the claim changes. Without a runtime, the default timeouts apply.
 func Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
 	if claim.DeletionTimestamp != nil || claim.Spec.Enrolment != nil {
 		return Expiry{}, 0

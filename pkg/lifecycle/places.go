@@ -111,9 +111,9 @@ type Placement struct {
 // Admitted says whether a claim was given a sandbox. The limits of its session no longer apply to it, even if its Sandbox is replaced.
 func Admitted(claim *v1alpha1.SandboxClaim) bool { return claim.Status.SandboxName != "" }
 
-// Decide decides about each claim without a sandbox, in the order in which they get one: first those whose Sandbox was lost, then the oldest
-// (spec/sandboxclaim.md, "Phases"). When no place is free, all later claims wait too, unless a free Sandbox fits them. A claim that waits because of its
-// session's limits holds up no other. The pools get the places that no claim needs.
+// Decide decides about each claim without a sandbox, in the order in which they get one: first those whose Sandbox was
+// lost, then the oldest. When no place is free, all later claims wait too, unless a free Sandbox fits them. A claim
+// that waits because of its session's limits holds up no other. The pools get the places that no claim needs.
 func (p Places) Decide() Decision {
 	all := len(p.Sandboxes)
 	p.Sandboxes = slices.DeleteFunc(slices.Clone(p.Sandboxes), func(s *v1alpha1.Sandbox) bool { return OnlyFilesLeft(s) })

@@ -37,8 +37,8 @@ func mayHoldWork(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 	return s.DeletionTimestamp == nil && s.Status.ReadyAt != nil || !HasOwnDirectory(&s.Spec) && claim.Status.BoundAt != nil
 }
 
-// BeforeEnd describes the promotion that precedes what is due for a claim; false if none does (spec/sandboxclaim.md, "Reaping" and "Release at
-// conversation end"). Nobody is there to settle a conflict, so both files are kept.
+// BeforeEnd describes the promotion that precedes what is due for a claim; false if none does. Nobody is there to
+// settle a conflict, so both files are kept.
 func BeforeEnd(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omniav1alpha1.AgentRuntime, expiry Expiry) (v1alpha1.ProjectVersionSpec, bool) {
 	spec, promoted := WorkOf(claim, s)
 	if !promoted || !expiry.Due() || Terminal(claim.Status.Phase) {

@@ -23,8 +23,8 @@ type Registry struct {
 // fault is why a sandbox or a handler of a registry cannot work.
 type fault struct{ reason, message string }
 
-// SandboxesValid gives the condition that says whether a registry's sandboxes can work (spec/sandboxclaim.md, "The pod shape"). It gives false if
-// the registry has no sandboxes, and no handler that names one: then it does not have the condition.
+// SandboxesValid gives the condition that says whether a registry's sandboxes can work. It gives false if the registry
+// has no sandboxes, and no handler that names one: then it does not have the condition.
 func SandboxesValid(in Registry) (metav1.Condition, bool) {
 	spec := &in.ToolRegistry.Spec
 	namesSandbox := func(h omniav1alpha1.RegistryHandler) bool { return h.Sandbox != nil }

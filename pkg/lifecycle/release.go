@@ -16,8 +16,8 @@ type Released struct {
 	Now    bool              // there is no grace, so At goes into status.stop instead
 }
 
-// Release says what happens to a claim when its conversation ends (spec/sandboxclaim.md, "Release at conversation end"). A Failed claim stays
-// until it expires, and a claim that has a releaseAt keeps it.
+// Release says what happens to a claim when its conversation ends. A Failed claim stays until it expires, and a claim
+// that has a releaseAt keeps it.
 func Release(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) Released {
 	switch {
 	case !Live(claim.Status.Phase, claim.DeletionTimestamp != nil):
@@ -47,8 +47,8 @@ func releaseGrace(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRunt
 	return runtime.ReleaseGrace()
 }
 
-// UseIsWritten says whether to write that a sandbox is in use: at most once in half an idle timeout, but always if that cancels a scheduled
-// release (spec/sandboxclaim.md, "Reaping" and "Release at conversation end").
+// UseIsWritten says whether to write that a sandbox is in use: at most once in half an idle timeout, but always if that
+// cancels a scheduled release.
 func UseIsWritten(lastUsedAt, releaseAt *metav1.MicroTime, idleTimeout time.Duration, now time.Time) bool {
 	return releaseAt != nil || lastUsedAt == nil || !now.Before(lastUsedAt.Add(idleTimeout/2))
 }

@@ -52,7 +52,7 @@ func LimitOf(reason string) Limit {
 	return ""
 }
 
-// FullLimit is the limit that leaves a session no room for another claim (spec/sandboxclaim.md, "How agents get a claim").
+// FullLimit is the limit that leaves a session no room for another claim.
 func FullLimit(use SessionUse, limits SessionLimits) Limit {
 	switch {
 	case use.Claims >= limits.PerSession:

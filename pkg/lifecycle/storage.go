@@ -34,8 +34,8 @@ type Storage struct {
 	CreateFor *omniav1alpha1.Workspace
 }
 
-// StorageOf decides whether a namespace has a workspace volume, gets one, or never will (spec/sandboxclaim.md, "Phases"). A volume that is not
-// bound is used, because it may wait for its first pod.
+// StorageOf decides whether a namespace has a workspace volume, gets one, or never will. A volume that is not bound is
+// used, because it may wait for its first pod.
 func StorageOf(in StorageFacts) Storage {
 	name := VolumeName(in.Namespace)
 	never := func(why string, args ...any) Storage {

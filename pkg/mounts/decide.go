@@ -27,8 +27,8 @@ func Plain(sandbox omniav1alpha1.RegistrySandbox) Wanted {
 // Scratch says whether the claim gets nothing but its sandbox's own directory.
 func (w Wanted) Scratch() bool { return w.Mount.Role == v1alpha1.MountRoleScratch }
 
-// Accept decides whether an acquire may have the handle's claim. If so, it gives what a claim mounts that is created in its place, should it fail or
-// vanish (spec/sandboxclaim.md, "Declared mounts").
+// Accept decides whether an acquire may have the handle's claim. If so, it gives what a claim mounts that is created in
+// its place, should it fail or vanish.
 func (w Wanted) Accept(claim *v1alpha1.SandboxClaim) (Wanted, *Refusal) {
 	has, byHand := claim.Spec.Mounted(), !v1alpha1.WrittenByAcquire(claim.Status.Conditions)
 	switch {

@@ -30,7 +30,7 @@ const (
 	maxPathLength = 512
 )
 
-// reserved are the directories that sandboxes and other components own (spec/sandboxclaim.md, "Mount roles").
+// reserved are the directories that sandboxes and other components own.
 var reserved = []string{
 	task.Sandboxes, task.Sessions, "arena/sources", "arena/repos", "arena/snapshots", "arena/deployed", "arena/template-sources",
 	"arena/template-indexes", "skills", "manifests",

@@ -17,7 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
 )
 
-// bootstrap gives a pod in claim mode its session, once it has one (spec/session-lifecycle.md, "Claim mode: late binding").
+// bootstrap gives a pod in claim mode its session, once it has one.
 func (e *Endpoint) bootstrap(r *http.Request, pod caller) (any, error) {
 	wait, err := waitOf(r)
 	if err != nil {

@@ -1,5 +1,6 @@
-// Package refusal makes the errors that the specification defines: a metav1.Status whose reason is one of v1alpha1's StatusReason constants, and
-// whose message says what to do. Errors that Kubernetes has too, such as NotFound or Conflict, are made by apimachinery.
+// Package refusal makes this API's own errors: a metav1.Status whose reason is one of v1alpha1's StatusReason
+// constants, and whose message says what to do. Errors that Kubernetes has too, such as NotFound or Conflict, are made
+// by apimachinery.
 package refusal
 
 import (

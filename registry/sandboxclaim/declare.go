@@ -40,8 +40,8 @@ func refuseMount(claim string, why *mounts.Refusal) error {
 	return refusal.New(why.Reason, claim, "%s", why.Message)
 }
 
-// wantedMount gives what a new claim would mount. Any declared role but scratch is authorised for a user, whether the claim exists or not
-// (spec/sandboxclaim.md, "Declared mounts").
+// wantedMount gives what a new claim would mount. Any declared role but scratch is authorised for a user, whether the
+// claim exists or not.
 func (r *AcquireREST) wantedMount(ctx context.Context, owner *omniav1alpha1.AgentRuntime, of omniav1alpha1.RegistrySandbox, spec *sandbox.SandboxAcquireSpec) (mounts.Wanted, error) {
 	if spec.Declaration == nil || len(spec.Declaration.Mounts) == 0 {
 		return mounts.Plain(of), nil

@@ -1,7 +1,7 @@
 // Package property plays agents, people and time at random against the real registry and controllers, on a real etcd
-// and fake nodes, and holds everything that becomes of the claims against the specification. The two servers run inside
-// the test's own process, because the test tells them the time. It refuses to look at one case: each package's own
-// tests do that.
+// and fake nodes, and checks each claim's history against the guarantees in docs/contributing/guarantees.md. The two
+// servers run inside the test's own process, because the test sets their clock. Individual cases are left to each
+// package's own tests.
 //
 // What it checks is written down anew here, naively, and asks nothing of pkg/lifecycle: else it would check that the
 // rules are what they are.

@@ -98,7 +98,7 @@ func isRefusal(err error) bool {
 	return refused
 }
 
-// giveCredentials gives the session a token or a release, if it needs one, and sets TokenReady (spec/session-lifecycle.md, step 11).
+// giveCredentials gives the session a token or a release, if it needs one, and sets TokenReady.
 func (p *pass) giveCredentials(ctx context.Context) error {
 	s := p.session
 	if !agentsession.NeedsCredentials(s, p.Facts) {

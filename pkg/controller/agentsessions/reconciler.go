@@ -26,7 +26,7 @@ import (
 // errAgain says that an object has changed since it was read.
 var errAgain = errors.New("changed since it was read")
 
-// maxPoll is the longest pause before something is read again that no event reports (spec/session-lifecycle.md, step 13).
+// maxPoll is the longest pause before something is read again that no event reports.
 const maxPoll = 15 * time.Second
 
 // Reconciler reconciles AgentSessions.

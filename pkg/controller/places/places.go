@@ -109,8 +109,7 @@ func (r *Reconciler) carryOut(ctx context.Context, p *pass) (reconcile.Result, e
 	return reconcile.Result{RequeueAfter: setup.Soonest(recheckIfWaiting(p.Placements), p.requeueAfter)}, nil
 }
 
-// recheckIfWaiting returns the delay of the requeue while a claim waits, else zero (spec/sandboxclaim.md, "Phases": "Every waiter is also
-// re-checked every 10 seconds").
+// recheckIfWaiting returns the delay of the requeue while a claim waits, else zero.
 func recheckIfWaiting(decisions []lifecycle.Placement) time.Duration {
 	waits := func(d lifecycle.Placement) bool { return d.Sandbox == nil && !lifecycle.Terminal(d.Verdict.Phase) }
 	if slices.ContainsFunc(decisions, waits) {

@@ -26,8 +26,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// A Sandbox is deleted with its claim (spec/sandboxclaim.md, "deleting the claim removes them"). Its finalizer keeps it until its objects are
-// deleted. The NetworkPolicy is deleted last, so that the pod's processes stay isolated until they have ended.
+// A Sandbox is deleted with its claim. Its finalizer keeps it until its objects are deleted. The NetworkPolicy is
+// deleted last, so that the pod's processes stay isolated until they have ended.
 
 // claimEnded deletes the Sandbox if its claim or its session no longer needs it, and says whether it did.
 func (r *Reconciler) claimEnded(ctx context.Context, w *work) (bool, error) {

@@ -20,8 +20,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// egress is what a sandbox may reach. It follows from the class, and from the selectors and ports of the Services that the class allows
-// (spec/sandboxclaim.md, "SandboxClass and ClusterSandboxClass", egress).
+// egress is what a sandbox may reach. It follows from the class, and from the selectors and ports of the Services that
+// the class allows.
 type egress struct {
 	rules  []networkingv1.NetworkPolicyEgressRule
 	faults []lifecycle.EgressFault

@@ -20,8 +20,8 @@ import (
 
 const reasonNotChecked = "MountsNotChecked"
 
-// links checks the directories of configured mounts again and again, and fails a Sandbox on whose path a link has appeared (spec/sandboxclaim.md, "Mount
-// roles"). A running sandbox never follows that link: it has the directory that was there when it started.
+// links checks the directories of configured mounts again and again, and fails a Sandbox on whose path a link has
+// appeared. A running sandbox never follows that link: it has the directory that was there when it started.
 type links struct{ *pass }
 
 func (links) command() string { return task.CommandCheck }
