@@ -19,3 +19,13 @@ node_modules/.bin/tsc
 for types in *.d.ts; do
 	diff -u "$types" "build/$types" || { echo "$types is not up to date: run npm run types in clients/typescript"; exit 1; }
 done
+
+# For a git URL, npm packs the repository's root. That package must load, and have the types and the same exports.
+consumer=$(mktemp -d)
+trap 'rm -rf "$consumer"' EXIT
+npm pack --silent --pack-destination "$consumer" ../.. >/dev/null
+exports=$(node --input-type=module --eval 'console.log(Object.keys(await import("./index.js")))')
+cd "$consumer"
+npm install --prefix . --silent --offline --no-audit ./omnia-sandboxes-*.tgz
+node --input-type=module --eval 'console.log(Object.keys(await import("omnia-sandboxes")))' | diff -u <(echo "$exports") -
+test -f "node_modules/omnia-sandboxes/$(node --print 'require("omnia-sandboxes/package.json").types')"
