@@ -75,8 +75,8 @@ func (s RegistrySandbox) Instances() int32 {
 	return *s.MaxInstances
 }
 
-// UnmarshalJSON ignores a sandbox field that is not a HandlerSandbox. The specification does not define the field (see RegistryHandler),
-// so Omnia may use it for something else.
+// UnmarshalJSON ignores a sandbox field that is not a HandlerSandbox. This project defines the field, so Omnia may use the same
+// name for something else.
 func (h *RegistryHandler) UnmarshalJSON(data []byte) error {
 	var handler struct {
 		Name    string          `json:"name"`

@@ -20,11 +20,12 @@ const (
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=agentruntimes
 
-// AgentRuntime is an agent's runtime. A sandbox belongs to one.
+// AgentRuntime represents an agent that uses sandboxes, and sets their limits and timeouts.
 type AgentRuntime struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
+	// spec configures the runtime.
 	Spec AgentRuntimeSpec `json:"spec,omitempty"`
 
 	// Invalid describes the fields that could not be decoded, and are unset. It is empty if there are none.
@@ -41,19 +42,19 @@ type AgentRuntimeList struct {
 	Items           []AgentRuntime `json:"items"`
 }
 
-// AgentRuntimeSpec is what the sandbox server reads of an AgentRuntime.
+// AgentRuntimeSpec has the fields of an AgentRuntime that the sandbox server reads.
 // +kubebuilder:pruning:PreserveUnknownFields
 type AgentRuntimeSpec struct {
-	// toolRegistryRef names the runtime's ToolRegistry, in the same namespace; another namespace is refused.
+	// toolRegistryRef names the runtime's ToolRegistry, which must be in the same namespace.
 	// +optional
 	ToolRegistryRef *ToolRegistryReference `json:"toolRegistryRef,omitempty"`
-	// podOverrides changes the runtime's pods.
+	// podOverrides customises the runtime's pods.
 	// +optional
 	PodOverrides *PodOverrides `json:"podOverrides,omitempty"`
-	// serviceGroup names the services of its Workspace that the runtime uses. Default "default".
+	// serviceGroup names the service group of the Workspace that the runtime uses. Defaults to "default".
 	// +optional
 	ServiceGroup string `json:"serviceGroup,omitempty"`
-	// sandbox has the limits and timeouts of the runtime's sandboxes.
+	// sandbox enables sandboxes for the runtime, and sets their limits and timeouts.
 	// +optional
 	Sandbox *AgentRuntimeSandbox `json:"sandbox,omitempty"`
 }
@@ -62,12 +63,12 @@ type AgentRuntimeSpec struct {
 type ToolRegistryReference struct {
 	// name is the ToolRegistry's name.
 	Name string `json:"name"`
-	// namespace, where set, must be the runtime's own.
+	// namespace, if set, must be the runtime's own namespace.
 	// +optional
 	Namespace string `json:"namespace,omitempty"`
 }
 
-// PodOverrides is what a runtime changes in its pods.
+// PodOverrides customises a runtime's pods.
 // +kubebuilder:pruning:PreserveUnknownFields
 type PodOverrides struct {
 	// serviceAccountName is the ServiceAccount of the runtime's pods.
@@ -77,36 +78,36 @@ type PodOverrides struct {
 
 // AgentRuntimeSandbox has the limits and timeouts of a runtime's sandboxes.
 type AgentRuntimeSandbox struct {
-	// enabled allows the runtime to have sandboxes. Default false.
+	// enabled allows the runtime to have sandboxes. Defaults to false.
 	// +optional
 	Enabled bool `json:"enabled,omitempty"`
-	// maxConcurrent is how many claims of the runtime may be admitted at once. Default 10.
+	// maxConcurrent is how many claims of the runtime may be admitted at once. Defaults to 10.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	MaxConcurrent *int32 `json:"maxConcurrent,omitempty"`
-	// maxPerSession is how many live claims one session may have. Default 3.
+	// maxPerSession is how many live claims one session may have. Defaults to 3.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	MaxPerSession *int32 `json:"maxPerSession,omitempty"`
-	// idleTimeout is after how long without use a claim is deleted. Default 30m.
+	// idleTimeout is how long a claim may go unused before it is deleted. Defaults to 30m.
 	// +optional
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')",message="must be a duration in the units h, m and s, such as 30m; write a day as 24h"
 	IdleTimeout *metav1.Duration `json:"idleTimeout,omitempty"`
-	// releaseGrace is how long after the end of its conversation a claim is deleted. Default 2m.
+	// releaseGrace is how long a claim is kept after it has been released. Defaults to 2m.
 	// +optional
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')",message="must be a duration in the units h, m and s, such as 30m; write a day as 24h"
 	ReleaseGrace *metav1.Duration `json:"releaseGrace,omitempty"`
-	// mountReleaseGrace is releaseGrace for a claim that mounts a project or the session workspace. Default 5m.
+	// mountReleaseGrace replaces releaseGrace for a claim that mounts a project or the session's directory. Defaults to 5m.
 	// +optional
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')",message="must be a duration in the units h, m and s, such as 30m; write a day as 24h"
 	MountReleaseGrace *metav1.Duration `json:"mountReleaseGrace,omitempty"`
-	// connections binds a Connection to each role that the runtime's sandboxes offer.
+	// connections bind Connections to the roles that the classes of the runtime's sandboxes offer.
 	// +optional
 	// +listType=map
 	// +listMapKey=role
@@ -115,7 +116,7 @@ type AgentRuntimeSandbox struct {
 
 // ConnectionBinding binds a Connection to a role.
 type ConnectionBinding struct {
-	// role is the class's role.
+	// role is a role in the class's spec.connections.
 	Role string `json:"role"`
 	// connection is the Connection's name.
 	Connection string `json:"connection"`
@@ -126,12 +127,14 @@ type ConnectionBinding struct {
 // +kubebuilder:resource:path=toolregistries,shortName=tr
 // +kubebuilder:subresource:status
 
-// ToolRegistry declares the tools of a runtime, and the sandboxes that serve some of them.
+// ToolRegistry declares the tools of a runtime, and the sandboxes that serve them.
 type ToolRegistry struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   ToolRegistrySpec   `json:"spec,omitempty"`
+	// spec declares the sandboxes and the handlers.
+	Spec ToolRegistrySpec `json:"spec,omitempty"`
+	// status is the observed state of the registry.
 	Status ToolRegistryStatus `json:"status,omitempty"`
 
 	// Invalid describes the fields of spec.sandboxes that could not be decoded, and are unset. It is empty if there are none.
@@ -148,15 +151,15 @@ type ToolRegistryList struct {
 	Items           []ToolRegistry `json:"items"`
 }
 
-// ToolRegistrySpec is what the sandbox server reads of a ToolRegistry.
+// ToolRegistrySpec has the fields of a ToolRegistry that the sandbox server reads.
 // +kubebuilder:pruning:PreserveUnknownFields
 type ToolRegistrySpec struct {
-	// sandboxes are the sandboxes that a handle's first segment may name.
+	// sandboxes are the sandboxes that the runtime can acquire. The first part of a handle names one of them.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	Sandboxes []RegistrySandbox `json:"sandboxes,omitempty"`
-	// handlers are what serves the registry's tools.
+	// handlers are the backends that serve the registry's tools.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -168,13 +171,12 @@ type ToolRegistrySpec struct {
 type RegistryHandler struct {
 	// name is the handler's name.
 	Name string `json:"name"`
-	// sandbox is the sandbox that serves the handler; unset if none does. The specification says "A ToolRegistry handler addresses one by
-	// name", but not by which field.
+	// sandbox is the sandbox that serves the handler. It is unset for a handler that does not run in a sandbox.
 	// +optional
 	Sandbox *HandlerSandbox `json:"sandbox,omitempty"`
 }
 
-// HandlerSandbox is the port of a sandbox that a handler addresses.
+// HandlerSandbox names the sandbox and the port that serve a handler.
 // +kubebuilder:pruning:PreserveUnknownFields
 type HandlerSandbox struct {
 	// name is the name of one of spec.sandboxes.
@@ -186,21 +188,21 @@ type HandlerSandbox struct {
 
 // RegistrySandbox is one sandbox of a ToolRegistry.
 type RegistrySandbox struct {
-	// name is a handle's first segment: a DNS label.
+	// name is the sandbox's name, a DNS label. It is the first part of a handle.
 	Name string `json:"name"`
 	// classRef names the class of the sandbox.
 	ClassRef ClassReference `json:"classRef"`
-	// targetPath is the project that the sandbox's work is promoted into.
+	// targetPath is the project directory that the sandbox's changes are promoted into.
 	// +optional
 	TargetPath string `json:"targetPath,omitempty"`
-	// maxInstances is how many instances one session may have. Default 1; always 1 with targetPath.
+	// maxInstances is how many instances of this sandbox one session may have. Defaults to 1, and is always 1 with targetPath.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	MaxInstances *int32 `json:"maxInstances,omitempty"`
-	// workspace mounts the session's shared directory if it is "session".
+	// workspace, if set to "session", mounts the session's shared directory.
 	// +optional
 	Workspace string `json:"workspace,omitempty"`
-	// connections are the defaults for roles that the runtime does not bind.
+	// connections are the default bindings for roles that the AgentRuntime does not bind.
 	// +optional
 	// +listType=map
 	// +listMapKey=role
@@ -217,10 +219,10 @@ type ClassReference struct {
 	Kind string `json:"kind,omitempty"`
 }
 
-// ToolRegistryStatus is what the sandbox server reads and writes of a ToolRegistry's status.
+// ToolRegistryStatus has the fields of a ToolRegistry's status that the sandbox server reads and writes.
 // +kubebuilder:pruning:PreserveUnknownFields
 type ToolRegistryStatus struct {
-	// conditions are the registry's conditions.
+	// conditions are the registry's conditions. The sandbox server writes only SandboxesValid.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

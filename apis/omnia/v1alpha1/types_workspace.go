@@ -7,12 +7,14 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // +kubebuilder:resource:path=workspaces,scope=Cluster,shortName=ws
 // +kubebuilder:subresource:status
 
-// Workspace owns one namespace.
+// Workspace configures the storage, the mount roles and the users' roles of one namespace.
 type Workspace struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   WorkspaceSpec   `json:"spec,omitempty"`
+	// spec configures the Workspace.
+	Spec WorkspaceSpec `json:"spec,omitempty"`
+	// status is the observed state of the Workspace.
 	Status WorkspaceStatus `json:"status,omitempty"`
 
 	// Invalid describes the fields that could not be decoded, and are unset. It is empty if there are none.
@@ -29,7 +31,7 @@ type WorkspaceList struct {
 	Items           []Workspace `json:"items"`
 }
 
-// WorkspaceSpec is what the sandbox server reads of a Workspace.
+// WorkspaceSpec has the fields of a Workspace that the sandbox server reads.
 // +kubebuilder:pruning:PreserveUnknownFields
 type WorkspaceSpec struct {
 	// namespace is the namespace that the Workspace owns.
@@ -37,18 +39,18 @@ type WorkspaceSpec struct {
 	// runtime holds defaults for the namespace's runtimes.
 	// +optional
 	Runtime *WorkspaceRuntime `json:"runtime,omitempty"`
-	// storage describes the volume of the Workspace's content.
+	// storage describes the volume that holds the Workspace's content.
 	// +optional
 	Storage *WorkspaceStorage `json:"storage,omitempty"`
-	// sandboxMountRoles replace the server's mount roles of the same names, and add others.
+	// sandboxMountRoles are added to the server's mount roles. A role replaces the server's role of the same name.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	SandboxMountRoles []MountRole `json:"sandboxMountRoles,omitempty"`
-	// roleBindings give groups their roles.
+	// roleBindings assign roles to groups.
 	// +optional
 	RoleBindings []RoleBinding `json:"roleBindings,omitempty"`
-	// directGrants give single users their roles.
+	// directGrants assign roles to individual users.
 	// +optional
 	DirectGrants []DirectGrant `json:"directGrants,omitempty"`
 }
@@ -63,49 +65,54 @@ type WorkspaceNamespace struct {
 // WorkspaceRuntime holds defaults for runtimes.
 // +kubebuilder:pruning:PreserveUnknownFields
 type WorkspaceRuntime struct {
-	// serviceAccountName is the ServiceAccount of runtimes that name none themselves.
+	// serviceAccountName is the ServiceAccount of runtimes that do not name their own.
 	// +optional
 	ServiceAccountName string `json:"serviceAccountName,omitempty"`
 }
 
-// WorkspaceStorage describes the volume of a Workspace's content.
+// WorkspaceStorage describes the volume that holds a Workspace's content.
 // +kubebuilder:pruning:PreserveUnknownFields
 type WorkspaceStorage struct {
-	// enabled is true by default.
+	// enabled gives the Workspace a volume. Defaults to true.
 	// +optional
 	Enabled *bool `json:"enabled,omitempty"`
-	// size is a quantity. Default 10Gi.
+	// size is the size of the volume, as a quantity. Defaults to 10Gi.
 	// +optional
 	Size string `json:"size,omitempty"`
-	// accessModes are those of the PersistentVolumeClaim. Default ReadWriteMany.
+	// accessModes are the access modes of the PersistentVolumeClaim. Defaults to ReadWriteMany.
 	// +optional
 	AccessModes []string `json:"accessModes,omitempty"`
-	// storageClass is that of the PersistentVolumeClaim. Default: the server's --workspace-storage-class, or else the cluster's.
+	// storageClass is the StorageClass of the PersistentVolumeClaim. Defaults to the server's --workspace-storage-class, or to the
+	// cluster's default if that is unset.
 	// +optional
 	StorageClass string `json:"storageClass,omitempty"`
 }
 
-// WorkspaceRole is what a user may do in a Workspace.
+// WorkspaceRole is a user's level of access to a Workspace.
 // +kubebuilder:validation:Enum=viewer;editor;owner
 type WorkspaceRole string
 
 // Each role includes those before it.
 const (
+	// RoleViewer is the lowest role.
 	RoleViewer WorkspaceRole = "viewer"
+	// RoleEditor includes viewer.
 	RoleEditor WorkspaceRole = "editor"
-	RoleOwner  WorkspaceRole = "owner"
+	// RoleOwner includes editor and viewer.
+	RoleOwner WorkspaceRole = "owner"
 )
 
-// MountRole says which directory a declared mount binds, and who may declare it.
+// MountRole maps a declared mount to a directory, and defines who may declare it.
 type MountRole struct {
 	// name is a DNS label other than scratch and session.
 	Name string `json:"name"`
-	// path is relative to the workspace's content. Exactly one segment is {id}, and at most one is {user}.
+	// path is a template for the directory, relative to the workspace's content. Exactly one segment must be {id}, and at most one
+	// may be {user}.
 	Path string `json:"path"`
-	// mustExist refuses a directory that is missing, which is otherwise created. Default true.
+	// mustExist makes a missing directory an error. If false, the directory is created. Defaults to true.
 	// +optional
 	MustExist *bool `json:"mustExist,omitempty"`
-	// minRole is the least role that a user needs. Default editor.
+	// minRole is the minimum Workspace role that a user needs. Defaults to editor.
 	// +optional
 	MinRole WorkspaceRole `json:"minRole,omitempty"`
 }
@@ -116,7 +123,7 @@ type RoleBinding struct {
 	// groups are the groups' names.
 	// +optional
 	Groups []string `json:"groups,omitempty"`
-	// role is their role.
+	// role is the role that the groups get.
 	Role WorkspaceRole `json:"role"`
 }
 
@@ -132,7 +139,7 @@ type DirectGrant struct {
 	Expires *metav1.Time `json:"expires,omitempty"`
 }
 
-// WorkspaceStatus is what the sandbox server reads of a Workspace's status.
+// WorkspaceStatus has the fields of a Workspace's status that the sandbox server reads.
 // +kubebuilder:pruning:PreserveUnknownFields
 type WorkspaceStatus struct {
 	// services are the Workspace's service groups.
@@ -140,12 +147,12 @@ type WorkspaceStatus struct {
 	Services []ServiceGroup `json:"services,omitempty"`
 }
 
-// ServiceGroup says where the services of a group are.
+// ServiceGroup has the addresses of a group of Omnia's services.
 // +kubebuilder:pruning:PreserveUnknownFields
 type ServiceGroup struct {
-	// name is what an AgentRuntime's serviceGroup names.
+	// name is the group's name, which an AgentRuntime's serviceGroup refers to.
 	Name string `json:"name"`
-	// sessionURL is the URL of its session-api.
+	// sessionURL is the URL of the group's session-api.
 	// +optional
 	SessionURL string `json:"sessionURL,omitempty"`
 }

@@ -1,12 +1,12 @@
 package v1alpha1
 
-// ConditionSandboxesValid is the only condition of a ToolRegistry that this server writes. It is true while the registry's sandboxes have
-// classes that exist and suit them, and each handler that names a sandbox names one that exists, and one of its ports. A registry
-// without sandboxes and such handlers does not have the condition.
+// ConditionSandboxesValid is the only condition that this server writes to a ToolRegistry. It is true while each sandbox has a
+// suitable class, and each handler that names a sandbox refers to an existing sandbox and port. A registry with no sandboxes
+// and no such handlers does not have the condition.
 const ConditionSandboxesValid = "SandboxesValid"
 
-// Reasons of the SandboxesValid condition. If several things are wrong, the message names all, and the reason is that of the first:
-// sandboxes come before handlers.
+// Reasons of the SandboxesValid condition. If there are several problems, the message lists all of them, and the reason is that
+// of the first. Sandboxes are checked before handlers.
 const (
 	ReasonValid                 = "Valid"                 // True: nothing is wrong.
 	ReasonInvalidField          = "InvalidField"          // a field of a sandbox has a value of the wrong type.

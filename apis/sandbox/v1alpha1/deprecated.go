@@ -20,7 +20,7 @@ const (
 	LabelClaimUID = "omnia.altairalabs.ai/sandbox-claim-uid"
 )
 
-// StatusReasonNotYetSupported refused a part of the specification that the server did not serve.
+// StatusReasonNotYetSupported was returned for requests that used a feature which the server did not implement yet.
 //
 // Deprecated: the server no longer returns it.
 const StatusReasonNotYetSupported metav1.StatusReason = "NotYetSupported"

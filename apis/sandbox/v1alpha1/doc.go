@@ -11,6 +11,7 @@
 // Package v1alpha1 is the served version of the sandbox.omnia group: its types, their defaults, and the constants that clients compare
 // against. What the server does with them is decided in pkg/lifecycle.
 //
-// The +k8s tags say which lengths, counts, enumerations, formats and unique keys are valid. All else is checked in ../validation, also
-// that a required field is set: the error can then say what to set it to. That is why validation-gen's lint is off.
+// The +k8s tags define the valid lengths, counts, enumerations, formats and unique keys. Everything else is checked in
+// ../validation. That includes required fields, so that the error can say what to set them to, which is why validation-gen's
+// lint is off.
 package v1alpha1

@@ -10,7 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// The volumes that the server gives the pod of an agent. An Agent may not use these names, nor a class that takes a browser session the first two.
+// The volumes that the server gives the pod of an agent. An Agent may not use these names for its own volumes. A class that
+// takes a browser session may not use the first two.
 const (
 	IdentityVolume = "identity"
 	SessionVolume  = "sandbox-session"

@@ -5,128 +5,132 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// AnyClaim is used in a URL instead of a claim's name: sandboxclaims/-/acquire is about the claim that the body describes.
+// AnyClaim replaces the claim's name in a URL. With sandboxclaims/-/acquire, the request body identifies the claim.
 const AnyClaim = "-"
 
-// DelegationHeader is the header of an acquire with the token that names the user for whom a mount is declared.
+// DelegationHeader is the header in which an acquire passes the token of the user for whom it declares a mount.
 const DelegationHeader = "X-Omnia-Delegation"
 
-// KeepReleaseHeader, if it is true, keeps a request for the subresource proxy from cancelling a release.
+// KeepReleaseHeader, if true, keeps a request to the proxy subresource from cancelling a release.
 const KeepReleaseHeader = "X-Omnia-Keep-Release"
 
-// PassiveHeader, if it is true, keeps a request for the subresource proxy from counting as use of the sandbox.
+// PassiveHeader, if true, keeps a request to the proxy subresource from counting as use of the sandbox.
 const PassiveHeader = "X-Omnia-Passive"
 
-// OnlySandbox stands in the handle of an acquire for the sandbox of a ToolRegistry that declares no other.
+// OnlySandbox can replace the sandbox's name in the handle of an acquire if the ToolRegistry declares only one sandbox.
 const OnlySandbox = "-"
 
 const (
-	// CallerTokenHeader is the header of an acquire, touch, release or search with the token of the caller for whom the gateway asks.
+	// CallerTokenHeader is the header in which the gateway passes its caller's token to acquire, touch, release and search.
 	CallerTokenHeader = "X-Omnia-Caller-Token"
 	// GatewayAudience is the audience that such a token must have.
 	GatewayAudience = "sandbox-gateway"
 )
 
 const (
-	// MaxWaitSeconds is the limit and the default of waitSeconds. Kubernetes ends a create after 34 seconds.
+	// MaxWaitSeconds is the maximum and the default of waitSeconds. Kubernetes times out a create request after 34 seconds.
 	MaxWaitSeconds = 25
-	// WaitLeaseSlackSeconds is for how long a caller's lease is valid after its wait, so that the caller has time to ask again.
+	// WaitLeaseSlackSeconds is how long a caller's lease outlasts its wait, so that the caller has time to retry.
 	WaitLeaseSlackSeconds = 10
 )
 
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxAcquire gets the claim of a runtime, session and handle, or creates it, and waits until it is Bound. It is the body and the
-// answer of sandboxclaims/{name}/acquire.
+// SandboxAcquire finds or creates the claim for a runtime, session and handle, and waits until it is Bound. It is the request
+// and the response of sandboxclaims/{name}/acquire. With "-" as the name, the spec alone identifies the claim.
 type SandboxAcquire struct {
 	metav1.TypeMeta `json:",inline"`
-	// metadata may be empty; a name or namespace in it must be the URL's.
+	// metadata may be empty. If it has a name or a namespace, they must match the URL.
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the request.
 	Spec SandboxAcquireSpec `json:"spec"`
-	// status is the answer; ignored in a request.
+	// status is the response. It is ignored in a request.
 	// +optional
 	Status SandboxAcquireStatus `json:"status,omitempty"`
 }
 
-// SandboxAcquireSpec is what an acquire asks for.
+// SandboxAcquireSpec is an acquire request.
 type SandboxAcquireSpec struct {
 	// agentRuntime is the name of the caller's AgentRuntime (at most 63 characters).
 	AgentRuntime string `json:"agentRuntime"`
-	// sessionID is the session that the sandbox is for: a label value of 1 to 63 characters.
+	// sessionID identifies the session, such as a conversation, that the sandbox belongs to. It must be a label value of 1 to 63
+	// characters.
 	SessionID string `json:"sessionID"`
-	// handle is <sandbox>/<instance>; the sandbox is one of the ToolRegistry's spec.sandboxes, or - if there is only one.
+	// handle has the form <sandbox>/<instance>. The first part is a name in the ToolRegistry's spec.sandboxes, or "-" if there is
+	// only one.
 	Handle string `json:"handle"`
-	// mustExist refuses the call with SandboxEnded if there is no claim, instead of creating one.
+	// mustExist makes the call fail with SandboxEnded if there is no claim, instead of creating one.
 	// +optional
 	MustExist bool `json:"mustExist,omitempty"`
-	// resumeSession cancels the release of all claims of the session, and not only of this one. It does so if this claim is released, or if it
-	// is new and all others are.
+	// resumeSession cancels the release of all claims of the session, not just this one. It takes effect if this claim has been
+	// released, or if this claim is new and all the others have been released.
 	// +optional
 	ResumeSession bool `json:"resumeSession,omitempty"`
-	// usedAt reports a use that began at this time, by the server's clock, while the caller reused an earlier answer. Such a call
-	// cancels only a release that was asked for before then. It never creates, replaces or wakes a sandbox, and does not wait.
-	// It needs mustExist.
+	// usedAt reports a use that began at this time, on the server's clock, while the caller was reusing an earlier response. Such a
+	// call cancels a release only if the release was requested before this time. It never creates, replaces or resumes a sandbox,
+	// and does not wait. It requires mustExist.
 	// +optional
 	// +k8s:opaqueType
 	UsedAt *metav1.MicroTime `json:"usedAt,omitempty"`
-	// uid refuses the call with SandboxEnded unless the claim has this UID. It needs mustExist.
+	// uid makes the call fail with SandboxEnded unless the claim has this UID. It requires mustExist.
 	// +optional
 	UID types.UID `json:"uid,omitempty"`
-	// keepSuspended refuses the call with Suspended if the sandbox is suspended, instead of resuming it.
+	// keepSuspended makes the call fail with Suspended if the sandbox is suspended, instead of resuming it.
 	// +optional
 	KeepSuspended bool `json:"keepSuspended,omitempty"`
 
-	// settings are for a claim that this call creates.
+	// settings apply if this call creates the claim.
 	// +optional
 	Settings *SandboxSettings `json:"settings,omitempty"`
-	// keepUntil keeps the claim from being idle before this time, which may be at most --max-keep ahead. It never shortens an earlier keepUntil.
+	// keepUntil keeps the claim from becoming idle before this time, which may be at most the server's --max-keep in the future. It
+	// never shortens an existing keepUntil.
 	// +optional
 	// +k8s:opaqueType
 	KeepUntil *metav1.Time `json:"keepUntil,omitempty"`
-	// endAt is when a claim that this call creates or resumes ends, even if it is in use. For a running claim, it can only postpone an
-	// endAt that is already set. Use touch to set any other.
+	// endAt is when a claim that this call creates or resumes will end, even if it is in use. For a running claim, it can only
+	// postpone an existing endAt. Use touch for any other change.
 	// +optional
 	// +k8s:opaqueType
 	EndAt *metav1.Time `json:"endAt,omitempty"`
-	// issueToken asks for status.info and status.token. The class must have toolServer.
+	// issueToken requests status.info and status.token. The class must have toolServer.
 	// +optional
 	IssueToken bool `json:"issueToken,omitempty"`
 
-	// declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header
-	// X-Omnia-Delegation names.
+	// declaration selects what a new sandbox mounts. Any role other than scratch must be authorised for a user, who is identified
+	// by the X-Omnia-Delegation header.
 	// +optional
 	Declaration *Declaration `json:"declaration,omitempty"`
 	// requestedBy is recorded on a claim that this call creates. It is not a credential.
 	// +optional
 	RequestedBy *RequestedBy `json:"requestedBy,omitempty"`
-	// waitSeconds is how long this call may wait: at most 25, which is the default. 0 means that it does not wait:
-	// ask again within a minute, or a Queued claim is deleted.
+	// waitSeconds is how long this call may wait. The maximum and the default are 25. With 0 the call returns immediately; retry
+	// within a minute, or a Queued claim is deleted.
 	// +optional
 	WaitSeconds *int32 `json:"waitSeconds,omitempty"`
 }
 
-// SandboxSettings are what a caller can choose for a new sandbox. None of them prevents the use of a pool. If the claim already exists with other
-// settings, the acquire is refused with DeclarationMismatch.
+// SandboxSettings are the options that a caller can choose for a new sandbox. All of them work with pools. If the claim already
+// exists with different settings, the acquire fails with DeclarationMismatch.
 type SandboxSettings struct {
-	// variables are environment variables for every command: at most 128, with 32 KiB in all. The class must have toolServer. They are stored
-	// encrypted and never returned, but the sandbox can read them, and so can everybody who may use its AgentRuntime.
+	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
+	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
+	// AgentRuntime.
 	// +optional
 	Variables map[string]string `json:"variables,omitempty"`
-	// metadata is for finding the claim again: at most 64 entries, with 8 KiB in all.
+	// metadata holds key-value pairs that you can search for later (at most 64 entries, and 8 KiB in total).
 	// +optional
 	Metadata map[string]string `json:"metadata,omitempty"`
-	// suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it. If the class has no workspace, the
-	// sandbox ends anyway, and the claim has the condition SuspensionUnavailable.
+	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has no
+	// workspace, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.
 	// +optional
 	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`
-	// autoResume lets a request with the sandbox's token resume it.
+	// autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.
 	// +optional
 	AutoResume bool `json:"autoResume,omitempty"`
-	// requireNoEgress refuses the call if the sandbox would have Connections or egress.
+	// requireNoEgress makes the call fail if the sandbox would have Connections or egress.
 	// +optional
 	RequireNoEgress bool `json:"requireNoEgress,omitempty"`
 	// privatePreviews keeps the previews private, even if the class makes them public.
@@ -134,27 +138,27 @@ type SandboxSettings struct {
 	PrivatePreviews bool `json:"privatePreviews,omitempty"`
 }
 
-// Declaration says what a new sandbox mounts, authorised for a verified user.
+// Declaration selects what a new sandbox mounts. It is authorised for a verified user.
 type Declaration struct {
 	// mounts are the declared mounts; at most one.
 	// +optional
 	// +listType=atomic
 	Mounts []DeclaredMount `json:"mounts,omitempty"`
-	// replacesSession names the session whose claim of the same handle this one replaces.
+	// replacesSession names another session. The new claim replaces that session's claim with the same handle.
 	// +optional
 	ReplacesSession string `json:"replacesSession,omitempty"`
 }
 
-// DeclaredMount is a declared role and id.
+// DeclaredMount identifies a directory to mount by role and id.
 type DeclaredMount struct {
 	// role is the mount role.
 	Role string `json:"role"`
-	// id says which directory of a configured role.
+	// id selects the directory within a configured role.
 	// +optional
 	ID string `json:"id,omitempty"`
 }
 
-// SandboxAcquireStatus is an acquire's answer. Without addresses, ask again after retryAfterSeconds.
+// SandboxAcquireStatus is the response to an acquire. If it has no addresses, retry after retryAfterSeconds.
 type SandboxAcquireStatus struct {
 	// claimName is the claim's name.
 	// +optional
@@ -162,22 +166,24 @@ type SandboxAcquireStatus struct {
 	// claimUID distinguishes this claim from a later one of the same name. Pass it to touch and release.
 	// +optional
 	ClaimUID types.UID `json:"claimUID,omitempty"`
-	// phase is the claim's phase when the call answered.
+	// phase is the claim's phase when the call returned.
 	// +optional
 	Phase Phase `json:"phase,omitempty"`
-	// addresses has a host:port for each port of the class, by the port's name. It is set if the claim is Bound.
+	// addresses maps the name of each port of the class to a host:port. It is set if the claim is Bound.
 	// +optional
 	Addresses map[string]string `json:"addresses,omitempty"`
-	// mount is what the claim mounts; unset for scratch. Acquire such a handle with mustExist from now on.
+	// mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
 	// created is true when this call created the claim.
 	Created bool `json:"created"`
-	// wokenAt is the claim's. If it differs from that of an earlier answer, the sandbox was suspended meanwhile, and its processes are new.
+	// wokenAt is the claim's status.wokenAt. If it differs from an earlier response, the sandbox was suspended in between and has
+	// lost its processes.
 	// +optional
 	// +k8s:opaqueType
 	WokenAt *metav1.MicroTime `json:"wokenAt,omitempty"`
-	// lastDisruption is the claim's. Unless it is reported, tell the agent, and then touch the claim with reportedDisruption.
+	// lastDisruption is the claim's status.lastDisruption. If it is not marked as reported, tell the agent about it, and then touch
+	// the claim with reportedDisruption.
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
@@ -187,22 +193,25 @@ type SandboxAcquireStatus struct {
 	// message is the message of the claim's Ready condition.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// retryAfterSeconds is when to ask again. It is set if the claim is not Bound.
+	// retryAfterSeconds is how long to wait before retrying. It is set if the claim is not Bound.
 	// +optional
 	RetryAfterSeconds int32 `json:"retryAfterSeconds,omitempty"`
-	// reusableForSeconds is how long the gateway may reuse this answer, counted from when it sent the call. It must then report its
-	// last use with usedAt. It is set only for a call with a caller's token, and only if the claim is Bound and not released.
+	// reusableForSeconds is how long the gateway may reuse this response, counted from when it sent the request. Afterwards it must
+	// report its last use with usedAt. It is set only for a request with a caller's token, and only if the claim is Bound and not
+	// released.
 	// +optional
 	ReusableForSeconds int32 `json:"reusableForSeconds,omitempty"`
-	// answeredAt is the server's time, by which the gateway corrects its own clock. It is set with reusableForSeconds.
+	// answeredAt is the server's time, which the gateway uses to correct for clock skew. It is set together with
+	// reusableForSeconds.
 	// +optional
 	// +k8s:opaqueType
 	AnsweredAt *metav1.MicroTime `json:"answeredAt,omitempty"`
-	// info describes the sandbox. It is set with issueToken, if the claim is Bound.
+	// info describes the sandbox. It is set if the request had issueToken and the claim is Bound.
 	// +optional
 	Info *SandboxInfo `json:"info,omitempty"`
-	// token opens this claim's processes, files and ports at the gateway, and nothing else. It is set with info, for a call through the gateway.
-	// It works until the claim ends, or the caller's own credential expires or is revoked.
+	// token gives access to this claim's processes, files and ports through the gateway, and to nothing else. It is set together
+	// with info, for requests made through the gateway. It is valid until the claim ends, or until the caller's own credential
+	// expires or is revoked.
 	// +optional
 	Token string `json:"token,omitempty"`
 }
@@ -210,37 +219,38 @@ type SandboxAcquireStatus struct {
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxTouch says that a sandbox is in use: it renews the claim's lastUsedAt and cancels a scheduled release. It is
-// the body and the answer of sandboxclaims/{name}/touch.
+// SandboxTouch marks a sandbox as in use: it updates the claim's lastUsedAt and cancels a scheduled release. It is the request
+// and the response of sandboxclaims/{name}/touch.
 type SandboxTouch struct {
 	metav1.TypeMeta `json:",inline"`
-	// metadata may be empty; a name or namespace in it must be the URL's.
+	// metadata may be empty. If it has a name or a namespace, they must match the URL.
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the request.
 	// +optional
 	Spec SandboxTouchSpec `json:"spec,omitempty"`
-	// status is the answer; ignored in a request.
+	// status is the response. It is ignored in a request.
 	// +optional
 	Status SandboxTouchStatus `json:"status,omitempty"`
 }
 
-// SandboxTouchSpec is what a touch asks for.
+// SandboxTouchSpec is a touch request.
 type SandboxTouchSpec struct {
-	// uid, if set, must be the claim's UID, because a later claim of the same handle has the same name.
+	// uid, if set, must match the claim's UID. This guards against touching a later claim for the same handle, which has the same
+	// name.
 	// +optional
 	UID types.UID `json:"uid,omitempty"`
-	// keepRelease leaves a released claim as it is. Set it for work that began before the release may have been asked for.
+	// keepRelease leaves a scheduled release in place. Set it for work that may have begun before the release was requested.
 	// +optional
 	KeepRelease bool `json:"keepRelease,omitempty"`
-	// findPod asks for status.podAddresses. The touch is refused with NotBound if the claim has no ready pod.
+	// findPod requests status.podAddresses. The touch fails with NotBound if the claim has no ready pod.
 	// +optional
 	FindPod bool `json:"findPod,omitempty"`
-	// reportedDisruption marks the claim's lastDisruption as reported, if this is its time.
+	// reportedDisruption marks the claim's lastDisruption as reported, if it equals lastDisruption.at.
 	// +optional
 	ReportedDisruption *metav1.MicroTime `json:"reportedDisruption,omitempty"`
-	// keepUntil replaces the claim's keepUntil. It may be at most --max-keep ahead.
+	// keepUntil replaces the claim's keepUntil. It may be at most the server's --max-keep in the future.
 	// +optional
 	KeepUntil *metav1.Time `json:"keepUntil,omitempty"`
 	// endAt replaces the claim's endAt.
@@ -249,32 +259,33 @@ type SandboxTouchSpec struct {
 	// suspend suspends the sandbox now. Its class must have a workspace.
 	// +optional
 	Suspend bool `json:"suspend,omitempty"`
-	// link asks for status.link.
+	// link requests a preview link, which is returned in status.link.
 	// +optional
 	Link *PreviewLinkRequest `json:"link,omitempty"`
 }
 
 // PreviewLinkRequest asks for a link that opens one port of a sandbox in a browser.
 type PreviewLinkRequest struct {
-	// port is where a program listens in the sandbox. It cannot be the tool server's.
+	// port is the port on which a program listens in the sandbox. It cannot be the tool server's port.
 	Port int32 `json:"port"`
-	// expirationSeconds is how long the link works: at most 86400, by default 3600.
+	// expirationSeconds is how long the link is valid: at most 86400. Defaults to 3600.
 	// +optional
 	ExpirationSeconds int32 `json:"expirationSeconds,omitempty"`
 }
 
-// PreviewLink opens one port of a sandbox. It works until it expires, or the user who asked for it may no longer use the sandbox.
+// PreviewLink opens one port of a sandbox. It is valid until it expires, or until the user who requested it loses access to the
+// sandbox.
 type PreviewLink struct {
 	// token is the link's secret.
 	Token string `json:"token"`
-	// url is the whole link. It is set if the server has --preview-domain.
+	// url is the complete link. It is set if the server runs with --preview-domain.
 	// +optional
 	URL string `json:"url,omitempty"`
 	// expiresAt is when the link stops working.
 	ExpiresAt metav1.Time `json:"expiresAt"`
 }
 
-// SandboxTouchStatus is a touch's answer.
+// SandboxTouchStatus is the response to a touch.
 type SandboxTouchStatus struct {
 	// claimUID is the touched claim's UID.
 	// +optional
@@ -285,13 +296,14 @@ type SandboxTouchStatus struct {
 	// lastUsedAt is the claim's lastUsedAt, which is written at most once per half the idle timeout.
 	// +optional
 	LastUsedAt *metav1.MicroTime `json:"lastUsedAt,omitempty"`
-	// renewAfterSeconds is when to touch again while the sandbox stays in use.
+	// renewAfterSeconds is how long to wait before the next touch while the sandbox stays in use.
 	// +optional
 	RenewAfterSeconds int32 `json:"renewAfterSeconds,omitempty"`
-	// podAddresses has the pod's own host:port for each port, if findPod is set. Dial at once and do not keep them: another pod may get the IP.
+	// podAddresses maps the name of each port to the pod's own host:port, if findPod was set. Connect immediately and do not cache
+	// them, because another pod may get the same IP address.
 	// +optional
 	PodAddresses map[string]string `json:"podAddresses,omitempty"`
-	// lastDisruption is the claim's.
+	// lastDisruption is the claim's status.lastDisruption.
 	// +optional
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
 	// link is set if the touch asked for one.
@@ -302,55 +314,56 @@ type SandboxTouchStatus struct {
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxRelease says that a conversation has ended. It releases the claim that the URL names, or with - all claims of the session. It is
-// the body and the answer of sandboxclaims/{name}/release.
+// SandboxRelease tells the server that a conversation has ended, so that its sandboxes can be deleted. It is the request and
+// the response of sandboxclaims/{name}/release. It releases the named claim, or all claims of a session if the name is "-".
 type SandboxRelease struct {
 	metav1.TypeMeta `json:",inline"`
-	// metadata may be empty; a name or namespace in it must be the URL's.
+	// metadata may be empty. If it has a name or a namespace, they must match the URL.
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the request.
 	// +optional
 	Spec SandboxReleaseSpec `json:"spec,omitempty"`
-	// status is the answer; ignored in a request.
+	// status is the response. It is ignored in a request.
 	// +optional
 	Status SandboxReleaseStatus `json:"status,omitempty"`
 }
 
-// SandboxReleaseSpec is what a release asks for.
+// SandboxReleaseSpec is a release request.
 type SandboxReleaseSpec struct {
-	// agentRuntime, with sessionID, says whose claims are released; only with - in the URL.
+	// agentRuntime and sessionID select the claims to release. It is allowed only if the name in the URL is "-".
 	// +optional
 	AgentRuntime string `json:"agentRuntime,omitempty"`
-	// sessionID, with agentRuntime, says whose claims are released; only with - in the URL.
+	// sessionID and agentRuntime select the claims to release. It is allowed only if the name in the URL is "-".
 	// +optional
 	SessionID string `json:"sessionID,omitempty"`
-	// handle, if set, leaves out the session's other claims; only with - in the URL. With - as its sandbox, it is this instance of every sandbox.
+	// handle limits the release to the session's claim with this handle. "-/<instance>" matches that instance of every sandbox. It
+	// is allowed only if the name in the URL is "-".
 	// +optional
 	Handle string `json:"handle,omitempty"`
 
-	// uid, if set, must be the claim's UID; only with a claim's name in the URL.
+	// uid, if set, must match the claim's UID. It is allowed only if the URL names a claim.
 	// +optional
 	UID types.UID `json:"uid,omitempty"`
-	// cancel cancels a scheduled release instead, because the conversation goes on.
+	// cancel cancels a scheduled release instead of scheduling one.
 	// +optional
 	Cancel bool `json:"cancel,omitempty"`
-	// now ends the sandboxes without a grace period, once their work has been promoted. No later call can cancel that.
+	// now ends the sandboxes without a grace period, as soon as their changes have been promoted. This cannot be cancelled.
 	// +optional
 	Now bool `json:"now,omitempty"`
 }
 
-// SandboxReleaseStatus is a release's answer.
+// SandboxReleaseStatus is the response to a release.
 type SandboxReleaseStatus struct {
-	// claims are the claims that the call found. It is no error if there are none.
+	// claims are the claims that matched. Matching none is not an error.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	Claims []ReleasedClaim `json:"claims,omitempty"`
 }
 
-// ReleasedClaim is what a release did to one claim.
+// ReleasedClaim is the result of a release for one claim.
 type ReleasedClaim struct {
 	// name is the claim's name.
 	Name string `json:"name"`
@@ -367,12 +380,13 @@ type ReleasedClaim struct {
 // +k8s:conversion-gen:explicit-from=net/url.Values
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxProxyOptions is what admission sees of a request for sandboxclaims/{name}/proxy.
+// SandboxProxyOptions is the object that admission plugins see for a request to sandboxclaims/{name}/proxy.
 type SandboxProxyOptions struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
 
-	// path is what follows proxy in the URL: the name of a port of the class, and the path that the sandbox is asked for, as in /mcp/healthz.
+	// path is the part of the URL after proxy: the name of one of the class's ports, followed by the path to request from the
+	// sandbox. For example, /mcp/healthz.
 	// +optional
 	Path string `json:"path,omitempty"`
 }

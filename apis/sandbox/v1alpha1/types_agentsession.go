@@ -13,8 +13,8 @@ import (
 // +k8s:supportsSubresource="/status"
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// AgentSession is one run of an Agent. The server judges it when it is created, gives it a pod and an identity of its own, and records how it ended.
-// It never starts a run a second time by itself.
+// AgentSession is one run of an Agent. The server checks it against policy when it is created, gives it its own pod and
+// identity, and records how it ended. The server never repeats a run on its own.
 type AgentSession struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -23,9 +23,9 @@ type AgentSession struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says what runs, and for whom. It is immutable, except for suspend.
+	// spec defines what runs, and for whom. It is immutable, except for suspend.
 	Spec AgentSessionSpec `json:"spec"`
-	// status is written by the server alone.
+	// status is the observed state of the session. Only the server writes it.
 	// +optional
 	// +k8s:opaqueType
 	Status AgentSessionStatus `json:"status,omitempty"`
@@ -44,36 +44,38 @@ type AgentSessionList struct {
 	Items []AgentSession `json:"items"`
 }
 
-// AgentSessionSpec says what runs, and for whom.
+// AgentSessionSpec defines what runs, and for whom.
 type AgentSessionSpec struct {
 	// agentRef names an Agent of the session's namespace.
 	AgentRef AgentReference `json:"agentRef"`
-	// user is for whom it runs (at most 253 characters): by default the caller, or the user of userAssertionRef. To name somebody else without an assertion,
-	// the caller needs impersonate on users.sandbox.omnia.
+	// user is the user on whose behalf the session runs (at most 253 characters). Defaults to the caller, or to the user of
+	// userAssertionRef. To name another user without an assertion, the caller needs the verb impersonate on users.sandbox.omnia.
 	// +optional
 	// +k8s:maxLength=253
 	User string `json:"user,omitempty"`
-	// userAssertionRef names a Secret with the user's ID token, by default under the key token. The cluster's API server must accept the token, and the
-	// caller needs get on the Secret.
+	// userAssertionRef names a Secret that holds the user's ID token. The key defaults to "token". The cluster's API server must
+	// accept the token, and the caller needs permission to get the Secret.
 	// +optional
 	UserAssertionRef *KeyReference `json:"userAssertionRef,omitempty"`
-	// scopes are those of the Agent's that the session's token gets (at most 64). Unset means all of them, and an empty list none.
+	// scopes is the subset of the Agent's scopes that the session's token gets (at most 64). If unset, it gets all of them. An
+	// empty list means none.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
 	Scopes []string `json:"scopes,omitzero"`
-	// ttl is how long the session may live once it is admitted: 1m to 720h, by default the server's --default-session-ttl. It is cut to the maxSessionTTL of
-	// the Agent and of its tier.
+	// ttl is how long the session may live once it is admitted: 1m to 720h. Defaults to the server's --default-session-ttl. It is
+	// capped at the maxSessionTTL of the Agent and of its TrustTier.
 	// +optional
 	// +k8s:opaqueType
 	TTL *metav1.Duration `json:"ttl,omitempty"`
-	// input is what the agent is to do.
+	// input is the agent's task and environment.
 	// +optional
 	Input SessionInput `json:"input,omitzero"`
-	// fork makes the session begin with a copy of another's workspace.
+	// fork starts the session with a copy of another session's workspace.
 	// +optional
 	Fork *SessionFork `json:"fork,omitempty"`
-	// suspend stops the pod and keeps the workspace. When it is false again, the agent starts anew in its files. The ttl runs on.
+	// suspend stops the pod and keeps the workspace. When it is set back to false, the agent starts again with its files. The ttl
+	// keeps counting during a suspension.
 	// +optional
 	Suspend bool `json:"suspend,omitempty"`
 }
@@ -88,20 +90,23 @@ type AgentReference struct {
 type KeyReference struct {
 	// name is the object's name.
 	Name string `json:"name"`
-	// key is one of its keys.
+	// key is the key in the object's data.
 	// +optional
 	Key string `json:"key,omitempty"`
 }
 
-// SessionInput is what an agent is to do. Whoever may view the session can read it.
+// SessionInput is the task and the environment of an agent. Anyone who may view the session can read it.
 type SessionInput struct {
-	// task is what the agent finds in /var/run/omnia/session/task: at most 64 KiB, and 4 KiB in claim mode.
+	// task is the text that the agent finds in /var/run/omnia/session/task. The limit is 64 KiB, or 4 KiB if the TrustTier's mode
+	// is Claim.
 	// +optional
 	Task string `json:"task,omitempty"`
-	// configMapRef names a ConfigMap that has the task, by default under the key task. The caller needs get on it.
+	// configMapRef names a ConfigMap that holds the task. The key defaults to "task". The caller needs permission to get the
+	// ConfigMap.
 	// +optional
 	ConfigMapRef *KeyReference `json:"configMapRef,omitempty"`
-	// env are variables for the agent (at most 64, and 64 KiB in all). None may begin with OMNIA_. One that the Agent sets keeps the Agent's value.
+	// env are environment variables for the agent (at most 64, and 64 KiB in total). Names may not begin with OMNIA_. If the Agent
+	// sets the same variable, the Agent's value wins.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
@@ -110,7 +115,8 @@ type SessionInput struct {
 
 // SessionFork names the session whose files are copied.
 type SessionFork struct {
-	// sessionName is a session of the same Agent, user and scopes. The fork waits until it is suspended or has ended.
+	// sessionName names a session with the same Agent, user and scopes. The fork waits until that session is suspended or has
+	// ended.
 	SessionName string `json:"sessionName"`
 }
 
@@ -119,21 +125,21 @@ type SessionFork struct {
 type SessionPhase string
 
 const (
-	// SessionPending means that it is not admitted yet.
+	// SessionPending means that the session has not been admitted yet.
 	SessionPending SessionPhase = "Pending"
-	// SessionProvisioning means that it is admitted, and its agent does not run yet.
+	// SessionProvisioning means that the session has been admitted, but its agent is not running yet.
 	SessionProvisioning SessionPhase = "Provisioning"
-	// SessionRunning means that its agent runs.
+	// SessionRunning means that the agent is running.
 	SessionRunning SessionPhase = "Running"
-	// SessionSuspended means that its pod was stopped, and its files are kept.
+	// SessionSuspended means that the pod was stopped and the files are kept.
 	SessionSuspended SessionPhase = "Suspended"
-	// SessionCompleted is terminal: its pod has ended, or its ttl is over. The outcome says how.
+	// SessionCompleted is terminal: the pod has ended, or the ttl has expired. status.outcome has the details.
 	SessionCompleted SessionPhase = "Completed"
-	// SessionFailed is terminal: it was refused or revoked, or could not start.
+	// SessionFailed is terminal: the session was refused or revoked, or could not start.
 	SessionFailed SessionPhase = "Failed"
 )
 
-// AgentSessionStatus is what the server reports of a session.
+// AgentSessionStatus is the observed state of a session.
 type AgentSessionStatus struct {
 	// observedGeneration is the generation that the controller last acted on.
 	// +optional
@@ -142,28 +148,29 @@ type AgentSessionStatus struct {
 	// +optional
 	// +k8s:optional
 	Phase SessionPhase `json:"phase,omitempty"`
-	// principal is for whom the session runs. It is written once.
+	// principal is the user on whose behalf the session runs. It is set once.
 	// +optional
 	Principal *Principal `json:"principal,omitempty"`
-	// run is the Agent and its tier as they were judged. A later change of either reaches only later sessions.
+	// run is a snapshot of the Agent and its TrustTier, taken when the session was accepted. Later changes to either affect only
+	// new sessions.
 	// +optional
 	Run *SessionRun `json:"run,omitempty"`
 	// sandboxName is the name of its Sandbox.
 	// +optional
 	SandboxName string `json:"sandboxName,omitempty"`
-	// queuedAt is when it was created. An Agent's sessions are admitted in this order.
+	// queuedAt is when the session was created. An Agent's sessions are admitted in this order.
 	// +optional
 	// +k8s:opaqueType
 	QueuedAt *metav1.MicroTime `json:"queuedAt,omitempty"`
-	// startedAt is when it was admitted.
+	// startedAt is when the session was admitted.
 	// +optional
 	// +k8s:opaqueType
 	StartedAt *metav1.MicroTime `json:"startedAt,omitempty"`
-	// expiresAt is startedAt plus the ttl. It never moves.
+	// expiresAt is startedAt plus the ttl. It never changes.
 	// +optional
 	// +k8s:opaqueType
 	ExpiresAt *metav1.MicroTime `json:"expiresAt,omitempty"`
-	// readyAt is when its agent first ran: in claim mode, when the pod fetched the session. Usage is counted from it.
+	// readyAt is when the agent first ran or, in Claim mode, when the pod fetched the session. Usage is counted from this time.
 	// +optional
 	// +k8s:opaqueType
 	ReadyAt *metav1.MicroTime `json:"readyAt,omitempty"`
@@ -171,30 +178,30 @@ type AgentSessionStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	ReadyIn *metav1.Duration `json:"readyIn,omitempty"`
-	// lastActivityAt is when it was last reported to be in use. While it is unset, the session is never idle.
+	// lastActivityAt is when activity was last reported. While it is unset, the session never becomes idle.
 	// +optional
 	// +k8s:opaqueType
 	LastActivityAt *metav1.MicroTime `json:"lastActivityAt,omitempty"`
-	// suspendedAt is since when it is Suspended.
+	// suspendedAt is when the current suspension began.
 	// +optional
 	// +k8s:opaqueType
 	SuspendedAt *metav1.MicroTime `json:"suspendedAt,omitempty"`
-	// suspendedSeconds is how long its earlier suspensions took.
+	// suspendedSeconds is the total length of earlier suspensions.
 	// +optional
 	SuspendedSeconds int64 `json:"suspendedSeconds,omitempty"`
-	// token describes its latest token, and never holds it.
+	// token describes the session's latest token. It does not contain the token itself.
 	// +optional
 	Token *SessionToken `json:"token,omitempty"`
-	// release is where an attested pod gets its token.
+	// release identifies the token that the attestation service holds for the pod, if the TrustTier has attestation.
 	// +optional
 	Release *SessionRelease `json:"release,omitempty"`
-	// bootstrap names the pod that has fetched the session, in claim mode.
+	// bootstrap names the pod that fetched the session, in Claim mode.
 	// +optional
 	Bootstrap *SessionBootstrap `json:"bootstrap,omitempty"`
-	// reported is the agent's own last verdict.
+	// reported is the last result that the agent itself reported.
 	// +optional
 	Reported *ReportedResult `json:"reported,omitempty"`
-	// outcome says how it ended. Its result is set once.
+	// outcome describes how the session ended. Its result is set once.
 	// +optional
 	Outcome *SessionOutcome `json:"outcome,omitempty"`
 	// conditions are Ready, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and IsolationWeakened.
@@ -207,89 +214,90 @@ type AgentSessionStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
 }
 
-// Principal is for whom a session runs.
+// Principal is the user on whose behalf a session runs.
 type Principal struct {
 	// user is the user's name.
 	User string `json:"user"`
-	// groups are the user's groups. They are not known of a user whom somebody else has named.
+	// groups are the user's groups. They are unknown if someone else named the user.
 	// +optional
 	// +listType=atomic
 	Groups []string `json:"groups,omitempty"`
-	// verifiedBy is requester (the user created the session), trustedCreators (RBAC lets the creator name the user) or idToken.
+	// verifiedBy is how the user was verified: requester (the user created the session), trustedCreators (RBAC lets the creator
+	// name the user) or idToken (by userAssertionRef).
 	VerifiedBy string `json:"verifiedBy"`
 }
 
-// SessionRun is an Agent and its tier as they were judged.
+// SessionRun is a snapshot of an Agent and its TrustTier, taken when a session was accepted.
 type SessionRun struct {
-	// class is the pod that the two make.
+	// class describes the pod, and is derived from the Agent and the TrustTier.
 	// +k8s:opaqueType
 	Class SandboxClassSpec `json:"class"`
-	// agent is what its container starts.
+	// agent describes what the container runs.
 	Agent SandboxAgent `json:"agent"`
-	// trustTier is the tier's name.
+	// trustTier is the TrustTier's name.
 	TrustTier string `json:"trustTier"`
-	// mode is the tier's.
+	// mode is copied from the TrustTier.
 	Mode SessionMode `json:"mode"`
-	// bootstrap is the Agent's.
+	// bootstrap is copied from the Agent.
 	Bootstrap AgentBootstrap `json:"bootstrap"`
-	// scopes are those of the session's token.
+	// scopes are the scopes of the session's token.
 	// +optional
 	// +listType=atomic
 	Scopes []string `json:"scopes,omitempty"`
-	// model is the Agent's.
+	// model is copied from the Agent.
 	// +optional
 	Model *AgentModel `json:"model,omitempty"`
-	// tools are the Agent's.
+	// tools are copied from the Agent.
 	// +optional
 	// +listType=atomic
 	Tools []AgentTool `json:"tools,omitempty"`
-	// idleTimeout is after how long without activity the session is suspended; unset if it never is.
+	// idleTimeout is how long the session may be inactive before it is suspended. If unset, it is never suspended for being idle.
 	// +optional
 	// +k8s:opaqueType
 	IdleTimeout metav1.Duration `json:"idleTimeout,omitzero"`
-	// ttl is the session's, after it was cut.
+	// ttl is the session's ttl after maxSessionTTL was applied.
 	// +k8s:opaqueType
 	TTL metav1.Duration `json:"ttl"`
 }
 
 // SessionToken describes a token.
 type SessionToken struct {
-	// issuedAt is when it was minted.
+	// issuedAt is when the token was issued.
 	// +k8s:opaqueType
 	IssuedAt metav1.Time `json:"issuedAt"`
-	// expiresAt is when it expires. Another is minted after 80% of its life.
+	// expiresAt is when the token expires. A new one is issued after 80% of its lifetime.
 	// +k8s:opaqueType
 	ExpiresAt metav1.Time `json:"expiresAt"`
-	// spiffeID is its subject.
+	// spiffeID is the token's subject.
 	SpiffeID string `json:"spiffeID"`
-	// keyID names the server's key that has signed it; empty if it is from an outside broker.
+	// keyID names the server's key that signed the token. It is empty if the token came from an external broker.
 	// +optional
 	KeyID string `json:"keyID,omitempty"`
 }
 
-// SessionRelease is an attestation service's promise of a token to the pod that proves what it is.
+// SessionRelease identifies a token that an attestation service releases to the pod once it has verified the pod's evidence.
 type SessionRelease struct {
-	// id is the service's name for it.
+	// id is the identifier that the attestation service assigned.
 	ID string `json:"id"`
 	// nonce is what the pod's evidence must contain: 32 bytes in base64.
 	Nonce string `json:"nonce"`
-	// released says that the service has accepted the evidence.
+	// released is true once the attestation service has accepted the evidence.
 	// +optional
 	Released bool `json:"released,omitempty"`
 }
 
 // SessionBootstrap names the pod that has fetched a session.
 type SessionBootstrap struct {
-	// pod is its name.
+	// pod is the pod's name.
 	Pod string `json:"pod"`
 	// podUID distinguishes it from another pod of that name.
 	PodUID types.UID `json:"podUID"`
-	// bootstrappedAt is when it first did.
+	// bootstrappedAt is when the pod first fetched the session.
 	// +k8s:opaqueType
 	BootstrappedAt metav1.MicroTime `json:"bootstrappedAt"`
 }
 
-// SessionResult says how a session ended.
+// SessionResult is how a session ended.
 type SessionResult string
 
 const (
@@ -297,24 +305,24 @@ const (
 	ResultSucceeded SessionResult = "Succeeded"
 	// ResultFailed means that the agent failed, lost its pod, or was never started.
 	ResultFailed SessionResult = "Failed"
-	// ResultExpired means that the ttl was over.
+	// ResultExpired means that the ttl expired.
 	ResultExpired SessionResult = "Expired"
-	// ResultRevoked means that an AgentRevocation ended it.
+	// ResultRevoked means that an AgentRevocation ended the session.
 	ResultRevoked SessionResult = "Revoked"
-	// ResultCancelled means that it was deleted before anything else ended it.
+	// ResultCancelled means that the session was deleted before it ended.
 	ResultCancelled SessionResult = "Cancelled"
 )
 
-// AgentSessionResultSpec is an agent's own verdict.
+// AgentSessionResultSpec is the result that an agent reports.
 type AgentSessionResultSpec struct {
 	// result is Succeeded or Failed.
 	Result SessionResult `json:"result"`
-	// message is for people (at most 1 KiB).
+	// message is a human-readable explanation (at most 1 KiB).
 	// +optional
 	Message string `json:"message,omitempty"`
 }
 
-// ReportedResult is an agent's own verdict, as it is recorded.
+// ReportedResult is the result that an agent reported, with its time.
 type ReportedResult struct {
 	AgentSessionResultSpec `json:",inline"`
 	// at is when it was reported.
@@ -322,31 +330,31 @@ type ReportedResult struct {
 	At metav1.MicroTime `json:"at"`
 }
 
-// UsageReport says what has become of a session's usage report.
+// UsageReport is the delivery state of a session's usage report.
 type UsageReport string
 
 const (
-	// UsagePending means that the receiver has not taken it yet.
+	// UsagePending means that the receiver has not accepted the report yet.
 	UsagePending UsageReport = "Pending"
-	// UsageRecorded means that it has.
+	// UsageRecorded means that the receiver has accepted the report.
 	UsageRecorded UsageReport = "Recorded"
-	// UsageLost means that the server has given up.
+	// UsageLost means that the server has given up sending the report.
 	UsageLost UsageReport = "Lost"
 )
 
-// SessionOutcome says how a session ended.
+// SessionOutcome describes how a session ended.
 type SessionOutcome struct {
 	// result is Succeeded, Failed, Expired, Revoked or Cancelled.
 	Result SessionResult `json:"result"`
 	// reason is AgentReported, Exited, Disrupted, TTLReached, Deleted, the name of a revocation, or why the session could not start.
 	Reason string `json:"reason"`
-	// message is for people.
+	// message is a human-readable explanation.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// exitCode is that of the agent, if it ended by itself.
+	// exitCode is the agent's exit code, if it exited on its own.
 	// +optional
 	ExitCode *int32 `json:"exitCode,omitempty"`
-	// finishedAt is when it ended.
+	// finishedAt is when the session ended.
 	// +k8s:opaqueType
 	FinishedAt metav1.MicroTime `json:"finishedAt"`
 	// usageReport is Pending, Recorded or Lost; unset if the agent never ran, or the server has no --usage-report-url.
@@ -356,7 +364,8 @@ type SessionOutcome struct {
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// AgentSessionActivity is the body of agentsessions/activity, which says that a session is in use. It wakes one that is idle.
+// AgentSessionActivity marks a session as in use, and resumes it if it was suspended for being idle. It is the request of
+// agentsessions/{name}/activity.
 type AgentSessionActivity struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -368,7 +377,8 @@ type AgentSessionActivity struct {
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// AgentSessionResult is the body of agentsessions/result. It ends nothing: an agent reports, and then exits.
+// AgentSessionResult reports an agent's result. It is the request of agentsessions/{name}/result. It does not end the session:
+// the agent reports its result and then exits.
 type AgentSessionResult struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -377,7 +387,7 @@ type AgentSessionResult struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is the verdict. The last one before the end counts.
+	// spec is the result. The last one reported before the session ends counts.
 	Spec AgentSessionResultSpec `json:"spec"`
 }
 

@@ -16,8 +16,8 @@ import (
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:supportsSubresource="/status"
 
-// SandboxClaim requests one sandbox: a network-isolated pod that exposes a tool surface to an agent. It works like a
-// PersistentVolumeClaim: the claim asks, and a class defines what it gets. The server binds it to a Sandbox.
+// SandboxClaim requests one sandbox: a network-isolated pod that offers tools to an agent. It works like a
+// PersistentVolumeClaim: the claim names a class, which defines the sandbox, and the server binds the claim to a Sandbox.
 type SandboxClaim struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -26,9 +26,9 @@ type SandboxClaim struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for. It is immutable as a whole.
+	// spec describes the requested sandbox. It is immutable.
 	Spec SandboxClaimSpec `json:"spec"`
-	// status is what the server and its controller report.
+	// status is the observed state of the claim.
 	// +optional
 	Status SandboxClaimStatus `json:"status,omitempty"`
 }
@@ -46,27 +46,28 @@ type SandboxClaimList struct {
 	Items []SandboxClaim `json:"items"`
 }
 
-// SandboxClaimSpec is what a claim asks for.
+// SandboxClaimSpec describes the sandbox that a claim requests.
 type SandboxClaimSpec struct {
 	// agentRuntimeRef names the AgentRuntime, in the claim's namespace, that the sandbox belongs to. Only its pods may connect to the
 	// sandbox, and its limits apply to the claim. Exactly one of agentRuntimeRef and enrolment is set.
 	// +optional
 	AgentRuntimeRef *AgentRuntimeReference `json:"agentRuntimeRef,omitempty"`
-	// classRef names the class that says what to build. There is no fallback between the two kinds of class.
+	// classRef names the class that defines the sandbox. Only the given kind of class is looked up.
 	ClassRef ClassReference `json:"classRef"`
-	// sessionID is the session that the sandbox is for: a label value of 1 to 63 characters.
+	// sessionID identifies the session, such as a conversation, that the sandbox belongs to. It must be a label value of 1 to 63
+	// characters.
 	SessionID string `json:"sessionID"`
-	// handle is the sandbox's identity within its runtime and session, <sandbox>/<instance>: two DNS-1123 labels, the
-	// first of them a name in the ToolRegistry's spec.sandboxes.
+	// handle identifies the sandbox within its runtime and session, in the form <sandbox>/<instance>. Both parts are DNS-1123
+	// labels, and the first is a name in the ToolRegistry's spec.sandboxes.
 	// +optional
 	Handle string `json:"handle,omitempty"`
-	// targetPath is the project that the sandbox's work is promoted into, relative to the workspace content volume (at
-	// most 512 characters). Only acquire writes it.
+	// targetPath is the project directory that the sandbox's changes are promoted into, relative to the workspace's content (at
+	// most 512 characters). Only acquire sets it.
 	// +optional
 	// +k8s:maxLength=512
 	TargetPath string `json:"targetPath,omitempty"`
-	// mounts is the workspace directory at the sandbox's /workspace (at most one entry). Unset means the claim's own scratch directory.
-	// Only acquire writes another role than scratch.
+	// mounts selects the directory of the workspace volume that the sandbox mounts (at most one entry). If unset, the claim gets
+	// its own scratch directory. Only acquire can set a role other than scratch.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=1
@@ -75,19 +76,21 @@ type SandboxClaimSpec struct {
 	// +optional
 	// +k8s:optional
 	Mount *SandboxMount `json:"mount,omitempty"`
-	// requestedBy records who the runtime believed it was acting for. It is not a credential, and nothing is decided by it.
+	// requestedBy records on whose behalf the runtime requested the sandbox. It is informational, and is not used for
+	// authorisation.
 	// +optional
 	RequestedBy *RequestedBy `json:"requestedBy,omitempty"`
-	// declaredBy is the verified, pseudonymised user whose declaration was authorised (at most 256 characters). Only acquire writes it.
+	// declaredBy is the pseudonym of the verified user for whom the mount was authorised (at most 256 characters). Only acquire
+	// sets it.
 	// +optional
 	// +k8s:maxLength=256
 	DeclaredBy string `json:"declaredBy,omitempty"`
-	// maxInstances is how many instances of this claim's sandbox its session may hold, copied from the ToolRegistry
-	// (at least 1). Unset means that there is no such limit. Only acquire writes it.
+	// maxInstances is how many instances of this sandbox the session may have (at least 1). Acquire copies it from the
+	// ToolRegistry, and nothing else sets it. If unset, there is no such limit.
 	// +optional
 	// +k8s:minimum=1
 	MaxInstances *int32 `json:"maxInstances,omitempty"`
-	// connections are the Connections bound to the class's roles (at most 16). Only acquire writes them.
+	// connections are the Connections bound to the class's roles (at most 16). Only acquire sets them.
 	// +optional
 	// +listType=map
 	// +listMapKey=role
@@ -95,23 +98,25 @@ type SandboxClaimSpec struct {
 	// +k8s:listType=map
 	// +k8s:listMapKey=role
 	Connections []ConnectionBinding `json:"connections,omitempty"`
-	// enrolment makes the claim an interactive sign-in for one Connection and user. Only the enrolment endpoint writes it.
+	// enrolment makes the claim an interactive sign-in for one Connection and user. Only the enrol subresource sets it.
 	// +optional
 	// +k8s:optional
 	Enrolment *Enrolment `json:"enrolment,omitempty"`
-	// metadata is what the caller chose to find the claim by: at most 64 entries, with 8 KiB in all.
+	// metadata holds key-value pairs that the caller can search for later (at most 64 entries, and 8 KiB in total).
 	// +optional
 	Metadata map[string]string `json:"metadata,omitempty"`
-	// suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it, if its class has a workspace.
+	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. It has an effect only
+	// if the class has a workspace.
 	// +optional
 	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`
-	// autoResume lets a request with the sandbox's token resume it.
+	// autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.
 	// +optional
 	AutoResume bool `json:"autoResume,omitempty"`
-	// requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire writes it.
+	// requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire sets it.
 	// +optional
 	RequireNoEgress bool `json:"requireNoEgress,omitempty"`
-	// publicPreviews lets everybody who knows the claim's UID open its previews. Only acquire writes it, if the class allows that.
+	// publicPreviews lets anyone who knows the claim's UID open its previews. Only acquire sets it, and only if the class allows
+	// public previews.
 	// +optional
 	PublicPreviews bool `json:"publicPreviews,omitempty"`
 }
@@ -122,18 +127,18 @@ type AgentRuntimeReference struct {
 	Name string `json:"name"`
 }
 
-// ClassKind says which of the two class kinds a reference means.
+// ClassKind is the kind of class that a reference points to.
 // +k8s:enum
 type ClassKind string
 
 const (
-	// SandboxClassKind is looked up in the claim's own namespace only.
+	// SandboxClassKind refers to a SandboxClass in the claim's own namespace.
 	SandboxClassKind ClassKind = "SandboxClass"
-	// ClusterSandboxClassKind is looked up cluster-wide only.
+	// ClusterSandboxClassKind refers to a ClusterSandboxClass.
 	ClusterSandboxClassKind ClassKind = "ClusterSandboxClass"
 )
 
-// ClassReference names a class. There is no fallback between the kinds.
+// ClassReference names a class. Only the given kind is looked up: there is no fallback to the other.
 type ClassReference struct {
 	// name is the class's name.
 	Name string `json:"name"`
@@ -149,16 +154,16 @@ const (
 	MountRoleSession = "session"
 )
 
-// SandboxMount binds a workspace directory.
+// SandboxMount selects a directory of the workspace volume to mount.
 type SandboxMount struct {
 	// role is scratch (the default), session, or a configured mount role (a DNS label).
 	// +optional
 	Role string `json:"role,omitempty"`
-	// id says which directory of a configured role is mounted (at most 253 characters). It is not set with scratch or session.
+	// id selects the directory within a configured role (at most 253 characters). It is not set for scratch or session.
 	// +optional
 	// +k8s:maxLength=253
 	ID string `json:"id,omitempty"`
-	// path is the directory, relative to the workspace's content, that role and id resolved to (at most 1024 characters).
+	// path is the directory that role and id resolved to, relative to the workspace's content (at most 1024 characters).
 	// +optional
 	// +k8s:maxLength=1024
 	Path string `json:"path,omitempty"`
@@ -167,12 +172,12 @@ type SandboxMount struct {
 	MustExist bool `json:"mustExist,omitempty"`
 }
 
-// RequestedBy records on whose behalf a sandbox was asked for.
+// RequestedBy records on whose behalf a sandbox was requested.
 type RequestedBy struct {
 	// subject is the pseudonymised end user (at most 253 characters).
 	// +optional
 	Subject string `json:"subject,omitempty"`
-	// agent is the agent that asked (at most 253 characters).
+	// agent is the agent that made the request (at most 253 characters).
 	// +optional
 	Agent string `json:"agent,omitempty"`
 }
@@ -200,7 +205,7 @@ type Enrolment struct {
 	// +optional
 	// +k8s:maxLength=256
 	Subject string `json:"subject,omitempty"`
-	// maxDuration is how long the sign-in may take once its pod runs: 1m to 20m, by default 15m.
+	// maxDuration is how long the sign-in may take once its pod is running: 1m to 20m. Defaults to 15m.
 	// +optional
 	// +k8s:opaqueType
 	MaxDuration *metav1.Duration `json:"maxDuration,omitempty"`
@@ -211,19 +216,19 @@ type Enrolment struct {
 type Phase string
 
 const (
-	// PhaseQueued means that a limit is full; the Ready condition's reason says which.
+	// PhaseQueued means that the claim is waiting because a limit has been reached. The Ready condition's reason names the limit.
 	PhaseQueued Phase = "Queued"
-	// PhasePending means that the claim is admitted: its sandbox is being created or is suspended, or the pod is not ready.
+	// PhasePending means that the claim has been admitted, but its sandbox is being created, is suspended, or has no ready pod.
 	PhasePending Phase = "Pending"
 	// PhaseBound means that the sandbox can be reached at status.addresses.
 	PhaseBound Phase = "Bound"
-	// PhaseCompleted means that an enrolment stored its session.
+	// PhaseCompleted means that an enrolment has stored its browser session.
 	PhaseCompleted Phase = "Completed"
 	// PhaseFailed is terminal: the Ready condition says why.
 	PhaseFailed Phase = "Failed"
 )
 
-// SandboxClaimStatus is what the server and its controller report of a claim.
+// SandboxClaimStatus is the observed state of a claim.
 type SandboxClaimStatus struct {
 	// observedGeneration is the generation that the controller last acted on.
 	// +optional
@@ -233,7 +238,7 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:optional
 	Phase Phase `json:"phase,omitempty"`
-	// addresses has a host:port for each port of the class, by the port's name. It is set while the claim is Bound.
+	// addresses maps the name of each port of the class to a host:port. It is set while the claim is Bound.
 	// +optional
 	Addresses map[string]string `json:"addresses,omitempty"`
 	// sandboxName is the name of the Sandbox that the claim is bound to.
@@ -242,7 +247,7 @@ type SandboxClaimStatus struct {
 	// sandboxUID distinguishes that Sandbox from an earlier one of the same name.
 	// +optional
 	SandboxUID types.UID `json:"sandboxUID,omitempty"`
-	// queuedAt is when the claim was created. Claims are admitted in this order, and by UID where it is the same.
+	// queuedAt is when the claim was created. Claims are admitted in this order, with the UID as a tie-breaker.
 	// +optional
 	// +k8s:opaqueType
 	QueuedAt *metav1.MicroTime `json:"queuedAt,omitempty"`
@@ -250,53 +255,57 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	BoundAt *metav1.MicroTime `json:"boundAt,omitempty"`
-	// wokenAt is when the claim was last acquired while it was suspended. It waits for a place by this time, and not by queuedAt.
+	// wokenAt is when the claim was last acquired while suspended. A resuming claim is queued by this time instead of queuedAt.
 	// +optional
 	// +k8s:opaqueType
 	WokenAt *metav1.MicroTime `json:"wokenAt,omitempty"`
-	// lastUsedAt is when the claim was last used. A claim that is not used for too long is deleted, unless lastUsedAt is unset.
+	// lastUsedAt is when the claim was last used. The idle timeout counts from this time. A claim without lastUsedAt never becomes
+	// idle.
 	// +optional
 	// +k8s:opaqueType
 	LastUsedAt *metav1.MicroTime `json:"lastUsedAt,omitempty"`
-	// releaseAt is when the claim is deleted because its conversation has ended; unset while the conversation goes on.
+	// releaseAt is when the claim will be deleted because it was released. It is unset unless a release is scheduled.
 	// +optional
 	// +k8s:opaqueType
 	ReleaseAt *metav1.MicroTime `json:"releaseAt,omitempty"`
-	// releasedAt is when the release was last asked for. A use that began earlier, and is reported later, does not cancel it.
+	// releasedAt is when a release was last requested. A use that began before this time does not cancel the release, even if it is
+	// reported afterwards.
 	// +optional
 	// +k8s:opaqueType
 	ReleasedAt *metav1.MicroTime `json:"releasedAt,omitempty"`
-	// keepUntil is the time before which the claim is not idle. A suspension clears it.
+	// keepUntil keeps the claim from becoming idle before this time. Suspending the sandbox clears it.
 	// +optional
 	// +k8s:opaqueType
 	KeepUntil *metav1.Time `json:"keepUntil,omitempty"`
-	// endAt is when the claim ends or is suspended, even if it is in use. It wins over keepUntil. A suspension clears it.
+	// endAt is when the claim ends or is suspended, even if it is in use. It takes precedence over keepUntil. Suspending the
+	// sandbox clears it.
 	// +optional
 	// +k8s:opaqueType
 	EndAt *metav1.Time `json:"endAt,omitempty"`
-	// stop is set while the sandbox is about to end or to be suspended, because a caller asked for that or its endAt has passed.
+	// stop is set while the sandbox is about to end or be suspended, because a caller requested that or endAt has passed.
 	// +optional
 	// +k8s:opaqueType
 	Stop *Stop `json:"stop,omitempty"`
 	// variables are the sandbox's own environment variables, encrypted with the server's key.
 	// +optional
 	Variables *SealedVariables `json:"variables,omitempty"`
-	// wait is the lease of the acquire that waits for the claim, or is expected to ask again. When it expires, a Queued claim is deleted. Without a lease, it stays.
+	// wait is the lease held by an acquire that is waiting for the claim or is expected to retry. A Queued claim is deleted when
+	// its lease expires. A claim without a lease stays queued.
 	// +optional
 	// +k8s:optional
 	Wait *WaitLease `json:"wait,omitempty"`
 	// replaces is the UID of the failed claim that this one replaces.
 	// +optional
 	Replaces types.UID `json:"replaces,omitempty"`
-	// viewAddress is an enrolment's live view, host:port, while it is Bound.
+	// viewAddress is the host:port of an enrolment's live view. It is set while the enrolment is Bound.
 	// +optional
 	ViewAddress string `json:"viewAddress,omitempty"`
-	// expiresAt is when an enrolment ends if its session was not stored.
+	// expiresAt is when an enrolment fails if no browser session has been stored by then.
 	// +optional
 	// +k8s:opaqueType
 	ExpiresAt *metav1.MicroTime `json:"expiresAt,omitempty"`
-	// volumeSubPath is the directory of the claim's /workspace on the workspace volume. It is a report: a scratch directory changes
-	// when the Sandbox is replaced.
+	// volumeSubPath is the directory on the workspace volume that the sandbox mounts. It is informational: a scratch directory
+	// changes when the Sandbox is replaced.
 	// +optional
 	VolumeSubPath string `json:"volumeSubPath,omitempty"`
 	// lastSyncedVersion names the ProjectVersion that this claim's work was last promoted to.
@@ -313,8 +322,8 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
-	// conditions are Ready; ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable on a claim that acquire wrote; and the
-	// Sandbox's EgressResolved and IsolationWeakened.
+	// conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can
+	// also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -324,12 +333,12 @@ type SandboxClaimStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
 }
 
-// Stop says that a sandbox stops as soon as its work has been promoted. No use of the claim cancels it.
+// Stop records that a sandbox will stop as soon as its changes have been promoted. Using the claim does not cancel it.
 type Stop struct {
-	// suspend is true if the sandbox is suspended, and false if the claim is deleted.
+	// suspend is true if the sandbox will be suspended, and false if the claim will be deleted.
 	// +optional
 	Suspend bool `json:"suspend,omitempty"`
-	// at is when it was decided.
+	// at is when the stop was decided.
 	// +k8s:opaqueType
 	At metav1.MicroTime `json:"at"`
 }
@@ -338,29 +347,29 @@ type Stop struct {
 type SealedVariables struct {
 	// keyID names the server's key that encrypted them.
 	KeyID string `json:"keyID"`
-	// sealed has the names and the values.
+	// sealed holds the encrypted names and values.
 	Sealed []byte `json:"sealed"`
 }
 
-// Disruption is an event that ended all processes of a sandbox, and removed its files except for those in the folders that were kept.
+// Disruption is an event in which a sandbox lost all of its processes, and all files outside the directories listed in kept.
 type Disruption struct {
 	// reason is Restarted, OutOfMemory, Evicted, PodLost, Suspended, SandboxReplaced or ClaimEnded.
 	Reason string `json:"reason"`
 	// message says what happened.
 	Message string `json:"message"`
-	// kept are the folders whose files survived.
+	// kept lists the directories whose files survived.
 	// +optional
 	// +listType=atomic
 	Kept []string `json:"kept,omitempty"`
-	// at is when the server noticed it. It identifies the disruption.
+	// at is when the server noticed the disruption. It also serves as the disruption's identifier.
 	// +k8s:opaqueType
 	At metav1.MicroTime `json:"at"`
-	// reported is true once a touch has said that the agent was told.
+	// reported is true once a touch has confirmed that the agent was told about the disruption.
 	// +optional
 	Reported bool `json:"reported,omitempty"`
 }
 
-// WaitLease says until when somebody waits for a claim.
+// WaitLease records how long a caller is considered to be waiting for a claim.
 type WaitLease struct {
 	// renewTime is when the latest wait began.
 	// +k8s:opaqueType

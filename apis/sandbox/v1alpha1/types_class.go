@@ -10,7 +10,8 @@ import (
 // +genclient:noStatus
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxClass says how to run a sandbox's image. It is namespaced, so that a tenant can define its own.
+// SandboxClass is a template for sandboxes: their image, resources, filesystem and network access. It is namespaced, so that a
+// tenant can define its own.
 type SandboxClass struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -41,7 +42,7 @@ type SandboxClassList struct {
 // +genclient:noStatus
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// ClusterSandboxClass is the platform's SandboxClass: it is cluster-wide, and says which namespaces may use it.
+// ClusterSandboxClass is a SandboxClass that is shared across namespaces. It can restrict which namespaces may use it.
 type ClusterSandboxClass struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -67,17 +68,18 @@ type ClusterSandboxClassList struct {
 	Items []ClusterSandboxClass `json:"items"`
 }
 
-// ClusterSandboxClassSpec is a SandboxClassSpec, and says which namespaces may use the class.
+// ClusterSandboxClassSpec is a SandboxClassSpec with a namespace selector.
 type ClusterSandboxClassSpec struct {
 	SandboxClassSpec `json:",inline"`
-	// namespaceSelector selects the namespaces that may use the class, by their labels. In all others, the class does not exist. Unset or
-	// empty means every namespace. Sandboxes that exist already are not affected by a change.
+	// namespaceSelector selects the namespaces that may use the class. Other namespaces see the class as not found. An unset or
+	// empty selector matches every namespace. A change does not affect existing Sandboxes.
 	// +optional
 	// +k8s:opaqueType
 	NamespaceSelector *metav1.LabelSelector `json:"namespaceSelector,omitempty"`
 }
 
-// SandboxClassSpec says how to run an image. Unless it has toolServer, it says nothing about the image's tools or the protocol on its ports.
+// SandboxClassSpec defines how to run a sandbox's image. Unless toolServer is set, the image decides which tools and protocols
+// its ports serve.
 type SandboxClassSpec struct {
 	// image is the container image (at most 1024 characters).
 	// +k8s:maxLength=1024
@@ -86,7 +88,7 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:opaqueType
 	ImagePullPolicy corev1.PullPolicy `json:"imagePullPolicy,omitempty"`
-	// imagePullSecrets name Secrets of the sandbox's namespace with which the image is pulled (at most 16).
+	// imagePullSecrets name Secrets in the sandbox's namespace that are used to pull the image (at most 16).
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=16
@@ -98,8 +100,8 @@ type SandboxClassSpec struct {
 	// +k8s:maxItems=64
 	// +k8s:eachVal=+k8s:maxLength=4096
 	Args []string `json:"args,omitempty"`
-	// env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are refused.
-	// They are public, so put no secret here: whoever may view the namespace's Sandboxes can read them, and a ClusterSandboxClass's are
+	// env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are not allowed.
+	// Do not put secrets here: anyone who may view the namespace's Sandboxes can read them, and those of a ClusterSandboxClass are
 	// copied into every namespace that uses it.
 	// +optional
 	// +listType=map
@@ -108,20 +110,22 @@ type SandboxClassSpec struct {
 	// +k8s:listType=map
 	// +k8s:listMapKey=name
 	Env []EnvVar `json:"env,omitempty"`
-	// user is who the sandbox's processes run as. Unset means the user ID 65532.
+	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532.
 	// +optional
 	// +k8s:optional
 	User *ClassUser `json:"user,omitempty"`
-	// userNamespace is Auto, Always or Never: whether the pod gets a user namespace of its own. Unset means the server's --user-namespaces.
+	// userNamespace controls whether the pod gets its own user namespace: Auto, Always or Never. Defaults to the server's
+	// --user-namespaces.
 	// +optional
 	// +k8s:optional
 	UserNamespace UserNamespaceMode `json:"userNamespace,omitempty"`
-	// workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with
-	// toolServer the workspace, else the first scratch volume, else /tmp.
+	// workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's
+	// working directory. With toolServer, it defaults to the first of these that exists: the workspace, the first scratch volume,
+	// /tmp.
 	// +optional
 	// +k8s:maxLength=1024
 	WorkingDir string `json:"workingDir,omitempty"`
-	// ports are what a ToolRegistry handler addresses by name (1 to 8). Immutable.
+	// ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.
 	// +listType=map
 	// +listMapKey=name
 	// +k8s:maxItems=8
@@ -129,31 +133,33 @@ type SandboxClassSpec struct {
 	// +k8s:listMapKey=name
 	// +required
 	Ports []ClassPort `json:"ports,omitempty"`
-	// toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file
-	// requests by MCP. args must be empty with it.
+	// toolServer runs the built-in tool server, sandbox-tools, instead of the image's entrypoint. It lets any image run commands
+	// and serve files over the Model Context Protocol (MCP). args must be empty if it is set.
 	// +optional
 	// +k8s:optional
 	ToolServer *ToolServer `json:"toolServer,omitempty"`
-	// readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.
+	// readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz
+	// if toolServer is set.
 	// +optional
 	// +k8s:optional
 	Readiness *Readiness `json:"readiness,omitempty"`
-	// filesystem says what the sandbox may write to.
+	// filesystem defines where the sandbox may write.
 	// +optional
 	// +k8s:optional
 	Filesystem *Filesystem `json:"filesystem,omitempty"`
-	// suspendIdle suspends an idle sandbox instead of deleting its claim: the pod goes, and the next acquire wakes it at the same address with its files. It
-	// needs filesystem.workspace.
+	// suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the
+	// sandbox at the same address with its workspace files. It requires filesystem.workspace.
 	// +optional
 	SuspendIdle bool `json:"suspendIdle,omitempty"`
-	// resources are the container's. limits must set cpu and memory unless the class is trusted.
+	// resources are the container's requests and limits. limits must set cpu and memory unless the class is trusted.
 	// +optional
 	// +k8s:opaqueType
 	Resources corev1.ResourceRequirements `json:"resources,omitempty"`
-	// trusted makes resources.limits optional and changes nothing else: the class runs first-party code.
+	// trusted marks a class that runs first-party code. Its only effect is to make resources.limits optional.
 	// +optional
 	Trusted bool `json:"trusted,omitempty"`
-	// runtimeClassName names a RuntimeClass; unset means the cluster's default. It is not checked to exist.
+	// runtimeClassName names the pod's RuntimeClass. If unset, the cluster's default runtime is used. The server does not check
+	// that the RuntimeClass exists.
 	// +optional
 	// +k8s:format=k8s-long-name
 	RuntimeClassName *string `json:"runtimeClassName,omitempty"`
@@ -182,11 +188,11 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:maxProperties=32
 	PodAnnotations map[string]string `json:"podAnnotations,omitempty"`
-	// egress is what a sandbox may reach. Unset means nothing, not even DNS.
+	// egress defines what a sandbox may reach in the cluster. If unset, it can reach nothing there, not even DNS.
 	// +optional
 	// +k8s:optional
 	Egress *Egress `json:"egress,omitempty"`
-	// mounts are the roles that a claim may mount at the workspace (at most 64). Unset offers a scratch mount only.
+	// mounts are the mount roles that a claim may use for the workspace (at most 64). If unset, only scratch is allowed.
 	// +optional
 	// +listType=map
 	// +listMapKey=role
@@ -194,7 +200,7 @@ type SandboxClassSpec struct {
 	// +k8s:listType=map
 	// +k8s:listMapKey=role
 	Mounts []ClassMount `json:"mounts,omitempty"`
-	// connections are the roles that a sandbox offers for Connections (at most 16).
+	// connections are the roles to which an AgentRuntime or a ToolRegistry can bind Connections (at most 16).
 	// +optional
 	// +listType=map
 	// +listMapKey=role
@@ -211,7 +217,8 @@ type SandboxClassSpec struct {
 	Enrolment *ClassEnrolment `json:"enrolment,omitempty"`
 }
 
-// EnvVar is a literal environment variable: a class serves many namespaces and cannot refer to a Secret in any of them.
+// EnvVar is an environment variable with a literal value. It cannot refer to a Secret, because a class may serve many
+// namespaces.
 type EnvVar struct {
 	// name is the variable's name.
 	// +k8s:maxLength=253
@@ -224,13 +231,13 @@ type EnvVar struct {
 
 // ClassUser is the user of a sandbox. Its group has the same ID.
 type ClassUser struct {
-	// name is the user's name in a class with toolServer (at most 32 characters). The name root means the user ID 0. Unset means the name that
-	// the image has for the user ID, or else sandbox.
+	// name is the user's name, for a class with toolServer (at most 32 characters). The name root implies the user ID 0. Defaults
+	// to the name that the image has for the user ID, or to sandbox if it has none.
 	// +optional
 	// +k8s:maxLength=32
 	Name string `json:"name,omitempty"`
-	// uid is the user ID (0 to 65535). Unset means 65532, or 0 for root. A class with a workspace must use 65532. Root runs only in a user
-	// namespace of its own, and has no capabilities.
+	// uid is the user ID (0 to 65535). Defaults to 65532, or to 0 if name is root. A class with a workspace must use 65532. Root
+	// runs only in its own user namespace, and has no capabilities.
 	// +optional
 	UID *int64 `json:"uid,omitempty"`
 }
@@ -247,12 +254,12 @@ const (
 type UserNamespaceMode string
 
 const (
-	// UserNamespaceAuto gives it one if a probe pod with one has started on each kind of node that it may run on. A pod with a workspace or a
-	// RuntimeClass gets none, unless it runs as root.
+	// UserNamespaceAuto uses a user namespace if a probe pod with one has started on every kind of node that the pod may run on. A
+	// pod with a workspace or a RuntimeClass does not get one unless it runs as root.
 	UserNamespaceAuto UserNamespaceMode = "Auto"
-	// UserNamespaceAlways gives it one. On a node that cannot provide it, the pod does not start.
+	// UserNamespaceAlways always uses a user namespace. The pod does not start on a node that cannot provide one.
 	UserNamespaceAlways UserNamespaceMode = "Always"
-	// UserNamespaceNever gives it none, so it cannot run as root.
+	// UserNamespaceNever never uses a user namespace, so the sandbox cannot run as root.
 	UserNamespaceNever UserNamespaceMode = "Never"
 )
 
@@ -266,31 +273,32 @@ type ClassPort struct {
 	Port int32 `json:"port"`
 }
 
-// ToolServer says how the tool server runs in a sandbox.
+// ToolServer configures the tool server in a sandbox.
 type ToolServer struct {
-	// port is the name of the port at which it serves /mcp and /healthz. Unset means the first port.
+	// port names the port on which the tool server serves /mcp and /healthz. Defaults to the first port.
 	// +optional
 	Port string `json:"port,omitempty"`
-	// shell is the name or the absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is unset, or
-	// the image does not have it, /bin/sh runs them.
+	// shell is the name or absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is
+	// unset or missing from the image, /bin/sh is used.
 	// +optional
 	// +k8s:maxLength=256
 	Shell string `json:"shell,omitempty"`
-	// maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). Of longer output, a command's
-	// result has the beginning and the end, and names a file with all of it. Unset means the last MiB of each stream, and no file.
+	// maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). If a command prints
+	// more, its result has the beginning and the end, and the path of a file with the full output. If unset, a result has the last
+	// MiB of each stream, and no file is written.
 	// +optional
 	MaxOutputBytes int32 `json:"maxOutputBytes,omitempty"`
-	// defaultTimeoutSeconds is when a command is killed if its call sets no timeout (1 to 3600). Unset means 60. Many MCP clients give up after
-	// 60 seconds, so a smaller value lets them receive the output.
+	// defaultTimeoutSeconds is how long a command may run if its call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients
+	// give up after 60 seconds, so a smaller value lets them receive the output.
 	// +optional
 	DefaultTimeoutSeconds int32 `json:"defaultTimeoutSeconds,omitempty"`
-	// publicPreviews lets everybody who knows a preview's address open it without a token, unless the acquire asks for privatePreviews.
+	// publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.
 	// +optional
 	PublicPreviews bool `json:"publicPreviews,omitempty"`
 }
 
-// The volume that holds the tool server and the trusted certificates, and where it is mounted. A class with toolServer or connections may use neither
-// for a volume of its own.
+// The volume that holds the tool server and the trusted certificates, and where it is mounted. A class with toolServer or
+// connections may not use this name or path for a volume of its own.
 const (
 	ToolsVolume = "sandbox-tools"
 	ToolsPath   = "/.omnia"
@@ -299,7 +307,7 @@ const (
 // ToolsProgram is the path of sandbox-tools in a sandbox.
 const ToolsProgram = ToolsPath + "/sandbox-tools"
 
-// The containers of a sandbox's pod. It has init containers only if there is something to prepare or to wait for.
+// The containers of a sandbox's pod. The pod has init containers only if there is something to prepare or to wait for.
 const (
 	SandboxContainer = "sandbox"
 	AgentContainer   = "agent" // in place of SandboxContainer, in the pod of an AgentSession
@@ -325,9 +333,9 @@ type HTTPGet struct {
 	Path string `json:"path"`
 }
 
-// Filesystem says what a sandbox may write to.
+// Filesystem defines where a sandbox may write.
 type Filesystem struct {
-	// workspace mounts the claim's directory of the workspace volume. Its presence is immutable.
+	// workspace mounts the claim's directory of the workspace volume. It cannot be added or removed later.
 	// +optional
 	// +k8s:optional
 	Workspace *WorkspaceMount `json:"workspace,omitempty"`
@@ -344,14 +352,14 @@ type Filesystem struct {
 	Scratch []ScratchVolume `json:"scratch,omitempty"`
 }
 
-// WorkspaceMount says where the workspace directory appears.
+// WorkspaceMount defines where the workspace directory is mounted.
 type WorkspaceMount struct {
 	// mountPath is an absolute path in the container (at most 1024 characters).
 	// +k8s:maxLength=1024
 	MountPath string `json:"mountPath"`
 }
 
-// ScratchMedium says what holds a scratch volume.
+// ScratchMedium is the storage that backs a scratch volume.
 // +k8s:enum
 type ScratchMedium string
 
@@ -365,7 +373,8 @@ const (
 // WorkspaceVolumeName is the name of the workspace volume in a pod. A class with a workspace may not use it for a volume of its own.
 const WorkspaceVolumeName = "sandbox-workspace"
 
-// ReservedScratchName is the name of the volume that every sandbox has at /tmp unless its class mounts one there. No class may use it.
+// ReservedScratchName is the name of the volume that a sandbox gets at /tmp unless its class mounts one there. A class may not
+// use this name.
 const ReservedScratchName = "sandbox-tmp"
 
 // ScratchVolume is an emptyDir with a size limit.
@@ -383,7 +392,7 @@ type ScratchVolume struct {
 	Medium ScratchMedium `json:"medium,omitempty"`
 }
 
-// Egress is what a sandbox may reach.
+// Egress defines what a sandbox may reach in the cluster.
 type Egress struct {
 	// allowedServices are Services whose pods and ports the sandbox may reach (at most 64).
 	// +optional
@@ -400,7 +409,7 @@ type AllowedService struct {
 	// name is the Service's name.
 	// +k8s:format=k8s-short-name
 	Name string `json:"name"`
-	// namespace is the Service's namespace; unset means the claim's.
+	// namespace is the Service's namespace. Defaults to the claim's namespace.
 	// +optional
 	// +k8s:optional
 	// +k8s:format=k8s-short-name
@@ -414,20 +423,20 @@ type AllowedService struct {
 	Ports []int32 `json:"ports,omitempty"`
 }
 
-// MountAccess says whether a mount may be written.
+// MountAccess determines whether a mount is writable.
 // +k8s:enum
 type MountAccess string
 
 const (
-	// MountReadWrite lets the sandbox write its mount.
+	// MountReadWrite makes the mount writable.
 	MountReadWrite MountAccess = "ReadWrite"
-	// MountReadOnly lets the sandbox only read its mount.
+	// MountReadOnly makes the mount read-only.
 	MountReadOnly MountAccess = "ReadOnly"
 )
 
 // ClassMount is a mount role that the class accepts.
 type ClassMount struct {
-	// role is scratch or a configured mount role, a DNS label other than session.
+	// role is scratch or a configured mount role. It must be a DNS label, and may not be session.
 	// +k8s:format=k8s-short-name
 	Role string `json:"role"`
 	// access is ReadWrite (the default) or ReadOnly.
@@ -435,23 +444,24 @@ type ClassMount struct {
 	Access MountAccess `json:"access,omitempty"`
 }
 
-// ClassConnection is a role that the class offers for a Connection.
+// ClassConnection is a named slot of a class to which a Connection can be bound.
 type ClassConnection struct {
-	// role is an opaque name (at most 253 characters).
+	// role is the slot's name (at most 253 characters). It has no meaning beyond matching a binding.
 	// +k8s:maxLength=253
 	Role string `json:"role"`
-	// required refuses a claim that binds no Connection to the role.
+	// required rejects claims that do not bind a Connection to this role.
 	// +optional
 	Required bool `json:"required,omitempty"`
-	// session says how a bound browserSession reaches the image.
+	// session defines how the image receives the browser session of a Connection with browserSession.
 	// +optional
 	// +k8s:optional
 	Session *ClassSession `json:"session,omitempty"`
 }
 
-// ClassSession says how a stored browser session reaches the image.
+// ClassSession defines how the image receives a stored browser session.
 type ClassSession struct {
-	// stateFile is where the session is written before the sandbox starts, under one of the class's scratch volumes.
+	// stateFile is the file to which the session is written before the sandbox starts. It must be in one of the class's scratch
+	// volumes.
 	// +optional
 	// +k8s:maxLength=1024
 	StateFile string `json:"stateFile,omitempty"`
@@ -464,7 +474,7 @@ type ClassSession struct {
 	Args []string `json:"args,omitempty"`
 }
 
-// View is a sandbox's live view.
+// View is a sandbox's live view: the page on which a person signs in during an enrolment.
 type View struct {
 	// port is the name of one of the class's ports.
 	Port string `json:"port"`

@@ -9,9 +9,9 @@ import (
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:supportsSubresource="/status"
 
-// Connection names hosts outside the cluster that sandboxes may use, and the credentials for them. A sandbox reaches these hosts through an
-// egress proxy, which adds the credentials, so that the agent never holds them. A sandbox that runs loses at once what its Connection no
-// longer allows. What a Connection newly allows reaches only sandboxes that start later.
+// Connection gives sandboxes access to hosts outside the cluster. A sandbox reaches them through an egress proxy, which adds
+// the credentials, so the agent never holds them. Removing access affects running sandboxes immediately. Adding access affects
+// only sandboxes that start later.
 type Connection struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -20,7 +20,8 @@ type Connection struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says what may be reached, and with which credentials. Whoever writes it must be allowed to get each Secret that it names.
+	// spec defines what may be reached, and with which credentials. Writing it requires permission to get each Secret that it
+	// names.
 	Spec ConnectionSpec `json:"spec"`
 	// status is what the egress proxies report.
 	// +optional
@@ -39,15 +40,16 @@ type ConnectionList struct {
 	Items []Connection `json:"items"`
 }
 
-// ConnectionSpec says what may be reached, and with which credentials.
+// ConnectionSpec defines what may be reached, and with which credentials.
 type ConnectionSpec struct {
 	ConnectionAccess `json:",inline"`
-	// credentials are added to the requests (at most 8, and one for each header of a host).
+	// credentials are added to requests by the proxy (at most 8). Only one may set a given header for a given host.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=8
 	Credentials []Credential `json:"credentials,omitempty"`
-	// env are literal variables for the sandbox (at most 32), such as a placeholder for a tool that insists on a token. Put no secret here.
+	// env are literal environment variables for the sandbox (at most 32), such as a placeholder for a tool that insists on a token.
+	// Do not put secrets here.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -55,26 +57,28 @@ type ConnectionSpec struct {
 	// +k8s:listType=map
 	// +k8s:listMapKey=name
 	Env []EnvVar `json:"env,omitempty"`
-	// caBundle has PEM certificates that are trusted for these hosts, beside the public roots (at most 64 KiB).
+	// caBundle holds PEM certificates to trust for these hosts, in addition to the public roots (at most 64 KiB).
 	// +optional
 	// +k8s:maxLength=65536
 	CABundle string `json:"caBundle,omitempty"`
-	// browserSession says that a person signs in, by an enrolment, and that sandboxes get the session. It takes the place of credentials.
+	// browserSession is an alternative to credentials: a person signs in to the site in an enrolment, and sandboxes receive the
+	// resulting browser session.
 	// +optional
 	// +k8s:optional
 	BrowserSession *BrowserSession `json:"browserSession,omitempty"`
-	// perUser gives each user a session of their own, in place of one for all. It needs browserSession.
+	// perUser gives each user their own browser session, instead of one shared by all. It requires browserSession.
 	// +optional
 	PerUser bool `json:"perUser,omitempty"`
 }
 
-// BrowserSession says where a person signs in. At least one of its fields is set. Each URL begins with https:// and one of the Connection's hosts.
+// BrowserSession defines where a person signs in. At least one field must be set. Each URL must begin with https:// and one of
+// the Connection's hosts.
 type BrowserSession struct {
-	// signInURL is the page at which an enrolment begins (at most 2048 characters); by default the first of signedOutURLs.
+	// signInURL is the page at which an enrolment begins (at most 2048 characters). Defaults to the first of signedOutURLs.
 	// +optional
 	// +k8s:maxLength=2048
 	SignInURL string `json:"signInURL,omitempty"`
-	// signedOutURLs are the beginnings of the URLs to which the site leads a browser whose session has ended (at most 16).
+	// signedOutURLs are prefixes of the URLs to which the site redirects a browser whose session has ended (at most 16).
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=16
@@ -84,54 +88,57 @@ type BrowserSession struct {
 
 // ConnectionAccess is what a Connection allows.
 type ConnectionAccess struct {
-	// hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.
-	// They are required, unless allPublicHosts is set.
+	// hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below
+	// it. The field is required unless allPublicHosts is set.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
 	Hosts []string `json:"hosts,omitempty"`
-	// allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the
-	// sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.
+	// allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another
+	// Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.
 	// +optional
 	AllPublicHosts bool `json:"allPublicHosts,omitempty"`
-	// port is the hosts' port, by default 443. The proxy always speaks TLS to it.
+	// port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.
 	// +optional
 	// +k8s:minimum=1
 	// +k8s:maximum=65535
 	Port int32 `json:"port,omitempty"`
-	// tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.
+	// tls is Inspect or Passthrough. Passthrough cannot be combined with requests or credentials. Defaults to Inspect, or to
+	// Passthrough if browserSession is set.
 	// +optional
 	TLS TLSMode `json:"tls,omitempty"`
-	// requests say what may be asked (at most 32): one of them must match. Unset allows everything.
+	// requests are rules for the allowed HTTP requests (at most 32). A request must match at least one. If unset, all requests are
+	// allowed.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=32
 	Requests []RequestRule `json:"requests,omitempty"`
-	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or
-	// allPublicHosts the default is Keep.
+	// clientCredentials controls the credentials that the sandbox itself sends: Remove or Keep. Keep cannot be combined with
+	// credentials. The field has no effect with Passthrough. Defaults to Remove, or to Keep if browserSession or allPublicHosts is
+	// set.
 	// +optional
 	ClientCredentials ClientCredentials `json:"clientCredentials,omitempty"`
 }
 
-// TLSMode says how much of a sandbox's traffic the egress proxy reads.
+// TLSMode determines how much of a sandbox's traffic the egress proxy reads.
 // +k8s:enum
 type TLSMode string
 
 const (
-	// TLSInspect means that the proxy ends TLS, and reads each request.
+	// TLSInspect means that the proxy terminates TLS and reads each request.
 	TLSInspect TLSMode = "Inspect"
 	// TLSPassthrough means that the proxy reads only the TLS server name.
 	TLSPassthrough TLSMode = "Passthrough"
 )
 
-// ClientCredentials says what becomes of the credentials that a sandbox sends itself.
+// ClientCredentials determines what the proxy does with credentials that the sandbox itself sends.
 // +k8s:enum
 type ClientCredentials string
 
 const (
 	// ClientCredentialsRemove removes them, so that an agent cannot send data to an attacker's account.
 	ClientCredentialsRemove ClientCredentials = "Remove"
-	// ClientCredentialsKeep passes them on, as the anonymous tokens of image registries need.
+	// ClientCredentialsKeep forwards them. Image registries need this for their anonymous tokens.
 	ClientCredentialsKeep ClientCredentials = "Keep"
 )
 
@@ -142,13 +149,14 @@ type RequestRule struct {
 	// +listType=atomic
 	// +k8s:maxItems=16
 	Methods []string `json:"methods,omitempty"`
-	// paths are exact, or end in `/*` for everything below (at most 32). The query is not compared. Unset allows all.
+	// paths are the allowed paths (at most 32). A path matches exactly, or matches everything below it if it ends in `/*`. The
+	// query is ignored. If unset, all paths are allowed.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=32
 	Paths []string `json:"paths,omitempty"`
-	// webSocket also allows these requests to open a WebSocket. The proxy does not read its messages, so the sandbox can then do whatever the
-	// host offers there, whichever methods the rule names.
+	// webSocket also allows matching requests to open a WebSocket. The proxy does not inspect its messages, so the sandbox can do
+	// whatever the host offers there, regardless of methods.
 	// +optional
 	WebSocket bool `json:"webSocket,omitempty"`
 }
@@ -157,9 +165,9 @@ type RequestRule struct {
 type Credential struct {
 	// type is Bearer, Basic or Header.
 	Type CredentialType `json:"type"`
-	// secretRef says where the value is. White space around the value is dropped.
+	// secretRef names the Secret key that holds the value. Leading and trailing white space is removed.
 	SecretRef SecretKeyReference `json:"secretRef"`
-	// username is the user of the type Basic (at most 256 characters).
+	// username is the user name, for the type Basic (at most 256 characters).
 	// +optional
 	// +k8s:maxLength=256
 	Username string `json:"username,omitempty"`
@@ -167,23 +175,23 @@ type Credential struct {
 	// +optional
 	// +k8s:maxLength=128
 	Header string `json:"header,omitempty"`
-	// hosts are those of the Connection's hosts that get it. Unset means all that do not begin with `*.`.
+	// hosts selects which of the Connection's hosts receive the credential. Defaults to all that do not begin with `*.`.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
 	Hosts []string `json:"hosts,omitempty"`
 }
 
-// CredentialType says how a Secret's value is sent.
+// CredentialType determines how a Secret's value is sent.
 // +k8s:enum
 type CredentialType string
 
 const (
-	// CredentialBearer sends it as a bearer token in the header Authorization.
+	// CredentialBearer sends the value as a bearer token in the Authorization header.
 	CredentialBearer CredentialType = "Bearer"
-	// CredentialBasic sends it as the password of username in the header Authorization.
+	// CredentialBasic sends the value as the password for username in the Authorization header.
 	CredentialBasic CredentialType = "Basic"
-	// CredentialHeader sends it as the whole value of a header.
+	// CredentialHeader sends the value as the entire value of the given header.
 	CredentialHeader CredentialType = "Header"
 )
 
@@ -195,10 +203,10 @@ type SecretKeyReference struct {
 	Key string `json:"key"`
 }
 
-// ConnectionStatus is what the egress proxies report of a Connection.
+// ConnectionStatus is the state of a Connection, as reported by its egress proxies.
 type ConnectionStatus struct {
-	// conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets. With browserSession it says
-	// whether somebody has signed in.
+	// conditions include Ready. It is Unknown until a sandbox uses the Connection, because only the egress proxy reads the Secrets.
+	// With browserSession, it shows whether someone has signed in.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -208,7 +216,7 @@ type ConnectionStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
 }
 
-// SandboxEgress has a Sandbox's Connections as they were when it was created.
+// SandboxEgress is a snapshot of a Sandbox's Connections, taken when the Sandbox was created.
 type SandboxEgress struct {
 	// proxy names the egress proxy's Deployment and Service. Sandboxes with the same Connections share it.
 	Proxy string `json:"proxy"`
@@ -221,21 +229,22 @@ type SandboxEgress struct {
 	// +optional
 	// +listType=atomic
 	Sessions []BoundSession `json:"sessions,omitempty"`
-	// args are the session arguments of these roles, rendered.
+	// args are the rendered session.args of those roles.
 	// +optional
 	// +listType=atomic
 	Args []string `json:"args,omitempty"`
-	// env are their variables.
+	// env are the environment variables of the Connections.
 	// +optional
 	// +listType=atomic
 	Env []EnvVar `json:"env,omitempty"`
 }
 
-// BoundConnection is the most that a Sandbox may do by a Connection. It may do only what the Connection still allows too.
+// BoundConnection is what a Connection allowed when a Sandbox was created. The Sandbox may do only what both this copy and the
+// current Connection allow.
 type BoundConnection struct {
 	// name is the Connection's name.
 	Name string `json:"name"`
-	// uid distinguishes it from a later one of the same name.
+	// uid distinguishes the Connection from a later one of the same name.
 	UID types.UID `json:"uid"`
 
 	ConnectionAccess `json:",inline"`
@@ -247,11 +256,12 @@ var (
 	JavaVariable    = "JAVA_TOOL_OPTIONS"
 )
 
-// The ConfigMap in the server's namespace that says when the cluster enforces NetworkPolicy, and its key with a sentence for people. Everybody may read it.
+// The ConfigMap in the server's namespace that says when the cluster enforces NetworkPolicy, and its key with a sentence for
+// people. Any authenticated user may read it by default.
 const (
 	NetworkConfigMap  = "sandbox-network"
 	NetworkSummaryKey = "summary"
-	// DNSFailureKey and UserNamespaceFailureKey hold why the probe of that name has failed. They are empty unless it has.
+	// DNSFailureKey and UserNamespaceFailureKey hold the reason why that probe failed. They are empty if it has not failed.
 	DNSFailureKey           = "dnsFailure"
 	UserNamespaceFailureKey = "userNamespaceFailure"
 )

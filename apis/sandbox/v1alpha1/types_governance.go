@@ -9,7 +9,8 @@ import (
 // +genclient:noStatus
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// Agent says which image an AgentSession runs, with which model, tools and scopes. Whoever writes its spec needs use on its TrustTier.
+// Agent is a template for AgentSessions: the image to run, with its model, tools and scopes. Writing its spec requires the verb
+// use on its TrustTier.
 type Agent struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -18,7 +19,7 @@ type Agent struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is the agent. It may have 32 KiB.
+	// spec defines the agent (at most 32 KiB).
 	Spec AgentSpec `json:"spec"`
 }
 
@@ -35,7 +36,7 @@ type AgentList struct {
 	Items []Agent `json:"items"`
 }
 
-// AgentSpec is an agent.
+// AgentSpec defines an agent.
 type AgentSpec struct {
 	// image is the container image (at most 1024 characters).
 	// +k8s:maxLength=1024
@@ -44,67 +45,68 @@ type AgentSpec struct {
 	// +optional
 	// +k8s:opaqueType
 	ImagePullPolicy corev1.PullPolicy `json:"imagePullPolicy,omitempty"`
-	// imagePullSecrets name Secrets of the Agent's namespace with which the image is pulled (at most 16).
+	// imagePullSecrets name Secrets in the Agent's namespace that are used to pull the image (at most 16).
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=16
 	// +k8s:eachVal=+k8s:opaqueType
 	ImagePullSecrets []corev1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
-	// command replaces the image's entrypoint (at most 64 words).
+	// command replaces the image's entrypoint (at most 64 items).
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
 	Command []string `json:"command,omitempty"`
-	// args are its arguments (at most 64).
+	// args are the command's arguments (at most 64).
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
 	Args []string `json:"args,omitempty"`
-	// env are literal variables (at most 64). None may begin with OMNIA_.
+	// env are literal environment variables (at most 64). Names may not begin with OMNIA_.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
 	Env []EnvVar `json:"env,omitempty"`
-	// filesystem says what the agent may write to. Only a workspace outlives a suspension, and can be forked.
+	// filesystem defines where the agent may write. Only a workspace survives a suspension and can be forked.
 	// +optional
 	// +k8s:optional
 	Filesystem *Filesystem `json:"filesystem,omitempty"`
-	// resources are the container's. limits must set cpu and memory.
+	// resources are the container's requests and limits. limits must set cpu and memory.
 	// +k8s:opaqueType
 	Resources corev1.ResourceRequirements `json:"resources"`
 	// egress is what the agent may reach besides its model and its tools.
 	// +optional
 	// +k8s:optional
 	Egress *Egress `json:"egress,omitempty"`
-	// trustTierRef names the tier that says how it is isolated.
+	// trustTierRef names the TrustTier that defines how the agent is isolated.
 	TrustTierRef TrustTierReference `json:"trustTierRef"`
-	// model is the model that it talks to. It adds the scope models:<route>.
+	// model is the model that the agent uses. It adds the scope models:<route>.
 	// +optional
 	Model *AgentModel `json:"model,omitempty"`
-	// tools are the tools that it calls (at most 64).
+	// tools are the tools that the agent calls (at most 64).
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
 	Tools []AgentTool `json:"tools,omitempty"`
-	// scopes are what its sessions may ask for (at most 64), as far as the tier allows them.
+	// scopes are the scopes that the Agent's sessions may request (at most 64), if the TrustTier also allows them.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
 	Scopes []string `json:"scopes,omitempty"`
-	// maxSessionTTL cuts the ttl of its sessions: 1m to 720h.
+	// maxSessionTTL caps the ttl of the Agent's sessions: 1m to 720h.
 	// +optional
 	// +k8s:opaqueType
 	MaxSessionTTL *metav1.Duration `json:"maxSessionTTL,omitempty"`
-	// idleTimeout is after how long without activity a session is suspended: at least 10s, or 0s for never. Unset means 15m with a workspace, else never.
+	// idleTimeout is how long a session may be inactive before it is suspended: at least 10s, or 0s for never. Defaults to 15m if
+	// the Agent has a workspace, and to never otherwise.
 	// +optional
 	// +k8s:opaqueType
 	IdleTimeout *metav1.Duration `json:"idleTimeout,omitempty"`
-	// maxConcurrentSessions is how many of its sessions may be admitted and not ended, suspended ones too. Others wait, oldest first. Unset means no limit.
-	// A change also applies to those that wait.
+	// maxConcurrentSessions limits the Agent's sessions that have been admitted and have not ended, including suspended ones.
+	// Further sessions wait, and are admitted oldest first. A change also applies to waiting sessions. If unset, there is no limit.
 	// +optional
 	// +k8s:minimum=1
 	MaxConcurrentSessions *int32 `json:"maxConcurrentSessions,omitempty"`
-	// bootstrap says who fetches the session in claim mode: None (the default), Wrapper or Image.
+	// bootstrap selects which program fetches the session in Claim mode: None (the default), Wrapper or Image.
 	// +optional
 	Bootstrap AgentBootstrap `json:"bootstrap,omitempty"`
 }
@@ -117,9 +119,9 @@ type TrustTierReference struct {
 
 // AgentModel is the model that an agent talks to.
 type AgentModel struct {
-	// route is its name at the endpoint.
+	// route is the model's name at the endpoint.
 	Route string `json:"route"`
-	// endpoint is its URL. If that names a Service, the agent may reach it.
+	// endpoint is the model's URL. If its host is a Service, the agent is allowed to reach that Service.
 	Endpoint string `json:"endpoint"`
 }
 
@@ -127,20 +129,22 @@ type AgentModel struct {
 type AgentTool struct {
 	// name is a DNS-1123 label.
 	Name string `json:"name"`
-	// url is where it is. The agent may reach it if the host is a Service: <name> in the same namespace, or <name>.<namespace>.svc.
+	// url is the tool's URL. The agent is allowed to reach it if the host is a Service: <name> in the same namespace, or
+	// <name>.<namespace>.svc.
 	URL string `json:"url"`
 }
 
-// AgentBootstrap says who fetches a session from the pod endpoint.
+// AgentBootstrap selects which program in the pod fetches the session from the server.
 // +k8s:enum
 type AgentBootstrap string
 
 const (
-	// BootstrapNone means nobody: the Agent runs only in direct mode.
+	// BootstrapNone means that nothing fetches the session, so the Agent can run only in Direct mode.
 	BootstrapNone AgentBootstrap = "None"
-	// BootstrapWrapper means sandbox-tools run, which then starts the Agent's command. In both modes it reports the agent's activity.
+	// BootstrapWrapper means that `sandbox-tools run` fetches the session and then starts the Agent's command. It also reports the
+	// agent's activity, in both modes.
 	BootstrapWrapper AgentBootstrap = "Wrapper"
-	// BootstrapImage means the agent itself.
+	// BootstrapImage means that the agent fetches the session itself.
 	BootstrapImage AgentBootstrap = "Image"
 )
 
@@ -149,7 +153,7 @@ const (
 // +genclient:noStatus
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// TrustTier says how strongly agents are isolated, which scopes they may have, and how they get their session.
+// TrustTier defines how strongly agents are isolated, which scopes they may have, and how they receive their session.
 type TrustTier struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -176,7 +180,7 @@ type TrustTierList struct {
 	Items []TrustTier `json:"items"`
 }
 
-// TrustTierSpec is a tier.
+// TrustTierSpec defines a TrustTier.
 type TrustTierSpec struct {
 	// runtimeClassName names a RuntimeClass; unset means the cluster's default.
 	// +optional
@@ -192,15 +196,16 @@ type TrustTierSpec struct {
 	// +k8s:maxItems=64
 	// +k8s:eachVal=+k8s:opaqueType
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
-	// maxSessionTTL cuts the ttl of sessions: 1m to 720h.
+	// maxSessionTTL caps the ttl of sessions: 1m to 720h.
 	// +optional
 	// +k8s:opaqueType
 	MaxSessionTTL *metav1.Duration `json:"maxSessionTTL,omitempty"`
-	// jurisdiction says where its nodes are, such as EU, for the SovereigntyPolicy (at most 63 characters).
+	// jurisdiction is where the tier's nodes are located, such as EU (at most 63 characters). The SovereigntyPolicy checks it.
 	// +optional
 	// +k8s:maxLength=63
 	Jurisdiction string `json:"jurisdiction,omitempty"`
-	// scopes are those that an Agent may hand out (at most 64). A * at the end stands for any text, as in tools:*. Unset allows all, and an empty list none.
+	// scopes are the scopes that an Agent may grant (at most 64). A trailing `*` matches any text, as in `tools:*`. If unset, all
+	// scopes are allowed. An empty list allows none.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
@@ -208,19 +213,20 @@ type TrustTierSpec struct {
 	// mode is Direct (the default) or Claim.
 	// +optional
 	Mode SessionMode `json:"mode,omitempty"`
-	// attestation gives a pod its token only after an attestation service has accepted its evidence. The server never sees that token.
+	// attestation gives a pod its token only after an attestation service has accepted the pod's evidence. The server never sees
+	// that token.
 	// +optional
 	Attestation bool `json:"attestation,omitempty"`
 }
 
-// SessionMode says how a pod gets its session.
+// SessionMode determines how a pod receives its session.
 // +k8s:enum
 type SessionMode string
 
 const (
-	// ModeDirect creates a pod for the session, and mounts Secrets.
+	// ModeDirect creates a pod for each session, and passes the session to it in mounted Secrets.
 	ModeDirect SessionMode = "Direct"
-	// ModeClaim has the pod fetch the session, so that it can run before there is one.
+	// ModeClaim has the pod fetch its session from the server, so that pods can be started in advance.
 	ModeClaim SessionMode = "Claim"
 )
 
@@ -229,7 +235,7 @@ const (
 // +genclient:noStatus
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SovereigntyPolicy says where the images, models, tools and nodes of all new AgentSessions may be.
+// SovereigntyPolicy restricts the images, model hosts, tool hosts and jurisdictions of all new AgentSessions.
 type SovereigntyPolicy struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -238,7 +244,7 @@ type SovereigntyPolicy struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is the policy. A list that is unset allows all, and an empty one nothing.
+	// spec is the policy. An unset list allows everything, and an empty list allows nothing.
 	// +optional
 	Spec SovereigntyPolicySpec `json:"spec"`
 }
@@ -256,41 +262,43 @@ type SovereigntyPolicyList struct {
 	Items []SovereigntyPolicy `json:"items"`
 }
 
-// SovereigntyPolicySpec is a policy.
+// SovereigntyPolicySpec defines a SovereigntyPolicy.
 type SovereigntyPolicySpec struct {
 	// mode is Enforce (the default) or Audit.
 	// +optional
 	Mode SovereigntyMode `json:"mode,omitempty"`
-	// images are registries or repositories, with all that is below them, such as registry.example.com/agents (at most 256).
+	// images are the allowed registries or repositories, such as registry.example.com/agents (at most 256). Each includes
+	// everything below it.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=256
 	Images []string `json:"images,omitzero"`
-	// modelHosts are the hosts of models, such as llm.example.com or *.example.com (at most 256).
+	// modelHosts are the allowed hosts of models, such as llm.example.com or `*.example.com` (at most 256).
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=256
 	ModelHosts []string `json:"modelHosts,omitzero"`
-	// toolHosts are the hosts of tools (at most 256). A Service is compared as <name>.<namespace>.svc, here and in modelHosts.
+	// toolHosts are the allowed hosts of tools (at most 256). Here and in modelHosts, a Service is matched as
+	// <name>.<namespace>.svc.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=256
 	ToolHosts []string `json:"toolHosts,omitzero"`
-	// jurisdictions are those that a tier may have (at most 256).
+	// jurisdictions are the allowed jurisdictions of TrustTiers (at most 256).
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=256
 	Jurisdictions []string `json:"jurisdictions,omitzero"`
 }
 
-// SovereigntyMode says what becomes of a session that violates the policy.
+// SovereigntyMode determines what happens to a session that violates the policy.
 // +k8s:enum
 type SovereigntyMode string
 
 const (
-	// SovereigntyEnforce fails it.
+	// SovereigntyEnforce fails the session.
 	SovereigntyEnforce SovereigntyMode = "Enforce"
-	// SovereigntyAudit lets it run, with a condition and an Event for each violation.
+	// SovereigntyAudit lets the session run, and reports each violation in a condition and an Event.
 	SovereigntyAudit SovereigntyMode = "Audit"
 )
 
@@ -299,7 +307,8 @@ const (
 // +genclient:noStatus
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// AgentRevocation ends, suspends or blocks the AgentSessions that it matches, also later ones, until it is deleted.
+// AgentRevocation terminates, suspends or blocks the AgentSessions that it matches. It also applies to new sessions, until it
+// is deleted.
 type AgentRevocation struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -308,7 +317,7 @@ type AgentRevocation struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is immutable.
+	// spec selects the sessions and the action. It is immutable.
 	Spec AgentRevocationSpec `json:"spec"`
 }
 
@@ -325,15 +334,16 @@ type AgentRevocationList struct {
 	Items []AgentRevocation `json:"items"`
 }
 
-// AgentRevocationSpec says what happens to which sessions.
+// AgentRevocationSpec selects sessions, and the action to take on them.
 type AgentRevocationSpec struct {
-	// action is Terminate, Suspend or Block. Of several that match, the first in this order counts.
+	// action is Terminate, Suspend or Block. If several revocations match a session, Terminate wins over Suspend, and Suspend over
+	// Block.
 	Action RevocationAction `json:"action"`
 	// reason is shown on each session (at most 1024 characters).
 	// +optional
 	// +k8s:maxLength=1024
 	Reason string `json:"reason,omitempty"`
-	// match selects the sessions. At least one of its fields is set, and all that are set must fit.
+	// match selects the sessions. At least one field must be set, and a session must match all fields that are set.
 	Match RevocationMatch `json:"match"`
 }
 
@@ -344,28 +354,28 @@ type RevocationAction string
 const (
 	// RevocationTerminate fails the session, and gives its pod one second to end.
 	RevocationTerminate RevocationAction = "Terminate"
-	// RevocationSuspend suspends it, and sets its spec.suspend.
+	// RevocationSuspend suspends the session, and sets its spec.suspend.
 	RevocationSuspend RevocationAction = "Suspend"
-	// RevocationBlock starts nothing and mints no token, and lets a pod run on.
+	// RevocationBlock keeps the session from starting and from getting new tokens. A running pod keeps running.
 	RevocationBlock RevocationAction = "Block"
 )
 
-// RevocationMatch selects sessions. It knows no patterns.
+// RevocationMatch selects sessions by exact values. Patterns are not supported.
 type RevocationMatch struct {
 	// namespace is the session's namespace.
 	// +optional
 	Namespace string `json:"namespace,omitempty"`
-	// agent is the name of its Agent.
+	// agent is the name of the session's Agent.
 	// +optional
 	Agent string `json:"agent,omitempty"`
-	// user is for whom it runs.
+	// user is the user on whose behalf the session runs.
 	// +optional
 	// +k8s:maxLength=253
 	User string `json:"user,omitempty"`
-	// trustTier is the name of its tier.
+	// trustTier is the name of the session's TrustTier.
 	// +optional
 	TrustTier string `json:"trustTier,omitempty"`
-	// session is its own name.
+	// session is the session's name.
 	// +optional
 	Session string `json:"session,omitempty"`
 }

@@ -10,8 +10,9 @@ import (
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxKey records a key for callers outside the cluster. The key acts as its AgentRuntime's ServiceAccount, at the gateway only, and opens all
-// sandboxes of that runtime. Deleting the object or the runtime revokes it. Creating one also needs the verb acquire on the runtime.
+// SandboxKey is an API key for callers outside the cluster. The key is accepted only by the gateway, where it acts as its
+// AgentRuntime's ServiceAccount and gives access to all sandboxes of that runtime. Deleting the SandboxKey or the runtime
+// revokes it. Creating one also requires the verb acquire on the runtime.
 type SandboxKey struct {
 	metav1.TypeMeta `json:",inline"`
 	// metadata is the object's metadata. A key's name is a DNS-1123 label.
@@ -40,9 +41,9 @@ type SandboxKeyList struct {
 
 // SandboxKeySpec describes a key.
 type SandboxKeySpec struct {
-	// agentRuntimeRef names the AgentRuntime, in the key's namespace, whose sandboxes the key opens.
+	// agentRuntimeRef names the AgentRuntime, in the key's namespace, to whose sandboxes the key gives access.
 	AgentRuntimeRef AgentRuntimeReference `json:"agentRuntimeRef"`
-	// hash is the SHA-256 of the key, as 64 hexadecimal digits. The key itself is stored nowhere.
+	// hash is the SHA-256 of the key, as 64 hexadecimal digits. The key itself is not stored.
 	Hash string `json:"hash"`
 	// expiresAt is when the key stops working. Unset means never.
 	// +optional
@@ -54,7 +55,7 @@ type SandboxKeyStatus struct {
 	// createdBy is the user who created the key.
 	// +optional
 	CreatedBy string `json:"createdBy,omitempty"`
-	// agentRuntimeUID keeps the key from opening a later AgentRuntime of the same name.
+	// agentRuntimeUID is the runtime's UID. It keeps the key from working for a later AgentRuntime of the same name.
 	// +optional
 	AgentRuntimeUID types.UID `json:"agentRuntimeUID,omitempty"`
 }

@@ -9,8 +9,9 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // +k8s:supportsSubresource="/status"
 // +k8s:supportsSubresource="/scale"
 
-// SandboxPool keeps free Sandboxes: they already run, and no claim has them yet. An acquire that finds one is answered at once. Free
-// Sandboxes count towards their AgentRuntime's maxConcurrent, and give way to claims that wait for a place.
+// SandboxPool keeps Sandboxes running in advance, so that an acquire can return immediately. A Sandbox is free until a claim is
+// bound to it. Free Sandboxes count towards their AgentRuntime's maxConcurrent, and give way to claims that are waiting for
+// capacity.
 type SandboxPool struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -19,9 +20,9 @@ type SandboxPool struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says for which sandbox the pool is, and how many stand free.
+	// spec defines which sandbox the pool serves, and its size.
 	Spec SandboxPoolSpec `json:"spec"`
-	// status is what the server reports.
+	// status is the observed state of the pool.
 	// +optional
 	Status SandboxPoolStatus `json:"status,omitempty"`
 }
@@ -39,50 +40,51 @@ type SandboxPoolList struct {
 	Items []SandboxPool `json:"items"`
 }
 
-// SandboxPoolSpec says for which sandbox a pool is, and how many stand free.
+// SandboxPoolSpec defines which sandbox a pool serves, and its size.
 type SandboxPoolSpec struct {
 	// agentRuntimeRef names the AgentRuntime, in the pool's namespace, whose claims get the pool's Sandboxes. It is immutable.
 	// +optional
 	AgentRuntimeRef AgentRuntimeReference `json:"agentRuntimeRef,omitzero"`
-	// sandbox is a name in spec.sandboxes of the runtime's ToolRegistry: the first part of the handles of the claims that the pool serves.
-	// It is immutable. Each sandbox of a runtime can have one pool.
+	// sandbox is a name in spec.sandboxes of the runtime's ToolRegistry. The pool serves the claims whose handle begins with this
+	// name. Each sandbox of a runtime can have one pool. It is immutable.
 	// +optional
 	Sandbox string `json:"sandbox,omitempty"`
-	// agentRef names an Agent whose sessions get the pool's Sandboxes, in place of agentRuntimeRef and sandbox. Its tier must have the mode Claim. It is
-	// immutable.
+	// agentRef names an Agent whose sessions get the pool's Sandboxes. Set it instead of agentRuntimeRef and sandbox. The Agent's
+	// TrustTier must have the mode Claim. It is immutable.
 	// +optional
 	AgentRef *AgentReference `json:"agentRef,omitempty"`
-	// replicas is how many Sandboxes stand free at least: 0 to 1000, by default 1.
+	// replicas is the minimum number of free Sandboxes: 0 to 1000. Defaults to 1.
 	// +optional
 	// +k8s:minimum=0
 	// +k8s:maximum=1000
 	Replicas *int32 `json:"replicas,omitempty"`
-	// maxReplicas makes the pool follow its use (at least replicas, at most 1000): as many stand free as claims for this sandbox were
-	// created in the last minute, but never fewer than replicas and never more than maxReplicas. Unset means always replicas.
+	// maxReplicas makes the pool scale with demand (at least replicas, at most 1000). The pool keeps one free Sandbox for each
+	// claim created for this sandbox in the last minute, within the range from replicas to maxReplicas. If unset, the size is
+	// always replicas.
 	// +optional
 	// +k8s:minimum=0
 	// +k8s:maximum=1000
 	MaxReplicas *int32 `json:"maxReplicas,omitempty"`
 }
 
-// SandboxPoolStatus is what the server reports of a pool.
+// SandboxPoolStatus is the observed state of a pool.
 type SandboxPoolStatus struct {
 	// replicas is how many free Sandboxes the pool has.
 	// +optional
 	// +k8s:minimum=0
 	Replicas int32 `json:"replicas,omitempty"`
-	// readyReplicas is how many of them are Ready, and fit a claim that is created now.
+	// readyReplicas is how many free Sandboxes are Ready and would match a new claim.
 	// +optional
 	// +k8s:minimum=0
 	ReadyReplicas int32 `json:"readyReplicas,omitempty"`
-	// failures is how many free Sandboxes have failed one after another. The pause before the next one grows with it.
+	// failures is how many free Sandboxes have failed in a row. The delay before the next attempt grows with it.
 	// +optional
 	// +k8s:minimum=0
 	Failures int32 `json:"failures,omitempty"`
-	// selector selects the pods of the pool's Sandboxes, also of those that claims have by now.
+	// selector selects the pods of the pool's Sandboxes, including those that have since been bound to claims.
 	// +optional
 	Selector string `json:"selector,omitempty"`
-	// conditions has Ready, which says what the pool waits for while too few Sandboxes stand free.
+	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -12,8 +12,8 @@ import (
 // +k8s:supportsSubresource="/scale"
 
 // Sandbox is one pod with its NetworkPolicy, Service and EndpointSlice. A SandboxClaim is bound to it as a
-// PersistentVolumeClaim is bound to a PersistentVolume. The server alone creates Sandboxes and writes their spec and status.
-// When somebody deletes a Sandbox, its pod ends, and its claim gets a new Sandbox with another address.
+// PersistentVolumeClaim is bound to a PersistentVolume. Only the server creates and updates Sandboxes. If you delete one, its
+// pod ends, and its claim gets a new Sandbox with a different address.
 type Sandbox struct {
 	// +k8s:opaqueType
 	metav1.TypeMeta `json:",inline"`
@@ -22,9 +22,10 @@ type Sandbox struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says what is built, and for whom. It is immutable, except that claimRef is set once, and for the fields that say when its pod ends.
+	// spec defines the pod, and whom it is for. It is immutable, except for claimRef, which is set once, and the fields that
+	// control when the pod stops.
 	Spec SandboxSpec `json:"spec"`
-	// status is what the server reports.
+	// status is the observed state of the Sandbox.
 	// +optional
 	Status SandboxStatus `json:"status,omitempty"`
 }
@@ -42,13 +43,13 @@ type SandboxList struct {
 	Items []Sandbox `json:"items"`
 }
 
-// SandboxSpec says what is built, and for whom.
+// SandboxSpec defines a Sandbox's pod, and whom it is for.
 type SandboxSpec struct {
 	// agentRuntimeRef names the AgentRuntime, in the Sandbox's namespace, that it belongs to. It counts towards the runtime's
 	// maxConcurrent, and only the runtime's pods may connect to it.
 	// +optional
 	AgentRuntimeRef *AgentRuntimeReference `json:"agentRuntimeRef,omitempty"`
-	// sandbox is its name in the runtime's ToolRegistry; empty for a claim without a handle.
+	// sandbox is the sandbox's name in the runtime's ToolRegistry. It is empty for a claim without a handle.
 	// +optional
 	Sandbox string `json:"sandbox,omitempty"`
 	// poolName names the SandboxPool that it was created for; empty if it was created for a claim.
@@ -61,44 +62,46 @@ type SandboxSpec struct {
 	// class is a copy of the class, made when the Sandbox was created. A later change of the class does not change the Sandbox.
 	// +k8s:opaqueType
 	Class SandboxClassSpec `json:"class"`
-	// toolsImage is the image of the init container, as the server's --tools-image was when the Sandbox was created; empty if the class needs
-	// none.
+	// toolsImage is the init container's image: the server's --tools-image at the time the Sandbox was created. It is empty if the
+	// class does not need it.
 	// +optional
 	ToolsImage string `json:"toolsImage,omitempty"`
 	// workspace is the directory that it mounts; unset if the class has no filesystem.workspace.
 	// +optional
 	Workspace *SandboxWorkspace `json:"workspace,omitempty"`
-	// egress has its Connections; unset if it has none.
+	// egress holds the Sandbox's Connections. It is unset if there are none.
 	// +optional
 	// +k8s:opaqueType
 	Egress *SandboxEgress `json:"egress,omitempty"`
-	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
-	// claim gets a used sandbox.
+	// claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. It is set once and never
+	// changed or cleared, so a used sandbox never goes to another claim.
 	// +optional
 	// +k8s:optional
 	ClaimRef *ClaimReference `json:"claimRef,omitempty"`
-	// agentRef names the Agent whose session it runs, in place of agentRuntimeRef, sandbox and classRef. Such a Sandbox has no Service, nobody may connect
-	// to it, and its pod runs once.
+	// agentRef names the Agent whose session the Sandbox runs. It is set instead of agentRuntimeRef, sandbox and classRef. Such a
+	// Sandbox has no Service, accepts no connections, and runs its pod only once.
 	// +optional
 	AgentRef *AgentReference `json:"agentRef,omitempty"`
-	// agent is what its container starts; set with agentRef.
+	// agent describes what the container runs. It is set together with agentRef.
 	// +optional
 	// +k8s:opaqueType
 	Agent *SandboxAgent `json:"agent,omitempty"`
-	// enrolment is set if a person signs in to its Connection in it. Such a Sandbox has no AgentRuntime and no Service, the server alone may connect to
-	// it, and its pod runs once.
+	// enrolment is set if the Sandbox runs an enrolment. Such a Sandbox has no AgentRuntime and no Service, accepts connections
+	// only from the server, and runs its pod only once.
 	// +optional
 	// +k8s:opaqueType
 	Enrolment *SandboxEnrolment `json:"enrolment,omitempty"`
-	// operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.
+	// operatingMode is Running or Suspended. Unset means Running. A suspended Sandbox has no pod, but keeps its files and its
+	// Service.
 	// +optional
 	// +k8s:optional
 	OperatingMode OperatingMode `json:"operatingMode,omitempty"`
-	// shutdownTime is when its session or its enrolment expires. If no server runs then, the kubelet ends the pod a minute later.
+	// shutdownTime is when the Sandbox's agent session or enrolment expires. If the server is down at that time, the kubelet stops
+	// the pod a minute later.
 	// +optional
 	// +k8s:opaqueType
 	ShutdownTime *metav1.Time `json:"shutdownTime,omitempty"`
-	// terminationGracePeriodSeconds is how long its pod gets to end when it is suspended; unset means 10.
+	// terminationGracePeriodSeconds is how long the pod has to shut down when the Sandbox is suspended. Defaults to 10.
 	// +optional
 	TerminationGracePeriodSeconds *int64 `json:"terminationGracePeriodSeconds,omitempty"`
 }
@@ -118,45 +121,46 @@ type ClaimReference struct {
 type SandboxPhase string
 
 const (
-	// SandboxPending means that its pod is not ready; the Ready condition says why.
+	// SandboxPending means that the pod is not ready. The Ready condition says why.
 	SandboxPending SandboxPhase = "Pending"
-	// SandboxReady means that its pod is ready and its Service leads to it.
+	// SandboxReady means that the pod is ready and the Service routes to it.
 	SandboxReady SandboxPhase = "Ready"
 	// SandboxFailed is terminal: the Ready condition says why.
 	SandboxFailed SandboxPhase = "Failed"
-	// SandboxSuspended means that its pod has gone because of its operatingMode.
+	// SandboxSuspended means that the pod has been deleted because operatingMode is Suspended.
 	SandboxSuspended SandboxPhase = "Suspended"
 	// SandboxFinished means that the pod of an agent or an enrolment has ended or was lost, and is not replaced.
 	SandboxFinished SandboxPhase = "Finished"
 )
 
-// SandboxStatus is what the server reports of a Sandbox.
+// SandboxStatus is the observed state of a Sandbox.
 type SandboxStatus struct {
 	// phase is Pending, Ready, Suspended, Finished or Failed.
 	// +optional
 	// +k8s:optional
 	Phase SandboxPhase `json:"phase,omitempty"`
-	// addresses has a host:port for each port of the class, by the port's name. It stays the same when the pod is replaced.
+	// addresses maps the name of each port of the class to a host:port. The addresses stay the same when the pod is replaced.
 	// +optional
 	Addresses map[string]string `json:"addresses,omitempty"`
-	// podName is the name of its pod. A pod that replaces another has another name.
+	// podName is the name of the current pod. A replacement pod has a different name.
 	// +optional
 	PodName string `json:"podName,omitempty"`
-	// podUID is set before the pod of an agent may be scheduled. From then on, the agent may have run.
+	// podUID is the UID of an agent's pod. It is recorded before the pod can be scheduled, so the agent cannot have run while it is
+	// unset.
 	// +optional
 	PodUID types.UID `json:"podUID,omitempty"`
-	// startedAt is when the browser of an enrolment began.
+	// startedAt is when an enrolment's browser started.
 	// +optional
 	// +k8s:opaqueType
 	StartedAt *metav1.Time `json:"startedAt,omitempty"`
-	// exit says how the pod of an agent or an enrolment ended.
+	// exit describes how the pod of an agent or an enrolment ended.
 	// +optional
 	// +k8s:opaqueType
 	Exit *SandboxExit `json:"exit,omitempty"`
 	// nodeName is the node that its pod runs on.
 	// +optional
 	NodeName string `json:"nodeName,omitempty"`
-	// podIPs are the addresses by which its egress proxy knows it; unset if it has no Connections.
+	// podIPs are the pod's addresses, by which the egress proxy identifies it. They are unset if the Sandbox has no Connections.
 	// +optional
 	// +listType=atomic
 	PodIPs []string `json:"podIPs,omitempty"`
@@ -167,14 +171,15 @@ type SandboxStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	ReadyAt *metav1.MicroTime `json:"readyAt,omitempty"`
-	// restarts is how often the container of its current pod has been restarted; unset until that pod was ready.
+	// restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.
 	// +optional
 	Restarts *int32 `json:"restarts,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
-	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them, but not of PodUnconfirmed.
+	// conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and
+	// PodUnconfirmed, which is not.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -184,29 +189,29 @@ type SandboxStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
 }
 
-// OperatingMode says whether a Sandbox has a pod.
+// OperatingMode determines whether a Sandbox has a pod.
 // +k8s:enum
 type OperatingMode string
 
 const (
-	// OperatingRunning means that it has.
+	// OperatingRunning means that the Sandbox should have a pod.
 	OperatingRunning OperatingMode = "Running"
-	// OperatingSuspended means that it has not.
+	// OperatingSuspended means that the Sandbox should have no pod.
 	OperatingSuspended OperatingMode = "Suspended"
 )
 
-// SandboxAgent says what the container of an agent starts, and how the session gets there.
+// SandboxAgent describes what an agent's container runs, and how it receives its session.
 type SandboxAgent struct {
-	// command is the Agent's.
+	// command is copied from the Agent.
 	// +optional
 	// +listType=atomic
 	Command []string `json:"command,omitempty"`
 	// delivery is Secrets or Bootstrap.
 	Delivery Delivery `json:"delivery"`
-	// wrapped says that sandbox-tools run starts the command.
+	// wrapped is true if the command is started by `sandbox-tools run`.
 	// +optional
 	Wrapped bool `json:"wrapped,omitempty"`
-	// attested says that the pod gets its token from an attestation service.
+	// attested is true if the pod gets its token from an attestation service.
 	// +optional
 	Attested bool `json:"attested,omitempty"`
 	// env are the names of the variables in the session's input Secret.
@@ -219,30 +224,30 @@ type SandboxAgent struct {
 	ServiceNames []string `json:"serviceNames,omitempty"`
 }
 
-// Delivery says how a session gets into its pod.
+// Delivery is how a pod receives its session.
 type Delivery string
 
 const (
-	// DeliverySecrets mounts two Secrets.
+	// DeliverySecrets passes the session in two mounted Secrets.
 	DeliverySecrets Delivery = "Secrets"
-	// DeliveryBootstrap has the pod ask the pod endpoint.
+	// DeliveryBootstrap has the pod fetch the session from the server.
 	DeliveryBootstrap Delivery = "Bootstrap"
 )
 
-// SandboxExit says how a pod that runs once has ended.
+// SandboxExit describes how the pod of an agent or an enrolment ended.
 type SandboxExit struct {
 	// code is the agent's exit code; unset if the pod was lost.
 	// +optional
 	Code *int32 `json:"code,omitempty"`
 	// reason is Exited or Disrupted.
 	Reason string `json:"reason"`
-	// message is for people.
+	// message is a human-readable explanation.
 	Message string `json:"message"`
-	// startedAt is when the agent's container began, if that is known.
+	// startedAt is when the agent's container started, if that is known.
 	// +optional
 	// +k8s:opaqueType
 	StartedAt *metav1.Time `json:"startedAt,omitempty"`
-	// at is when it ended, or was found to be lost.
+	// at is when the pod ended, or was found to be lost.
 	// +k8s:opaqueType
 	At metav1.Time `json:"at"`
 }

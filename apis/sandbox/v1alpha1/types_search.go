@@ -6,54 +6,54 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// MaxSearchLimit is the limit and the default of a search's limit.
+// MaxSearchLimit is the maximum and the default page size of a search.
 const MaxSearchLimit = 100
 
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxSearch lists the sandboxes of an AgentRuntime, for whoever may acquire them. It does not count as use. It is the body and the
-// answer of sandboxclaims/-/search.
+// SandboxSearch lists the sandboxes of an AgentRuntime, for callers who may acquire them. It does not count as use. It is the
+// request and the response of sandboxclaims/-/search.
 type SandboxSearch struct {
 	metav1.TypeMeta `json:",inline"`
-	// metadata may be empty; a name or namespace in it must be the URL's.
+	// metadata may be empty. If it has a name or a namespace, they must match the URL.
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the request.
 	Spec SandboxSearchSpec `json:"spec"`
-	// status is the answer; ignored in a request.
+	// status is the response. It is ignored in a request.
 	// +optional
 	Status SandboxSearchStatus `json:"status,omitempty"`
 }
 
-// SandboxSearchSpec says which sandboxes to list. A sandbox must match all fields that are set.
+// SandboxSearchSpec selects the sandboxes to list. A sandbox must match all fields that are set.
 type SandboxSearchSpec struct {
 	// agentRuntime is the name of the caller's AgentRuntime.
 	AgentRuntime string `json:"agentRuntime"`
 	// sessionID selects the sandboxes of one session.
 	// +optional
 	SessionID string `json:"sessionID,omitempty"`
-	// sandbox selects those with this name in the ToolRegistry.
+	// sandbox selects the sandboxes with this name in the ToolRegistry.
 	// +optional
 	Sandbox string `json:"sandbox,omitempty"`
 	// uid selects the claim with this UID.
 	// +optional
 	UID types.UID `json:"uid,omitempty"`
-	// metadata selects those that have all of these entries.
+	// metadata selects the sandboxes whose metadata contains all of these entries.
 	// +optional
 	Metadata map[string]string `json:"metadata,omitempty"`
-	// states selects those in any of these states.
+	// states selects the sandboxes in any of these states.
 	// +optional
 	// +listType=atomic
 	States []SandboxState `json:"states,omitempty"`
-	// createdAfter selects those that were created at this time or later.
+	// createdAfter selects the sandboxes that were created at or after this time.
 	// +optional
 	CreatedAfter *metav1.Time `json:"createdAfter,omitempty"`
 	// oldestFirst reverses the order. By default the newest comes first.
 	// +optional
 	OldestFirst bool `json:"oldestFirst,omitempty"`
-	// limit is the size of a page: at most 100, which is the default.
+	// limit is the page size. The maximum and the default are 100.
 	// +optional
 	Limit int32 `json:"limit,omitempty"`
 	// continue is status.continue of the previous page.
@@ -76,7 +76,7 @@ type SandboxSearchStatus struct {
 type SandboxState string
 
 const (
-	// StateStarting means that the sandbox waits for capacity or for its pod.
+	// StateStarting means that the sandbox is waiting for capacity or for its pod.
 	StateStarting SandboxState = "Starting"
 	// StateRunning means that the claim is Bound.
 	StateRunning SandboxState = "Running"
@@ -90,9 +90,9 @@ type SandboxInfo struct {
 	ClaimName string `json:"claimName"`
 	// claimUID is the claim's UID. Without its hyphens, it is the sandbox's ID in the address of a preview.
 	ClaimUID types.UID `json:"claimUID"`
-	// sessionID is the claim's.
+	// sessionID is the claim's spec.sessionID.
 	SessionID string `json:"sessionID"`
-	// handle is the claim's.
+	// handle is the claim's spec.handle.
 	Handle string `json:"handle"`
 	// state is Starting, Running or Suspended.
 	State SandboxState `json:"state"`
@@ -101,28 +101,28 @@ type SandboxInfo struct {
 	Metadata map[string]string `json:"metadata,omitempty"`
 	// createdAt is when the claim was created.
 	CreatedAt metav1.MicroTime `json:"createdAt"`
-	// keepUntil is the claim's.
+	// keepUntil is the claim's status.keepUntil.
 	// +optional
 	KeepUntil *metav1.Time `json:"keepUntil,omitempty"`
-	// endAt is the claim's.
+	// endAt is the claim's status.endAt.
 	// +optional
 	EndAt *metav1.Time `json:"endAt,omitempty"`
-	// suspendAtEnd is true if the claim asks for that, and its class allows it.
+	// suspendAtEnd is true if the claim has spec.suspendAtEnd and its class supports suspension.
 	// +optional
 	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`
-	// autoResume is the claim's.
+	// autoResume is the claim's spec.autoResume.
 	// +optional
 	AutoResume bool `json:"autoResume,omitempty"`
 	// toolPort is the name of the tool server's port; unset if the class has no tool server.
 	// +optional
 	ToolPort string `json:"toolPort,omitempty"`
-	// cpu is the sandbox's limit of processors, if it has one.
+	// cpu is the sandbox's CPU limit, if it has one.
 	// +optional
 	CPU *resource.Quantity `json:"cpu,omitempty"`
-	// memory is its limit of memory, if it has one.
+	// memory is the sandbox's memory limit, if it has one.
 	// +optional
 	Memory *resource.Quantity `json:"memory,omitempty"`
-	// disk is its limit of ephemeral storage, if it has one.
+	// disk is the sandbox's ephemeral storage limit, if it has one.
 	// +optional
 	Disk *resource.Quantity `json:"disk,omitempty"`
 }
@@ -130,25 +130,27 @@ type SandboxInfo struct {
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxPreview finds the pod of a sandbox with public previews, for the gateway. It does not count as use. It is the body and the answer of
-// sandboxclaims/{uid}/preview. The URL has the claim's UID in place of its name, and any namespace, because a preview's address names neither.
+// SandboxPreview lets the gateway find the pod of a sandbox with public previews. It does not count as use. It is the request
+// and the response of sandboxclaims/{uid}/preview. The URL has the claim's UID instead of its name, and may have any namespace,
+// because a preview's address contains neither the name nor the namespace.
 type SandboxPreview struct {
 	metav1.TypeMeta `json:",inline"`
-	// metadata may be empty; a name or namespace in it must be the URL's.
+	// metadata may be empty. If it has a name or a namespace, they must match the URL.
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// status is the answer; ignored in a request.
+	// status is the response. It is ignored in a request.
 	// +optional
 	Status SandboxPreviewStatus `json:"status,omitempty"`
 }
 
 // SandboxPreviewStatus says where a public preview is served.
 type SandboxPreviewStatus struct {
-	// namespace is the claim's.
+	// namespace is the claim's namespace.
 	// +optional
 	Namespace string `json:"namespace,omitempty"`
-	// address is the host:port of the pod's tool server. Dial it at once and do not keep it: another pod may get the IP.
+	// address is the host:port of the pod's tool server. Connect immediately and do not cache it, because another pod may get the
+	// same IP address.
 	// +optional
 	Address string `json:"address,omitempty"`
 }

@@ -12,17 +12,17 @@ import (
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:validation-gen=false
 
-// ProjectVersion is one promotion of a sandbox's work into a project, or the preview of one. The server alone writes it. While it
-// exists, a completed promotion can be undone, and a failed one retried.
+// ProjectVersion records one promotion, in which a sandbox's changes are copied into a project, or a preview of one. Only the
+// server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried.
 type ProjectVersion struct {
 	metav1.TypeMeta `json:",inline"`
 	// metadata is the object's metadata. Its name ends with its number.
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says what is promoted. It is immutable.
+	// spec describes what is promoted. It is immutable.
 	Spec ProjectVersionSpec `json:"spec"`
-	// status is what the server reports.
+	// status is the progress and the result of the promotion.
 	// +optional
 	Status ProjectVersionStatus `json:"status,omitempty"`
 }
@@ -41,30 +41,31 @@ type ProjectVersionList struct {
 	Items []ProjectVersion `json:"items"`
 }
 
-// PromotionCause says why a promotion was made.
+// PromotionCause is what triggered a promotion.
 // +enum
 type PromotionCause string
 
 const (
-	// CauseAsked means that somebody called sync.
+	// CauseAsked means that someone called sync.
 	CauseAsked PromotionCause = "Asked"
-	// CauseIdle means that the claim was about to end because nobody used it.
+	// CauseIdle means that the claim was about to end because it was idle.
 	CauseIdle PromotionCause = "Idle"
-	// CauseReleased means that the claim was about to end because its conversation had.
+	// CauseReleased means that the claim was about to end because it was released.
 	CauseReleased PromotionCause = "Released"
-	// CauseFinal means that the claim has ended. It promotes what changed between the promotion before the end and the end of the pod.
+	// CauseFinal means that the claim has ended. This promotion picks up the changes made between the previous promotion and the
+	// end of the pod.
 	CauseFinal PromotionCause = "Final"
-	// CauseUndo means that an earlier version is taken back.
+	// CauseUndo means that an earlier version is being undone.
 	CauseUndo PromotionCause = "Undo"
-	// CauseRetry means that a version that failed or was refused is tried again.
+	// CauseRetry means that a failed or refused version is being retried.
 	CauseRetry PromotionCause = "Retry"
 )
 
-// ProjectVersionSpec says what is promoted.
+// ProjectVersionSpec describes what is promoted.
 type ProjectVersionSpec struct {
 	// project is the project's directory, relative to the workspace's content.
 	Project string `json:"project"`
-	// number counts the project's versions from 1. A preview has none.
+	// number is the version's sequence number within the project, starting at 1. A preview has none.
 	// +optional
 	Number int64 `json:"number,omitempty"`
 	// cause is Asked, Idle, Released, Final, Undo or Retry.
@@ -74,16 +75,17 @@ type ProjectVersionSpec struct {
 	// claimRef names the claim whose work is promoted; unset for an undo.
 	// +optional
 	ClaimRef *ClaimReference `json:"claimRef,omitempty"`
-	// directory holds that work. It is relative to the workspace's content.
+	// directory is the directory that holds the claim's work, relative to the workspace's content.
 	// +optional
 	Directory string `json:"directory,omitempty"`
-	// due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released, or that it follows, if the cause is Final.
+	// due is the claim's deadline that triggered this promotion. An Idle or Released promotion runs before the claim ends, and a
+	// Final one after.
 	// +optional
 	Due *metav1.MicroTime `json:"due,omitempty"`
 	// afterSandbox is the UID of the Sandbox whose pod must have ended before this promotion starts, if the cause is Final.
 	// +optional
 	AfterSandbox types.UID `json:"afterSandbox,omitempty"`
-	// of names the version that is taken back or tried again.
+	// of names the version that is being undone or retried.
 	// +optional
 	Of *VersionReference `json:"of,omitempty"`
 	// requestedBy is copied from the claim. It is not a credential.
@@ -97,36 +99,36 @@ type ProjectVersionSpec struct {
 
 // VersionReference names a ProjectVersion of the same namespace.
 type VersionReference struct {
-	// name is its name.
+	// name is the ProjectVersion's name.
 	Name string `json:"name"`
-	// uid is its UID.
+	// uid is the ProjectVersion's UID.
 	UID types.UID `json:"uid"`
 }
 
-// ConflictPolicy says what happens if a file was changed both in the sandbox and in the project.
+// ConflictPolicy determines what happens if a file was changed both in the sandbox and in the project.
 // +enum
 type ConflictPolicy string
 
 const (
-	// ConflictsRefuse changes nothing at all.
+	// ConflictsRefuse refuses the whole promotion, and leaves the project unchanged.
 	ConflictsRefuse ConflictPolicy = "Refuse"
-	// ConflictsKeepBoth leaves the project's file, and puts the other beside it as <name>.conflict-<number>.
+	// ConflictsKeepBoth keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.
 	ConflictsKeepBoth ConflictPolicy = "KeepBoth"
 )
 
-// PromotionOptions say how a promotion is made.
+// PromotionOptions control a promotion.
 type PromotionOptions struct {
-	// preview only tells what would change. Its ProjectVersion is deleted after an hour.
+	// preview lists the changes without applying them. A preview's ProjectVersion is deleted after an hour.
 	// +optional
 	Preview bool `json:"preview,omitempty"`
-	// expect is a preview's digest. If the changes are any others by now, the promotion is refused with PlanChanged.
+	// expect is the digest of a preview. If the changes no longer match it, the promotion is refused with PlanChanged.
 	// +optional
 	Expect string `json:"expect,omitempty"`
 	// conflicts is Refuse (the default) or KeepBoth.
 	// +optional
 	Conflicts ConflictPolicy `json:"conflicts,omitempty"`
-	// exclude leaves out up to 32 paths. A name without a slash, such as node_modules, is left out at any depth. A retry without it leaves
-	// out what its version did.
+	// exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry
+	// does not set it, the original version's list is used.
 	// +optional
 	// +listType=atomic
 	Exclude []string `json:"exclude,omitempty"`
@@ -137,36 +139,36 @@ type PromotionOptions struct {
 type PromotionPhase string
 
 const (
-	// PromotionWaiting means that its turn has not come, or that its pod cannot start; the message says which.
+	// PromotionWaiting means that the promotion is queued, or that its pod cannot start. The message says which.
 	PromotionWaiting PromotionPhase = "Waiting"
-	// PromotionRunning means that its pod was started.
+	// PromotionRunning means that the promotion's pod has been started.
 	PromotionRunning PromotionPhase = "Running"
 	// PromotionCompleted means that all changes are in the project, or that a preview lists them.
 	PromotionCompleted PromotionPhase = "Completed"
-	// PromotionRefused means that the changes are not acceptable. The project is untouched.
+	// PromotionRefused means that the changes were rejected, for example because of conflicts. The project is unchanged.
 	PromotionRefused PromotionPhase = "Refused"
-	// PromotionFailed means that an error stopped it. The project is untouched.
+	// PromotionFailed means that an error stopped the promotion. The project is unchanged.
 	PromotionFailed PromotionPhase = "Failed"
 )
 
-// ProjectVersionStatus is what the server reports of a promotion.
+// ProjectVersionStatus is the progress and the result of a promotion.
 type ProjectVersionStatus struct {
 	// phase is Waiting, Running, Completed, Refused or Failed.
 	// +optional
 	Phase PromotionPhase `json:"phase,omitempty"`
-	// reason says in one word why it is in that phase.
+	// reason is a machine-readable reason for the phase.
 	// +optional
 	Reason string `json:"reason,omitempty"`
-	// message says it to a person, and what to do.
+	// message is a human-readable explanation, including what to do next.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// queuedAt is when it was asked for.
+	// queuedAt is when the promotion was requested.
 	// +optional
 	QueuedAt *metav1.MicroTime `json:"queuedAt,omitempty"`
-	// endedAt is when it became Completed, Refused or Failed.
+	// endedAt is when the phase became Completed, Refused or Failed.
 	// +optional
 	EndedAt *metav1.MicroTime `json:"endedAt,omitempty"`
-	// digest identifies the changes. Pass a preview's as expect.
+	// digest identifies the set of changes. Pass a preview's digest as expect to promote exactly what you reviewed.
 	// +optional
 	Digest string `json:"digest,omitempty"`
 	// added is how many files are new.
@@ -175,10 +177,10 @@ type ProjectVersionStatus struct {
 	// changed is how many files are replaced.
 	// +optional
 	Changed int32 `json:"changed,omitempty"`
-	// removed is how many files are taken away.
+	// removed is how many files are deleted.
 	// +optional
 	Removed int32 `json:"removed,omitempty"`
-	// skipped is how many paths are not promoted, such as pipes and links that lead outside.
+	// skipped is how many paths are not promoted, such as pipes and symbolic links that point outside the project.
 	// +optional
 	Skipped int32 `json:"skipped,omitempty"`
 	// conflicts is how many files were changed on both sides.
@@ -191,7 +193,7 @@ type ProjectVersionStatus struct {
 	// +optional
 	// +listType=atomic
 	Changes []ProjectChange `json:"changes,omitempty"`
-	// conditions has Complete, which is true once the phase is Completed, and may have PodUnconfirmed.
+	// conditions include Complete, which is true once the phase is Completed, and may include PodUnconfirmed.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -204,7 +206,7 @@ type ProjectChange struct {
 	Path string `json:"path"`
 	// action is Added, Changed, Removed, Skipped or Conflict.
 	Action string `json:"action"`
-	// note says why it is skipped, or what the conflict is.
+	// note explains why the path is skipped, or what the conflict is.
 	// +optional
 	Note string `json:"note,omitempty"`
 }
@@ -212,43 +214,43 @@ type ProjectChange struct {
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxSync starts a promotion and waits for its end. It is the body and the answer of sandboxclaims/{name}/sync,
+// SandboxSync starts a promotion and waits for it to end. It is the request and the response of sandboxclaims/{name}/sync,
 // projectversions/{name}/undo and projectversions/{name}/retry.
 type SandboxSync struct {
 	metav1.TypeMeta `json:",inline"`
-	// metadata may be empty; a name or namespace in it must be the URL's.
+	// metadata may be empty. If it has a name or a namespace, they must match the URL.
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the request.
 	// +optional
 	Spec SandboxSyncSpec `json:"spec,omitempty"`
-	// status is the answer; ignored in a request.
+	// status is the response. It is ignored in a request.
 	// +optional
 	Status SandboxSyncStatus `json:"status,omitempty"`
 }
 
-// SandboxSyncSpec is what a sync, an undo or a retry asks for.
+// SandboxSyncSpec is a sync, undo or retry request.
 type SandboxSyncSpec struct {
 	PromotionOptions `json:",inline"`
-	// version starts nothing, but goes on waiting for the ProjectVersion that an earlier call answered with.
+	// version continues waiting for the ProjectVersion that an earlier call returned, instead of starting a new promotion.
 	// +optional
 	Version string `json:"version,omitempty"`
-	// uid must be the UID of the claim or the ProjectVersion that the URL names, if it is set.
+	// uid, if set, must match the UID of the claim or the ProjectVersion named in the URL.
 	// +optional
 	UID types.UID `json:"uid,omitempty"`
-	// waitSeconds is how long this call may wait: at most 25, which is the default.
+	// waitSeconds is how long this call may wait. The maximum and the default are 25.
 	// +optional
 	WaitSeconds *int32 `json:"waitSeconds,omitempty"`
 }
 
-// SandboxSyncStatus is the answer of a sync, an undo or a retry. Its phase says whether the work is in the project.
+// SandboxSyncStatus is the response to a sync, an undo or a retry. Check phase to see whether the changes were applied.
 type SandboxSyncStatus struct {
 	// version is the ProjectVersion's name.
 	// +optional
 	Version              string `json:"version,omitempty"`
 	ProjectVersionStatus `json:",inline"`
-	// retryAfterSeconds is when to ask again, with spec.version. It is set until the promotion has ended.
+	// retryAfterSeconds is how long to wait before calling again with spec.version. It is set until the promotion has ended.
 	// +optional
 	RetryAfterSeconds int32 `json:"retryAfterSeconds,omitempty"`
 }

@@ -10,17 +10,18 @@ import (
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:validation-gen=false
 
-// WorkspaceDirectory records what the handle of a session mounted last, and outlives its claim. So a sandbox that has ended is never
-// replaced by an empty one unnoticed. The server alone writes it. Deleting it removes the session's files, and never a project's.
+// WorkspaceDirectory records what a session last mounted for a handle. It outlives the claim, so that a sandbox that has ended
+// is never silently replaced by an empty one. Only the server writes it. Deleting it removes the session's files, but never a
+// project's.
 type WorkspaceDirectory struct {
 	metav1.TypeMeta `json:",inline"`
-	// metadata is the object's metadata. It has the name of the handle's claim.
+	// metadata is the object's metadata. The name is the same as that of the handle's claim.
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says whose it is, and what was mounted.
+	// spec identifies the session and handle, and what they mounted.
 	Spec WorkspaceDirectorySpec `json:"spec"`
-	// status is what the server reports.
+	// status is the observed state of the record.
 	// +optional
 	Status WorkspaceDirectoryStatus `json:"status,omitempty"`
 }
@@ -39,27 +40,27 @@ type WorkspaceDirectoryList struct {
 	Items []WorkspaceDirectory `json:"items"`
 }
 
-// WorkspaceDirectorySpec says whose a WorkspaceDirectory is, and what was mounted.
+// WorkspaceDirectorySpec identifies a session and handle, and what they mounted.
 type WorkspaceDirectorySpec struct {
-	// agentRuntimeRef names the AgentRuntime, with which the record is deleted.
+	// agentRuntimeRef names the AgentRuntime. The record is deleted together with it.
 	AgentRuntimeRef AgentRuntimeReference `json:"agentRuntimeRef"`
-	// sessionID is the session.
+	// sessionID identifies the session.
 	SessionID string `json:"sessionID"`
-	// handle is the sandbox and its instance.
+	// handle identifies the sandbox within the session, in the form <sandbox>/<instance>.
 	Handle string `json:"handle"`
 	// mount is what the handle's latest claim mounted.
 	Mount SandboxMount `json:"mount"`
 	// declaredBy is the user who declared that mount.
 	// +optional
 	DeclaredBy string `json:"declaredBy,omitempty"`
-	// sessionPath is the session's directory below the workspace's content, if the handle ever mounted it.
+	// sessionPath is the session's directory, relative to the workspace's content. It is set if the handle has ever mounted it.
 	// +optional
 	SessionPath string `json:"sessionPath,omitempty"`
 }
 
-// WorkspaceDirectoryStatus is what the server reports of a WorkspaceDirectory.
+// WorkspaceDirectoryStatus is the observed state of a WorkspaceDirectory.
 type WorkspaceDirectoryStatus struct {
-	// claimUID is the UID of the claim that it was last written with.
+	// claimUID is the UID of the claim for which the record was last written.
 	// +optional
 	ClaimUID types.UID `json:"claimUID,omitempty"`
 	// previous is what the handle mounted before that claim. It is restored if the claim's mount is refused.
@@ -68,10 +69,11 @@ type WorkspaceDirectoryStatus struct {
 	// endedAt is when the server found that the handle has no claim; unset while it has one.
 	// +optional
 	EndedAt *metav1.MicroTime `json:"endedAt,omitempty"`
-	// heldAt is when session-api last held the session, or could not tell. The retention counts from then. It is written about once a day.
+	// heldAt is when Omnia's session-api last confirmed that the session exists, or could not answer. The retention period counts
+	// from this time. It is updated about once a day.
 	// +optional
 	HeldAt *metav1.MicroTime `json:"heldAt,omitempty"`
-	// missing says how often in a row session-api did not know the session.
+	// missing counts how many times in a row Omnia's session-api did not find the session.
 	// +optional
 	Missing *SessionMissing `json:"missing,omitempty"`
 }
@@ -85,11 +87,11 @@ type PreviousMount struct {
 	DeclaredBy string `json:"declaredBy,omitempty"`
 }
 
-// SessionMissing counts the answers of session-api that it does not know a session.
+// SessionMissing counts the consecutive checks in which Omnia's session-api did not find a session.
 type SessionMissing struct {
-	// count is how many there were in a row.
+	// count is the number of consecutive checks.
 	Count int32 `json:"count"`
-	// lastTime is when the last one came.
+	// lastTime is the time of the last check.
 	LastTime metav1.MicroTime `json:"lastTime"`
 }
 
@@ -97,10 +99,10 @@ type SessionMissing struct {
 type WorkspaceVolume struct {
 	// claimName names the PersistentVolumeClaim.
 	ClaimName string `json:"claimName"`
-	// content is the directory of the workspace's content on the volume; empty if that is its root.
+	// content is the directory on the volume that holds the workspace's content. Empty means the volume's root.
 	// +optional
 	Content string `json:"content,omitempty"`
-	// shared says that pods on several nodes can write the volume at once (ReadWriteMany).
+	// shared is true if pods on several nodes can write to the volume at once (ReadWriteMany).
 	// +optional
 	Shared bool `json:"shared,omitempty"`
 }
@@ -110,22 +112,23 @@ type SandboxWorkspace struct {
 	WorkspaceVolume `json:",inline"`
 	// role is scratch, session, or a configured mount role.
 	Role string `json:"role"`
-	// path is the directory, relative to the workspace's content. Empty means sandboxes/<name of the Sandbox>, which ends with it.
+	// path is the directory, relative to the workspace's content. Empty means sandboxes/<name of the Sandbox>, which is removed
+	// with the Sandbox.
 	// +optional
 	Path string `json:"path,omitempty"`
-	// readOnly says that the class gives the role ReadOnly access.
+	// readOnly is true if the class gives the role ReadOnly access.
 	// +optional
 	ReadOnly bool `json:"readOnly,omitempty"`
-	// mustExist refuses a missing directory, which is otherwise created.
+	// mustExist makes a missing directory an error. Otherwise the directory is created.
 	// +optional
 	MustExist bool `json:"mustExist,omitempty"`
-	// copyFrom is the project that a new directory begins as a copy of.
+	// copyFrom is the project that is copied into the directory when it is created.
 	// +optional
 	CopyFrom string `json:"copyFrom,omitempty"`
-	// maxFiles is how many files that project may have.
+	// maxFiles is the maximum number of files in that project.
 	// +optional
 	MaxFiles int64 `json:"maxFiles,omitempty"`
-	// maxBytes is how large it may be.
+	// maxBytes is the maximum size of that project.
 	// +optional
 	MaxBytes int64 `json:"maxBytes,omitempty"`
 }

@@ -9,19 +9,19 @@ import (
 const (
 	LabelAgentRuntime = "omnia.altairalabs.ai/sandbox-agent-runtime" // the value of spec.agentRuntimeRef.name.
 	LabelSession      = "omnia.altairalabs.ai/sandbox-session"       // a claim's spec.sessionID.
-	LabelSandboxUID   = "sandbox.omnia/uid"                          // the Sandbox's UID, on its objects. The NetworkPolicy selects the pod by it.
+	LabelSandboxUID   = "sandbox.omnia/uid"                          // the Sandbox's UID, on its pod and its other objects. The NetworkPolicy selects the pod by it.
 	LabelPool         = "sandbox.omnia/pool"                         // the SandboxPool that the Sandbox was created for, if any.
 	LabelAgent        = "sandbox.omnia/agent"                        // on the Sandbox of an Agent and on its objects: the Agent's name.
 	LabelEnrolment    = "sandbox.omnia/enrolment"                    // on the Sandbox of an enrolment and on its objects: the name of its claim.
-	LabelVolume       = "sandbox.omnia/volume"                       // on every pod that mounts the workspace volume. If only one node can hold that, they run beside each other.
+	LabelVolume       = "sandbox.omnia/volume"                       // on every pod that mounts the workspace volume. If only one node can mount it, these pods are scheduled together.
 	LabelEgress       = "sandbox.omnia/egress"                       // on the objects of a Sandbox with Connections: the name of its egress proxy.
 	LabelEgressProxy  = "sandbox.omnia/egress-proxy"                 // on the objects and pods of an egress proxy: its name.
 )
 
 // Finalizers that the server sets and removes.
 const (
-	FinalizerForeground = "sandbox.omnia/foreground" // on a claim that is deleted by propagationPolicy Foreground, until its Sandbox is gone.
-	FinalizerOrphan     = "sandbox.omnia/orphan"     // on a claim that is deleted by propagationPolicy Orphan, until its Sandbox is marked to stay.
+	FinalizerForeground = "sandbox.omnia/foreground" // on a claim that is deleted with propagationPolicy Foreground, until its Sandbox is gone.
+	FinalizerOrphan     = "sandbox.omnia/orphan"     // on a claim that is deleted with propagationPolicy Orphan, until its Sandbox is marked to be kept.
 	FinalizerHost       = "sandbox.omnia/host"       // on a Sandbox, until its pod and its other objects are gone.
 	FinalizerFiles      = "sandbox.omnia/files"      // on a Sandbox, a WorkspaceDirectory or a ProjectVersion, until its directory is removed.
 	FinalizerSession    = "sandbox.omnia/session"    // on an AgentSession, until its pod and its Secrets are gone and its usage is reported.
@@ -32,9 +32,11 @@ const (
 	// AnnotationTraceparent is on a claim and its Sandbox if the acquire that created the claim was traced: the W3C traceparent of its span.
 	// The controllers' spans belong to that trace until the claim is first Bound. Any other text is ignored.
 	AnnotationTraceparent = "sandbox.omnia/traceparent"
-	// AnnotationCreatedAs is on an AgentSession: the name under which it was created. It marks an export or a backup of the session.
+	// AnnotationCreatedAs is on an AgentSession: the name under which it was created. The server recognises a restored export or
+	// backup by it.
 	AnnotationCreatedAs = "sandbox.omnia/created-as"
-	// AnnotationKeep is on a Sandbox whose claim was deleted by propagationPolicy Orphan: it stays until somebody deletes it.
+	// AnnotationKeep is on a Sandbox whose claim was deleted with propagationPolicy Orphan. The Sandbox stays until someone deletes
+	// it.
 	AnnotationKeep = "sandbox.omnia/keep"
 	// AnnotationWorksFor is on a workspace pod: the UIDs of the objects that it works for, in the order of its task's paths.
 	AnnotationWorksFor = "sandbox.omnia/works-for"
@@ -46,13 +48,13 @@ const (
 const (
 	// ConditionReady is true while the claim is Bound. Otherwise its reason and message say what the claim waits for, or why it failed.
 	ConditionReady = "Ready"
-	// ConditionProvenanceVerified is true on a claim that acquire wrote. It is set when the claim is created, and never later.
+	// ConditionProvenanceVerified is true on a claim that acquire created. It is set only when the claim is created.
 	ConditionProvenanceVerified = "ProvenanceVerified"
 	// ConditionEgressResolved is set if the class allows any egress. It is true while the sandbox can reach all of it. Otherwise the message
 	// says what it cannot reach, and why.
 	ConditionEgressResolved = "EgressResolved"
-	// ConditionIsolationWeakened is true while another NetworkPolicy of the namespace allows the sandbox more than its own does, or if the
-	// sandbox was started although its own was not enforced. Otherwise it is not set.
+	// ConditionIsolationWeakened is true while another NetworkPolicy in the namespace allows more than the sandbox's own policy, or
+	// if the sandbox was started although its own policy was not enforced. Otherwise it is not set.
 	ConditionIsolationWeakened = "IsolationWeakened"
 	// ConditionInsecureEgressTestHosts is true on a sandbox with Connections if the server runs with --insecure-egress-test-hosts. Its reason has
 	// the same name.
@@ -71,10 +73,10 @@ const (
 	ReasonServiceIsExternalName = "ServiceIsExternalName" // an allowed Service is an ExternalName, which has no pods.
 	ReasonServiceHasNoSelector  = "ServiceHasNoSelector"  // an allowed Service has no selector, or is too large to be read.
 	ReasonServicePortNotFound   = "ServicePortNotFound"   // an allowed Service does not have the port, or has no ports at all.
-	ReasonServiceOnHostNetwork  = "ServiceOnHostNetwork"  // an allowed Service leads to pods with hostNetwork, which no NetworkPolicy selects.
+	ReasonServiceOnHostNetwork  = "ServiceOnHostNetwork"  // an allowed Service points to pods with hostNetwork, which a NetworkPolicy cannot select.
 	ReasonNoDNSPeers            = "NoDNSPeers"            // the class allows DNS, but the server was started without --dns-peer.
-	ReasonDNSUnreachable        = "DNSUnreachable"        // a pod that may reach only the server's --dns-peer gets no answer from its name server.
-	ReasonEgressProxyMoved      = "EgressProxyMoved"      // the Service of its egress proxy was deleted, and another has taken its address.
+	ReasonDNSUnreachable        = "DNSUnreachable"        // a probe pod that may reach only the server's --dns-peer got no reply from its name server.
+	ReasonEgressProxyMoved      = "EgressProxyMoved"      // the egress proxy's Service was deleted, and another Service has taken its address.
 )
 
 // Reasons of the IsolationWeakened condition.
@@ -88,7 +90,7 @@ const (
 	ReasonRoleNotOffered = "RoleNotOffered" // the class does not offer the role of a binding; the message names both.
 )
 
-// Reasons of a claim's lastDisruption. It also has Suspended.
+// Reasons of a claim's lastDisruption. The reason can also be Suspended.
 const (
 	ReasonRestarted       = "Restarted"       // the container's main process ended, and was started again.
 	ReasonOutOfMemory     = "OutOfMemory"     // the container was killed at its memory limit.
@@ -100,67 +102,67 @@ const (
 
 // Reasons of the ProvenanceVerified condition.
 const (
-	ReasonWrittenByOperator = "WrittenByOperator" // acquire wrote the claim.
+	ReasonWrittenByOperator = "WrittenByOperator" // acquire created the claim.
 )
 
 // Reasons of the Ready condition while a claim waits or is Bound.
 const (
-	ReasonSandboxReady          = "SandboxReady"          // Bound: the addresses can be dialled.
+	ReasonSandboxReady          = "SandboxReady"          // Bound: the addresses accept connections.
 	ReasonCreating              = "Creating"              // the objects are being created.
 	ReasonPodNotReady           = "PodNotReady"           // the pod has not reported ready yet.
-	ReasonClearingPrevious      = "ClearingPrevious"      // an earlier sandbox of the claim, or objects of its name, are being deleted.
-	ReasonNameTaken             = "NameTaken"             // an object with the sandbox's name belongs to somebody else.
-	ReasonUnschedulable         = "Unschedulable"         // the scheduler cannot place the pod; the message is its own.
+	ReasonClearingPrevious      = "ClearingPrevious"      // an earlier sandbox of the claim, or objects with the same name, are being deleted.
+	ReasonNameTaken             = "NameTaken"             // an object with the sandbox's name exists and has a different owner.
+	ReasonUnschedulable         = "Unschedulable"         // the scheduler cannot schedule the pod; the message is the scheduler's.
 	ReasonImagePullBackOff      = "ImagePullBackOff"      // the image cannot be pulled.
-	ReasonCrashLoopBackOff      = "CrashLoopBackOff"      // the container ends again and again.
+	ReasonCrashLoopBackOff      = "CrashLoopBackOff"      // the container keeps exiting.
 	ReasonPodRefused            = "PodRefused"            // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
 	ReasonWaitingForStorage     = "WaitingForStorage"     // the workspace volume does not exist yet, has no StorageClass, or cannot be provisioned.
-	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy of its Connections does not run yet, or does not answer it.
-	ReasonEgressNotIsolated     = "EgressNotIsolated"     // its NetworkPolicy is not enforced, so its program is not started.
-	ReasonAwaitingVariables     = "AwaitingVariables"     // only in an acquire's answer: the pod is ready, and has not received its variables yet.
+	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy for the sandbox's Connections is not running yet, or does not respond to the sandbox.
+	ReasonEgressNotIsolated     = "EgressNotIsolated"     // the sandbox's NetworkPolicy is not enforced, so its program is not started.
+	ReasonAwaitingVariables     = "AwaitingVariables"     // only in an acquire's response: the pod is ready, but has not received its variables yet.
 	ReasonSuspended             = "Suspended"             // the sandbox is suspended, and has no pod until it is acquired again.
-	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime's maxConcurrent is full.
-	ReasonSessionLimit          = "SessionLimitReached"   // Queued: the session's maxPerSession is full.
-	ReasonInstanceLimit         = "InstanceLimitReached"  // Queued: the claim's maxInstances is full.
+	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime has reached its maxConcurrent.
+	ReasonSessionLimit          = "SessionLimitReached"   // Queued: the session has reached maxPerSession.
+	ReasonInstanceLimit         = "InstanceLimitReached"  // Queued: the session has reached the sandbox's maxInstances.
 )
 
-// Reasons of a SandboxPool's Ready condition. It also has AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound, CeilingReached,
-// InvalidConfiguration, WaitingForStorage, NoWorkspaceStorage, and the reasons for which Connections are refused.
+// Reasons of a SandboxPool's Ready condition. The reason can also be AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound,
+// CeilingReached, InvalidConfiguration, WaitingForStorage, NoWorkspaceStorage, or any reason for which Connections are refused.
 const (
-	ReasonPoolFull       = "PoolFull"       // True: as many Sandboxes stand free as should.
+	ReasonPoolFull       = "PoolFull"       // True: the pool has the desired number of free Sandboxes.
 	ReasonFilling        = "Filling"        // Sandboxes are being created, or their pods are not ready.
-	ReasonRefilling      = "Refilling"      // claims have taken Sandboxes, and the pool waits a moment before it creates others.
-	ReasonBackOff        = "BackOff"        // the Sandboxes fail or cannot start: the message quotes why. The next one is created after a pause.
+	ReasonRefilling      = "Refilling"      // claims have taken Sandboxes, and the pool waits briefly before replacing them.
+	ReasonBackOff        = "BackOff"        // the Sandboxes fail or cannot start; the message says why. The pool tries again after a delay.
 	ReasonUnknownSandbox = "UnknownSandbox" // the runtime's ToolRegistry does not declare the sandbox.
-	ReasonNotPoolable    = "NotPoolable"    // a sandbox of this kind is made for its claim, and cannot stand ready.
-	ReasonPoolExists     = "PoolExists"     // an older pool is for the same sandbox.
+	ReasonNotPoolable    = "NotPoolable"    // this sandbox must be created for a specific claim, so it cannot be started in advance.
+	ReasonPoolExists     = "PoolExists"     // an older pool already serves the same sandbox.
 )
 
 // Reasons of the Ready condition of a Failed claim.
 const (
-	ReasonClassNotFound         = "ClassNotFound"         // no such class.
-	ReasonAgentRuntimeNotFound  = "AgentRuntimeNotFound"  // no such AgentRuntime.
+	ReasonClassNotFound         = "ClassNotFound"         // the class does not exist.
+	ReasonAgentRuntimeNotFound  = "AgentRuntimeNotFound"  // the AgentRuntime does not exist.
 	ReasonSandboxesDisabled     = "SandboxesDisabled"     // the runtime's spec.sandbox.enabled is not true.
-	ReasonInvalidConfiguration  = "InvalidConfiguration"  // a field of the AgentRuntime has a value that cannot be read.
+	ReasonInvalidConfiguration  = "InvalidConfiguration"  // a field of the AgentRuntime has a value that cannot be parsed.
 	ReasonSandboxRejected       = "SandboxRejected"       // the API server rejected the sandbox's objects.
 	ReasonInvalidImageName      = "InvalidImageName"      // the class's image is not an image reference.
 	ReasonErrImageNeverPull     = "ErrImageNeverPull"     // the image is not on the node and may not be pulled.
-	ReasonPrepareFailed         = "PrepareFailed"         // the init container could not prepare the sandbox; the message is its own.
+	ReasonPrepareFailed         = "PrepareFailed"         // the init container could not prepare the sandbox; the message is the container's.
 	ReasonNoUserNamespace       = "NoUserNamespace"       // the class runs as root, and no node can give its pod a user namespace.
-	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // a mount or targetPath, and the class has no filesystem.workspace.
-	ReasonNoWorkspaceStorage    = "NoWorkspaceStorage"    // the class has a filesystem.workspace, and there is no storage for it.
-	ReasonMountNotGranted       = "MountNotGranted"       // a configured mount on a claim that acquire did not write.
+	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // the claim has a mount or a targetPath, but the class has no filesystem.workspace.
+	ReasonNoWorkspaceStorage    = "NoWorkspaceStorage"    // the class has a filesystem.workspace, but there is no storage for it.
+	ReasonMountNotGranted       = "MountNotGranted"       // the claim mounts a configured role, but was not created by acquire.
 	ReasonMountNotPermitted     = "MountNotPermitted"     // the class does not declare the mount's role.
-	ReasonMountNotFound         = "MountNotFound"         // the mount's directory must exist, and does not.
-	ReasonInvalidMount          = "InvalidMount"          // a link is on the directory's path, or another claim mounts a directory around or inside it.
-	ReasonVolumeNotWritable     = "VolumeNotWritable"     // user 65532 may not write the workspace volume.
+	ReasonMountNotFound         = "MountNotFound"         // the mount has mustExist, and its directory does not exist.
+	ReasonInvalidMount          = "InvalidMount"          // the directory's path contains a symbolic link, or another claim mounts a parent or a subdirectory of it.
+	ReasonVolumeNotWritable     = "VolumeNotWritable"     // user 65532 cannot write to the workspace volume.
 	ReasonVolumeFull            = "VolumeFull"            // the workspace volume has no space left.
-	ReasonTooLarge              = "TooLarge"              // the project is past a limit; the message names its largest directories.
-	ReasonConnectionsNotGranted = "ConnectionsNotGranted" // Connections on a claim that acquire did not write.
-	ReasonTargetPathNotGranted  = "TargetPathNotGranted"  // a targetPath on a claim that acquire did not write.
-	ReasonEnrolmentNotGranted   = "EnrolmentNotGranted"   // an enrolment that the enrolment endpoint did not write.
-	ReasonSandboxNeverReady     = "SandboxNeverReady"     // Pending for too long.
-	ReasonQueueWaitExceeded     = "QueueWaitExceeded"     // Queued for too long.
+	ReasonTooLarge              = "TooLarge"              // the project exceeds a limit; the message names its largest directories.
+	ReasonConnectionsNotGranted = "ConnectionsNotGranted" // the claim has Connections, but was not created by acquire.
+	ReasonTargetPathNotGranted  = "TargetPathNotGranted"  // the claim has a targetPath, but was not created by acquire.
+	ReasonEnrolmentNotGranted   = "EnrolmentNotGranted"   // the claim has an enrolment, but was not created by enrol.
+	ReasonSandboxNeverReady     = "SandboxNeverReady"     // the claim was Pending for too long.
+	ReasonQueueWaitExceeded     = "QueueWaitExceeded"     // the claim was Queued for too long.
 )
 
 // Reasons of the Ready condition of an enrolment that has ended. It may also fail for any reason for which enrol is refused.
@@ -168,7 +170,7 @@ const (
 	ReasonSessionStored          = "SessionStored"          // Completed: the session is stored.
 	ReasonEnrolmentFailed        = "EnrolmentFailed"        // Failed: its pod failed, vanished, or ended with nothing stored; the message quotes the container.
 	ReasonEnrolmentUnschedulable = "EnrolmentUnschedulable" // Failed: its pod did not run within five minutes.
-	ReasonEnrolmentExpired       = "EnrolmentExpired"       // Failed: nothing was stored within seven minutes and its maxDuration.
+	ReasonEnrolmentExpired       = "EnrolmentExpired"       // Failed: no session was stored within maxDuration plus seven minutes.
 )
 
 // Reasons of a Connection's Ready condition.
@@ -182,87 +184,87 @@ const (
 // Condition types of ProjectVersions.
 const (
 	ConditionComplete       = "Complete"       // true once the phase is Completed.
-	ConditionPodUnconfirmed = "PodUnconfirmed" // true on a Sandbox and its Final version if a pod of it was removed before its node had confirmed its end.
+	ConditionPodUnconfirmed = "PodUnconfirmed" // true on a Sandbox and its Final version if one of its pods was removed before the node confirmed that it had stopped.
 )
 
-// Reasons of a ProjectVersion. It also has TooLarge, VolumeFull and VolumeNotWritable.
+// Reasons of a ProjectVersion. The reason can also be TooLarge, VolumeFull or VolumeNotWritable.
 const (
 	ReasonInLine             = "InLine"             // Waiting: other promotions come first.
 	ReasonWaitingForPod      = "WaitingForPod"      // Waiting: the pod of its sandbox has not ended yet.
 	ReasonCannotStart        = "CannotStart"        // Waiting: its pod is refused or does not start; the message quotes the cluster.
-	ReasonInterrupted        = "Interrupted"        // Waiting: its pod ended before the promotion did, and another goes on with it.
-	ReasonPromoting          = "Promoting"          // Running.
+	ReasonInterrupted        = "Interrupted"        // Waiting: its pod ended before the promotion finished, and another pod will continue it.
+	ReasonPromoting          = "Promoting"          // Running: the promotion is in progress.
 	ReasonPromoted           = "Promoted"           // Completed: the changes are in the project.
-	ReasonPartlyPromoted     = "PartlyPromoted"     // Completed: the work of an ended claim may not be whole in the project, and is kept for a retry.
+	ReasonPartlyPromoted     = "PartlyPromoted"     // Completed: some of an ended claim's work may be missing from the project. It is kept for a retry.
 	ReasonSuperseded         = "Superseded"         // Completed: a later claim of the session works in the directory, and will promote it.
 	ReasonPreviewed          = "Previewed"          // Completed: the changes are listed, and nothing was written.
 	ReasonConflicts          = "Conflicts"          // Refused: files were changed on both sides.
-	ReasonPlanChanged        = "PlanChanged"        // Refused: the changes are not those of the digest in expect.
-	ReasonProjectNotWritable = "ProjectNotWritable" // Refused: a link is on the project's path, or one of its directories may not be written.
+	ReasonPlanChanged        = "PlanChanged"        // Refused: the changes no longer match the digest in expect.
+	ReasonProjectNotWritable = "ProjectNotWritable" // Refused: the project's path contains a symbolic link, or one of its directories is not writable.
 	ReasonProjectNotFound    = "ProjectNotFound"    // Refused: the project was renamed or removed since the work was copied from it.
 	ReasonFilesGone          = "FilesGone"          // Failed: the work to promote, or what an undo needs, is no longer there.
-	ReasonAbandoned          = "Abandoned"          // Failed: it was deleted, or its pods died again and again, before it changed anything.
-	ReasonFileError          = "FileError"          // Failed: another error of the file system.
+	ReasonAbandoned          = "Abandoned"          // Failed: it was deleted, or its pods kept failing, before it changed anything.
+	ReasonFileError          = "FileError"          // Failed: any other filesystem error.
 )
 
 // Condition types of AgentSessions, besides Ready.
 const (
-	ConditionTokenReady           = "TokenReady"           // says how the agent gets its token, or why it gets none.
-	ConditionTTLClamped           = "TTLClamped"           // true if the ttl was cut. Its reason has the same name.
+	ConditionTokenReady           = "TokenReady"           // the reason says how the agent gets its token, or why it gets none.
+	ConditionTTLClamped           = "TTLClamped"           // true if the ttl was capped by a maxSessionTTL. Its reason has the same name.
 	ConditionSovereigntyViolation = "SovereigntyViolation" // true if the session violates the SovereigntyPolicy; the message names each violation.
 )
 
-// Reasons of an AgentSession's Ready condition until it ends. While its pod starts, it has those of its Sandbox.
+// Reasons of an AgentSession's Ready condition until it ends. While its pod is starting, the reason is that of its Sandbox.
 const (
-	ReasonAccepted           = "Accepted"           // Pending: it was judged, and nothing is against it.
-	ReasonWaitingForAgent    = "WaitingForAgent"    // Pending: its Agent has 10 seconds to appear.
-	ReasonWaitingForTier     = "WaitingForTier"     // Pending: so has the Agent's TrustTier.
-	ReasonQuotaExceeded      = "QuotaExceeded"      // Pending: the Agent's maxConcurrentSessions is full.
+	ReasonAccepted           = "Accepted"           // Pending: the session has passed all policy checks.
+	ReasonWaitingForAgent    = "WaitingForAgent"    // Pending: the Agent does not exist. The session waits 10 seconds for it.
+	ReasonWaitingForTier     = "WaitingForTier"     // Pending: the Agent's TrustTier does not exist. The session waits 10 seconds for it.
+	ReasonQuotaExceeded      = "QuotaExceeded"      // Pending: the Agent has reached its maxConcurrentSessions.
 	ReasonSuspendRequested   = "SuspendRequested"   // spec.suspend is true, or a revocation suspends it.
 	ReasonBlocked            = "Blocked"            // a revocation blocks it.
 	ReasonAssertionPending   = "AssertionPending"   // Provisioning: the Secret of userAssertionRef cannot be read.
 	ReasonInputPending       = "InputPending"       // Provisioning: the ConfigMap with the task cannot be read.
-	ReasonWaitingForSnapshot = "WaitingForSnapshot" // Provisioning: the session to fork still runs.
-	ReasonTokenPending       = "TokenPending"       // the broker or the attestation service gives nothing, or the namespace refuses the Secrets.
+	ReasonWaitingForSnapshot = "WaitingForSnapshot" // Provisioning: the session to fork is still running.
+	ReasonTokenPending       = "TokenPending"       // the broker or the attestation service has not issued a token, or the Secrets cannot be created in the namespace.
 	ReasonBootstrapping      = "Bootstrapping"      // Provisioning: the pod has not fetched the session yet.
-	ReasonRunning            = "Running"            // Running.
+	ReasonRunning            = "Running"            // Running: the agent is running.
 	ReasonIdle               = "Idle"               // Suspended: no activity was reported for its idleTimeout.
-	ReasonBeingForked        = "BeingForked"        // Suspended: a fork copies its files.
-	ReasonResuming           = "Resuming"           // Suspended: its new pod is not ready yet. Also of a suspended claim that was just acquired.
+	ReasonBeingForked        = "BeingForked"        // Suspended: its files are being copied for a fork.
+	ReasonResuming           = "Resuming"           // Suspended: its new pod is not ready yet. A suspended claim that was just acquired also has this reason.
 )
 
-// Reasons of the Ready condition of an AgentSession that has ended. If its Sandbox failed, it has that reason.
+// Reasons of the Ready condition of an AgentSession that has ended. If its Sandbox failed, the reason is that of the Sandbox.
 const (
 	ReasonFinished                    = "Finished"                    // Completed: the agent exited.
 	ReasonDisrupted                   = "Disrupted"                   // Completed: its pod was evicted, preempted, deleted or lost.
-	ReasonExpired                     = "Expired"                     // Completed: the ttl is over.
+	ReasonExpired                     = "Expired"                     // Completed: the ttl has expired.
 	ReasonDeleted                     = "Deleted"                     // it is being deleted.
 	ReasonRevoked                     = "Revoked"                     // Failed: a revocation terminated it.
-	ReasonAgentNotFound               = "AgentNotFound"               // Failed: no such Agent.
-	ReasonTierNotFound                = "TierNotFound"                // Failed: no such TrustTier.
+	ReasonAgentNotFound               = "AgentNotFound"               // Failed: the Agent does not exist.
+	ReasonTierNotFound                = "TierNotFound"                // Failed: the TrustTier does not exist.
 	ReasonSovereigntyViolation        = "SovereigntyViolation"        // Failed: the SovereigntyPolicy does not allow its image, model, tools or jurisdiction.
 	ReasonScopeEscalation             = "ScopeEscalation"             // Failed: it asks for a scope that its Agent does not have.
-	ReasonPrincipalUnverified         = "PrincipalUnverified"         // Failed: the ID token is invalid, or another user's.
-	ReasonInputInvalid                = "InputInvalid"                // Failed: the ConfigMap's task is too large, or no text.
-	ReasonTaskTooLargeForClaim        = "TaskTooLargeForClaim"        // Failed: a task of more than 4 KiB in claim mode.
-	ReasonTemplateNotBootstrapCapable = "TemplateNotBootstrapCapable" // Failed: claim mode, and the Agent's bootstrap is None.
-	ReasonRestored                    = "Restored"                    // Failed: it is the export or the backup of an earlier session, and was not run again.
+	ReasonPrincipalUnverified         = "PrincipalUnverified"         // Failed: the ID token is invalid, or belongs to another user.
+	ReasonInputInvalid                = "InputInvalid"                // Failed: the ConfigMap's task is too large, or is not text.
+	ReasonTaskTooLargeForClaim        = "TaskTooLargeForClaim"        // Failed: the task is larger than 4 KiB, and the TrustTier's mode is Claim.
+	ReasonTemplateNotBootstrapCapable = "TemplateNotBootstrapCapable" // Failed: the TrustTier's mode is Claim, but the Agent's bootstrap is None.
+	ReasonRestored                    = "Restored"                    // Failed: it was restored from an export or a backup of an earlier session, so it was not run again.
 	ReasonForkMismatch                = "ForkMismatch"                // Failed: the session to fork is gone, has no files, or has another Agent, user or scopes.
-	ReasonAttestationFailed           = "AttestationFailed"           // Failed: the server has no attestation service, or that has refused.
+	ReasonAttestationFailed           = "AttestationFailed"           // Failed: the server has no attestation service, or the service refused.
 )
 
 // Reasons that only the outcome of an AgentSession has.
 const (
 	ReasonTTLReached    = "TTLReached"    // the result is Expired.
-	ReasonAgentReported = "AgentReported" // the result is the agent's own.
+	ReasonAgentReported = "AgentReported" // the agent reported the result itself.
 	ReasonExited        = "Exited"        // the result follows from the agent's exit code.
 )
 
-// Reasons of the TokenReady condition. It also has Blocked and TokenPending.
+// Reasons of the TokenReady condition. The reason can also be Blocked or TokenPending.
 const (
 	ReasonMinted           = "Minted"           // True: the token is in its Secret.
-	ReasonBootstrap        = "Bootstrap"        // True: the pod fetches its token from the pod endpoint.
-	ReasonAttestationGated = "AttestationGated" // True: the pod gets its token from the attestation service. Until it has, Ready has this reason too.
+	ReasonBootstrap        = "Bootstrap"        // True: the pod fetches its token from the server.
+	ReasonAttestationGated = "AttestationGated" // True: the pod gets its token from the attestation service. Until it does, Ready also has this reason.
 	ReasonWithdrawn        = "Withdrawn"        // False: the session is suspended or has ended, and gets no more tokens.
 )
 
@@ -271,39 +273,40 @@ const (
 	StatusReasonSessionEnded metav1.StatusReason = "SessionEnded" // 409: the AgentSession has ended.
 )
 
-// Reasons of a refused acquire, touch or release: the reason of the metav1.Status, as the specification names it.
+// Reasons of a refused acquire, touch or release. Each is the reason of the returned Status, and is listed with its HTTP status
+// code.
 const (
 	StatusReasonSandboxesDisabled    metav1.StatusReason = "SandboxesDisabled"    // 403: the runtime's spec.sandbox.enabled is not true.
-	StatusReasonInvalidConfiguration metav1.StatusReason = "InvalidConfiguration" // 422: a field of the AgentRuntime, ToolRegistry or Workspace cannot be read.
-	StatusReasonMaxPerSession        metav1.StatusReason = "MaxPerSession"        // 403: the session holds the runtime's maxPerSession.
-	StatusReasonMaxInstances         metav1.StatusReason = "MaxInstances"         // 403: the session holds the sandbox's maxInstances.
-	StatusReasonMaxWaiting           metav1.StatusReason = "MaxWaiting"           // 429: too many claims of the runtime wait for a sandbox.
+	StatusReasonInvalidConfiguration metav1.StatusReason = "InvalidConfiguration" // 422: a field of the AgentRuntime, ToolRegistry or Workspace cannot be parsed.
+	StatusReasonMaxPerSession        metav1.StatusReason = "MaxPerSession"        // 403: the session has reached the runtime's maxPerSession.
+	StatusReasonMaxInstances         metav1.StatusReason = "MaxInstances"         // 403: the session has reached the sandbox's maxInstances.
+	StatusReasonMaxWaiting           metav1.StatusReason = "MaxWaiting"           // 429: too many claims of the runtime are waiting for a sandbox.
 	StatusReasonUnknownSandbox       metav1.StatusReason = "UnknownSandbox"       // 422: the handle names a sandbox that the ToolRegistry does not declare.
-	StatusReasonSandboxEnded         metav1.StatusReason = "SandboxEnded"         // 410: there is no claim, and it must exist or its mount must be declared again.
-	StatusReasonDeclarationMismatch  metav1.StatusReason = "DeclarationMismatch"  // 409: the handle's claim mounts something else.
+	StatusReasonSandboxEnded         metav1.StatusReason = "SandboxEnded"         // 410: the claim does not exist, and either mustExist is set or its mount must be declared again.
+	StatusReasonDeclarationMismatch  metav1.StatusReason = "DeclarationMismatch"  // 409: the handle's claim already exists with a different mount or different settings.
 	StatusReasonSandboxFailed        metav1.StatusReason = "SandboxFailed"        // 409: the claim failed; the message is its Ready message.
 )
 
 // Reasons of an acquire whose mount is refused.
 const (
-	StatusReasonDelegationRefused  metav1.StatusReason = "DelegationRefused"  // 403: no verified user may declare the mount; the message names the check that failed.
+	StatusReasonDelegationRefused  metav1.StatusReason = "DelegationRefused"  // 403: the user is not verified, or may not declare the mount; the message names the check that failed.
 	StatusReasonUnknownMountRole   metav1.StatusReason = "UnknownMountRole"   // 422: neither the server nor the Workspace has the role.
 	StatusReasonInvalidMountRole   metav1.StatusReason = "InvalidMountRole"   // 422: the Workspace's role has an invalid path.
-	StatusReasonMountNotGranted    metav1.StatusReason = "MountNotGranted"    // 403: the handle's claim mounts more than scratch, and acquire did not write it.
+	StatusReasonMountNotGranted    metav1.StatusReason = "MountNotGranted"    // 403: the handle's claim mounts a role other than scratch, but was not created by acquire.
 	StatusReasonMountNotPermitted  metav1.StatusReason = "MountNotPermitted"  // 403: the class does not declare the role.
 	StatusReasonNoWorkspaceStorage metav1.StatusReason = "NoWorkspaceStorage" // 403: the namespace has no workspace volume.
 	StatusReasonMountNotFound      metav1.StatusReason = "MountNotFound"      // 404: the directory does not exist.
-	StatusReasonInvalidMount       metav1.StatusReason = "InvalidMount"       // 409: a link is on its path, or another claim mounts a directory around or inside it.
+	StatusReasonInvalidMount       metav1.StatusReason = "InvalidMount"       // 409: the path contains a symbolic link, or another claim mounts a parent or a subdirectory of it.
 	StatusReasonMaxDirectories     metav1.StatusReason = "MaxDirectories"     // 403: the namespace has too many WorkspaceDirectories.
 )
 
-// Reasons of an acquire whose Connections are refused. A claim that waits fails for the same reasons.
+// Reasons of an acquire whose Connections are refused. A waiting claim fails with the same reasons.
 const (
 	StatusReasonConnectionNotFound         metav1.StatusReason = "ConnectionNotFound"         // 422: a bound Connection does not exist.
 	StatusReasonConnectionRequired         metav1.StatusReason = "ConnectionRequired"         // 422: the class requires a role that is not bound.
 	StatusReasonConnectionsConflict        metav1.StatusReason = "ConnectionsConflict"        // 409: two bound Connections name the same host, or give a variable different values.
-	StatusReasonConnectionVariableReserved metav1.StatusReason = "ConnectionVariableReserved" // 409: the class sets the variable, or uses the directory of HOME that it points into.
-	StatusReasonConnectionKindNotAccepted  metav1.StatusReason = "ConnectionKindNotAccepted"  // 422: the role takes no browser session; for enrol, the Connection has none.
+	StatusReasonConnectionVariableReserved metav1.StatusReason = "ConnectionVariableReserved" // 409: the class sets one of the Connection's variables, or uses the directory of HOME that the variable points into.
+	StatusReasonConnectionKindNotAccepted  metav1.StatusReason = "ConnectionKindNotAccepted"  // 422: the role does not accept a browser session; for enrol, the Connection has no browserSession.
 	StatusReasonNotEnrolled                metav1.StatusReason = "NotEnrolled"                // 409: nobody has signed in, or the session has ended.
 	StatusReasonUserNotVerified            metav1.StatusReason = "UserNotVerified"            // 403: a perUser Connection or an enrolment needs a verified user, or the claim is another user's.
 	StatusReasonInvalidClass               metav1.StatusReason = "InvalidClass"               // 422: an argument of the class cannot be rendered.
@@ -311,7 +314,7 @@ const (
 
 // Reasons of a refused enrol, besides those for Connections.
 const (
-	StatusReasonEnrolmentInProgress    metav1.StatusReason = "EnrolmentInProgress"    // 409: another person signs in to this Connection now.
+	StatusReasonEnrolmentInProgress    metav1.StatusReason = "EnrolmentInProgress"    // 409: another person is signing in to this Connection.
 	StatusReasonEnrolmentNotConfigured metav1.StatusReason = "EnrolmentNotConfigured" // 422: the class for the enrolment does not exist.
 	StatusReasonClassNotInteractive    metav1.StatusReason = "ClassNotInteractive"    // 422: the class lacks enrolment, view or a role with a session.
 	StatusReasonWorkspaceNotSupported  metav1.StatusReason = "WorkspaceNotSupported"  // 422: the class has a filesystem.workspace.
@@ -323,10 +326,10 @@ const (
 	StatusReasonNoWorkspace          metav1.StatusReason = "NoWorkspace"          // 409: its class has no filesystem.workspace.
 	StatusReasonEditedInPlace        metav1.StatusReason = "EditedInPlace"        // 409: it mounts a configured role, which needs no promotion.
 	StatusReasonSandboxNotReady      metav1.StatusReason = "SandboxNotReady"      // 409: the claim is not Bound.
-	StatusReasonTargetPathNotGranted metav1.StatusReason = "TargetPathNotGranted" // 403: acquire did not write the claim.
+	StatusReasonTargetPathNotGranted metav1.StatusReason = "TargetPathNotGranted" // 403: the claim was not created by acquire.
 	StatusReasonNotUndoable          metav1.StatusReason = "NotUndoable"          // 409: the version changed nothing, or is being deleted.
-	StatusReasonNotRetriable         metav1.StatusReason = "NotRetriable"         // 409: the version is no promotion that failed or was refused.
-	StatusReasonMaxPromotions        metav1.StatusReason = "MaxPromotions"        // 429: too many promotions of the namespace wait, or it has too many ProjectVersions.
+	StatusReasonNotRetriable         metav1.StatusReason = "NotRetriable"         // 409: the version is not a failed or refused promotion.
+	StatusReasonMaxPromotions        metav1.StatusReason = "MaxPromotions"        // 429: the namespace has too many waiting promotions, or too many ProjectVersions.
 )
 
 // Reasons of a refused acquire or touch that asks for more than a plain sandbox.
@@ -339,12 +342,12 @@ const (
 
 // Reasons of a request for sandboxclaims/proxy that the sandbox did not answer.
 const (
-	StatusReasonNotBound        metav1.StatusReason = "NotBound"        // 409: the claim is not Bound; the message says what it waits for.
+	StatusReasonNotBound        metav1.StatusReason = "NotBound"        // 409: the claim is not Bound; the message says what it is waiting for.
 	StatusReasonUnknownPort     metav1.StatusReason = "UnknownPort"     // 404: the class has no port of this name.
-	StatusReasonPortUnreachable metav1.StatusReason = "PortUnreachable" // 502: the port accepts no connection, breaks it, or redirects.
+	StatusReasonPortUnreachable metav1.StatusReason = "PortUnreachable" // 502: the port refused or dropped the connection, or responded with a redirect.
 )
 
-// Each of these functions says whether err is a refusal with the reason in its name.
+// Each of these functions reports whether err is a refusal with the reason in its name.
 
 func IsSandboxesDisabled(err error) bool   { return is(err, StatusReasonSandboxesDisabled) }
 func IsMaxPerSession(err error) bool       { return is(err, StatusReasonMaxPerSession) }

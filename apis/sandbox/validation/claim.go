@@ -21,7 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// MaxClaimNameLength is the specification's limit. With "-sandbox" appended, a claim's name is still a DNS-1035 label.
+// MaxClaimNameLength ensures that a claim's name is still a DNS-1035 label when "-sandbox" is appended.
 const MaxClaimNameLength = 63 - len("-sandbox")
 
 const (
