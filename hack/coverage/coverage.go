@@ -1,7 +1,6 @@
-// Package coverage checks specification-coverage.md and security-tests.md in docs/contributing: each sentence and each promise
-// there names a test, is for later, or is superseded by a departure that the page lists; and every test and declaration that
-// it names is in its package. It refuses to run a test, and to judge whether a test proves its sentence.
-// Its tests also check the links and the length of the documentation.
+// Package coverage checks guarantees.md and security-tests.md in docs/contributing: each guarantee and each promise there
+// must name a test, and every test and declaration that it names must exist. The package does not run those tests, and
+// cannot tell whether they prove anything. Its own tests also check the links in the documentation.
 package coverage
 
 import (
@@ -16,33 +15,30 @@ import (
 	"strings"
 )
 
-// The tables that are held to something: whose last two columns say where a thing is decided, and by which test it is shown.
+// The first header cell of each table that is checked. Its last two columns name the implementation and the tests.
 const (
-	departuresHead = "| Departure |"
-	sentencesHead  = "| Sentence |"
+	guaranteesHead = "| Guarantee |"
 	promisesHead   = "| Promise |"
 )
 
 var (
 	row = map[string]*regexp.Regexp{
-		sentencesHead: regexp.MustCompile(`^\| [^|]+ \| ([^|]+) \| ([^|]+) \|$`),
-		promisesHead:  regexp.MustCompile(`^\| [^|]+ \| [^|]+ \| ([^|]+) \| ([^|]+) \|$`),
+		guaranteesHead: regexp.MustCompile(`^\| [^|]+ \| ([^|]+) \| ([^|]+) \|$`),
+		promisesHead:   regexp.MustCompile(`^\| [^|]+ \| [^|]+ \| ([^|]+) \| ([^|]+) \|$`),
 	}
 	columns = map[string]string{
-		sentencesHead: "not three columns: write | sentence | where it is decided | test |",
-		promisesHead:  "not four columns: write | promise | attempt | what keeps it | test |",
+		guaranteesHead: "not three columns: write | guarantee | implemented in | tests |",
+		promisesHead:   "not four columns: write | promise | attempt | what keeps it | test |",
 	}
-	departure = regexp.MustCompile(`^\| ([^|]+) \|`)
-	code      = regexp.MustCompile("`([^`]+)`")
-	test      = regexp.MustCompile(`^([\w./-]+): (Test\w+)(?:/(.+))?$`)
-	declared  = regexp.MustCompile(`^((?:apis|cmd|hack|pkg|registry|test)/[\w./-]+)\.(\w+)$`)
+	code     = regexp.MustCompile("`([^`]+)`")
+	test     = regexp.MustCompile(`^([\w./-]+): (Test\w+)(?:/(.+))?$`)
+	declared = regexp.MustCompile(`^((?:apis|cmd|hack|pkg|registry|test)/[\w./-]+)\.(\w+)$`)
 )
 
 // checker knows the tree that the page speaks of.
 type checker struct {
-	root       fs.FS
-	packages   map[string]*names
-	departures set
+	root     fs.FS
+	packages map[string]*names
 }
 
 // names are what a package declares, and what its tests spell.
@@ -57,9 +53,9 @@ type set map[string]bool
 // Faults are the page's lines that do not hold, each with what to do. root is the repository.
 func Faults(page string, root fs.FS) []string {
 	lines := strings.Split(page, "\n")
-	c := checker{root: root, packages: map[string]*names{}, departures: departuresOf(lines)}
+	c := checker{root: root, packages: map[string]*names{}}
 	var faults []string
-	sentences, table := 0, ""
+	rows, table := 0, ""
 	for i, line := range lines {
 		switch {
 		case !strings.HasPrefix(line, "|"):
@@ -72,7 +68,7 @@ func Faults(page string, root fs.FS) []string {
 		case row[table] == nil || strings.HasPrefix(line, "| --- |"):
 			continue
 		}
-		sentences++
+		rows++
 		cells := row[table].FindStringSubmatch(line)
 		if cells == nil {
 			faults = append(faults, fmt.Sprintf("line %d: %s", i+1, columns[table]))
@@ -82,29 +78,13 @@ func Faults(page string, root fs.FS) []string {
 			faults = append(faults, fmt.Sprintf("line %d: %s", i+1, fault))
 		}
 	}
-	if sentences == 0 {
-		faults = append(faults, fmt.Sprintf("no sentence in it: begin its tables with %q or %q", sentencesHead, promisesHead))
+	if rows == 0 {
+		faults = append(faults, fmt.Sprintf("no rows to check: begin its tables with %q or %q", guaranteesHead, promisesHead))
 	}
 	return faults
 }
 
-func departuresOf(lines []string) set {
-	departures, within := set{}, false
-	for _, line := range lines {
-		cell := departure.FindStringSubmatch(line)
-		switch {
-		case strings.HasPrefix(line, departuresHead):
-			within = true
-		case cell == nil:
-			within = false
-		case within:
-			departures[cell[1]] = true
-		}
-	}
-	return departures
-}
-
-// place checks where a sentence is decided: each `package.Name` is declared there.
+// place checks that each `package.Name` in a cell is declared in its package.
 func (c checker) place(cell string) (faults []string) {
 	for _, quoted := range code.FindAllStringSubmatch(cell, -1) {
 		at := declared.FindStringSubmatch(quoted[1])
@@ -114,27 +94,17 @@ func (c checker) place(cell string) (faults []string) {
 		if pkg, err := c.read(at[1]); err != nil {
 			faults = append(faults, err.Error())
 		} else if !pkg.declared[at[2]] {
-			faults = append(faults, fmt.Sprintf("%s declares no %s: name what decides the sentence now", at[1], at[2]))
+			faults = append(faults, fmt.Sprintf("%s declares no %s: name the code that implements this row", at[1], at[2]))
 		}
 	}
 	return faults
 }
 
-// proof checks what stands for a sentence: tests, "later", or a departure, several of them separated by <br>.
+// proof checks the tests in a cell, which are separated by <br>.
 func (c checker) proof(cell string) (faults []string) {
 	for item := range strings.SplitSeq(cell, "<br>") {
-		item = strings.TrimSpace(item)
-		name, superseded := strings.CutPrefix(item, "superseded: ")
-		switch {
-		case item == "later":
-		case superseded:
-			if !c.departures[name] {
-				faults = append(faults, fmt.Sprintf("there is no departure %q: list it under %q", name, departuresHead))
-			}
-		default:
-			if fault := c.test(strings.Trim(item, "`")); fault != "" {
-				faults = append(faults, fault)
-			}
+		if fault := c.test(strings.Trim(item, " `")); fault != "" {
+			faults = append(faults, fault)
 		}
 	}
 	return faults
@@ -144,16 +114,16 @@ func (c checker) proof(cell string) (faults []string) {
 func (c checker) test(named string) string {
 	parts := test.FindStringSubmatch(named)
 	if parts == nil {
-		return fmt.Sprintf("%q is no proof: write `package: TestName` or `package: TestName/row`, later, or superseded: a departure", named)
+		return fmt.Sprintf("%q does not name a test: write `package: TestName` or `package: TestName/row`", named)
 	}
 	pkg, err := c.read(parts[1])
 	switch {
 	case err != nil:
 		return err.Error()
 	case pkg.tests[parts[2]] == nil:
-		return fmt.Sprintf("%s has no %s: name the test that proves the sentence now, or write it", parts[1], parts[2])
+		return fmt.Sprintf("%s has no %s: name the test that checks this row, or write it", parts[1], parts[2])
 	case parts[3] != "" && !pkg.tests[parts[2]][parts[3]] && !pkg.tests[""][parts[3]]:
-		return fmt.Sprintf("%s of %s has no row %q: name the one that proves the sentence now", parts[2], parts[1], parts[3])
+		return fmt.Sprintf("%s of %s has no row %q: name the one that replaced it", parts[2], parts[1], parts[3])
 	}
 	return ""
 }

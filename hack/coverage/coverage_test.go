@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPages holds the pages to the tree. What it says is what to do.
+// TestPages checks that the tests and declarations that the pages name exist.
 func TestPages(t *testing.T) {
-	for _, name := range []string{"docs/contributing/specification-coverage.md", "docs/contributing/security-tests.md"} {
+	for _, name := range []string{"docs/contributing/guarantees.md", "docs/contributing/security-tests.md"} {
 		page, err := os.ReadFile("../../" + name)
 		require.NoError(t, err)
 		for _, fault := range Faults(string(page), os.DirFS("../..")) {
@@ -27,7 +27,7 @@ func TestFaults_Promises(t *testing.T) {
 		return "| Promise | Attempt | Kept by | Test |\n| --- | --- | --- | --- |\n" + line
 	}
 	assert.Empty(t, Faults(page("| nothing is reached | a dial | a policy | `pkg/rules: TestDue` |"), tree))
-	assert.Equal(t, []string{"line 3: pkg/rules has no TestNone: name the test that proves the sentence now, or write it"},
+	assert.Equal(t, []string{"line 3: pkg/rules has no TestNone: name the test that checks this row, or write it"},
 		Faults(page("| nothing is reached | a dial | a policy | `pkg/rules: TestNone` |"), tree))
 	assert.Equal(t, []string{"line 3: not four columns: write | promise | attempt | what keeps it | test |"},
 		Faults(page("| nothing is reached | a policy | `pkg/rules: TestDue` |"), tree))
@@ -46,29 +46,26 @@ func TestFaults(t *testing.T) {
 		"a test: good":                           {"—", "`pkg/rules: TestDue`", ""},
 		"a row of a test: good":                  {"—", "`pkg/rules: TestDue/now: due`", ""},
 		"a row that is quoted in the code: good": {"—", "`pkg/rules: TestDue/later: \"kept\"`", ""},
-		"later: good":                            {"—", "later", ""},
-		"a listed departure: good":               {"—", "superseded: a name by hash", ""},
-		"several: good":                          {"—", "`pkg/rules: TestDue`<br>later", ""},
-		"a method, a type and a constant: good":  {"`pkg/rules.Due`, `pkg/rules.T`, `pkg/rules.C`", "later", ""},
-		"code that is no declaration: good":      {"`+k8s:maxLength`, kustomize", "later", ""},
+		"several: good":                          {"—", "`pkg/rules: TestDue`<br>`pkg/rules: TestOther`", ""},
+		"a method, a type and a constant: good":  {"`pkg/rules.Due`, `pkg/rules.T`, `pkg/rules.C`", "`pkg/rules: TestDue`", ""},
+		"code that is no declaration: good":      {"`+k8s:maxLength`, kustomize", "`pkg/rules: TestDue`", ""},
 		"no such test":                           {"—", "`pkg/rules: TestNone`", "pkg/rules has no TestNone: name the test"},
 		"a method is no test":                    {"—", "`pkg/rules: TestMethod`", "has no TestMethod"},
 		"no such row":                            {"—", "`pkg/rules: TestDue/never`", `TestDue of pkg/rules has no row "never": name the one`},
 		"a row of another test":                  {"—", "`pkg/rules: TestDue/other`", `has no row "other"`},
 		"a row of a shared table: good":          {"—", "`pkg/rules: TestDue/shared`", ""},
 		"no such package":                        {"—", "`pkg/none: TestDue`", "there is no package pkg/none"},
-		"no such departure":                      {"—", "superseded: something", `no departure "something": list it`},
-		"later in other words":                   {"—", "some day", "is no proof"},
-		"one of several is wrong":                {"—", "later<br>`pkg/rules: TestNone`", "has no TestNone"},
-		"no such declaration":                    {"`pkg/rules.None`", "later", "pkg/rules declares no None"},
-		"decided in no such package":             {"`pkg/none.Due`", "later", "there is no package pkg/none"},
-		"a column more":                          {"— | —", "later", "not three columns"},
+		"text that names no test":                {"—", "some day", "does not name a test"},
+		"one of several is wrong":                {"—", "`pkg/rules: TestDue`<br>`pkg/rules: TestNone`", "has no TestNone"},
+		"no such declaration":                    {"`pkg/rules.None`", "`pkg/rules: TestDue`", "pkg/rules declares no None"},
+		"decided in no such package":             {"`pkg/none.Due`", "`pkg/rules: TestDue`", "there is no package pkg/none"},
+		"a column more":                          {"— | —", "`pkg/rules: TestDue`", "not three columns"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			page := strings.Join([]string{
-				"| Departure | Here |", "| --- | --- |", "| a name by hash | so |", "",
-				"| Sentence | Decided | Test |", "| --- | --- | --- |", "| “It is.” | " + tt.place + " | " + tt.proof + " |",
+				"| Other | Table |", "| --- | --- |", "| is not | checked |", "",
+				"| Guarantee | Implemented in | Tests |", "| --- | --- | --- |", "| It holds. | " + tt.place + " | " + tt.proof + " |",
 			}, "\n")
 			faults := Faults(page, tree)
 			if tt.fault == "" {
