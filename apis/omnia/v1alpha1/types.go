@@ -6,7 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// The defaults of AgentRuntime.spec.sandbox, and of a ToolRegistry's maxInstances.
+// Default limits and timeouts. They apply to an AgentRuntime's spec.sandbox, and to a ToolRegistry's maxInstances.
 const (
 	DefaultMaxConcurrent     int32 = 10
 	DefaultMaxPerSession     int32 = 3
@@ -20,7 +20,7 @@ const (
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=agentruntimes
 
-// AgentRuntime represents an agent that uses sandboxes, and sets their limits and timeouts.
+// AgentRuntime represents an agent that uses sandboxes, and sets their limits and timeouts. A sandbox belongs to one runtime.
 type AgentRuntime struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`

@@ -90,7 +90,7 @@ type AgentReference struct {
 type KeyReference struct {
 	// name is the object's name.
 	Name string `json:"name"`
-	// key is the key in the object's data.
+	// key is the key in the object's data. Defaults to "token" for userAssertionRef, and to "task" for configMapRef.
 	// +optional
 	Key string `json:"key,omitempty"`
 }
