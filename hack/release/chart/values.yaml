@@ -1,148 +1,184 @@
-# With these defaults the chart installs exactly install.yaml.
+# With these defaults, the chart installs the same objects as install.yaml.
+# The comment above each value is published in docs/reference-chart.md.
 
 images:
+  # The image of the API server.
   server: "@SERVER_IMAGE@"
+  # The image of the gateway.
   gateway: "@GATEWAY_IMAGE@"
-  # The pods of sandboxes and of egress proxies pull these images, in their own namespaces.
+  # The image of the tool server. Sandbox pods pull it in their own namespaces.
   tools: "@TOOLS_IMAGE@"
+  # The image of the egress proxy. Proxy pods pull it in the namespaces of their sandboxes.
   egress: "@EGRESS_IMAGE@"
 
-# Secrets for a private registry, as in [{name: registry}]. All pods get them, so each must exist in sandbox-system and in every namespace with sandboxes.
+# Pull Secrets for a private registry, such as `[{name: registry}]`. All pods use them, so each must exist in `sandbox-system` and
+# in every namespace with sandboxes.
 imagePullSecrets: []
 
-# Set this on a cluster without Omnia: it creates the CRDs of omnia-crds.yaml. The chart never updates or deletes them, and creates none if the
-# cluster has any CRD of Omnia. `helm template` cannot see the cluster, so with it this must stay false where Omnia is installed.
+# Create Omnia's CRDs, as `omnia-crds.yaml` does. Set this on a cluster without Omnia. The chart never updates or deletes the CRDs,
+# and creates none if the cluster already has any CRD of Omnia. `helm template` cannot check that, so when you use it for a cluster
+# with Omnia, leave this false.
 crds: false
 
-# Every ServiceAccount may ask for the sandboxes of its own AgentRuntime. If false, bind the ClusterRole omnia-sandboxes:acquire yourself.
+# Allow every ServiceAccount to acquire the sandboxes of its own AgentRuntime. If false, bind the ClusterRole
+# `omnia-sandboxes:acquire` yourself.
 acquireForServiceAccounts: true
 
-# The server may run the egress proxies of Connections, which mount Secrets, in every namespace. If false, bind the ClusterRole omnia-sandboxes:egress to
-# its ServiceAccount in each namespace that has Connections.
+# Allow the server to run egress proxies, which mount the Secrets of Connections, in every namespace. If false, bind the ClusterRole
+# `omnia-sandboxes:egress` to the server's ServiceAccount in each namespace that has Connections.
 egressInAllNamespaces: true
 
-# Agent sessions may run in every namespace. The server may then read all Secrets and ConfigMaps. If false, bind the ClusterRole omnia-sandboxes:sessions to
-# its ServiceAccount in each namespace that has Agents.
+# Allow agent sessions in every namespace. This lets the server read all Secrets and ConfigMaps. If false, bind the ClusterRole
+# `omnia-sandboxes:sessions` to the server's ServiceAccount in each namespace that has Agents.
 agentSessions: false
 
-# The default is 1 with the embedded etcd, which allows no more, and 3 with an external one.
+# The number of server replicas. If null, it is 1 with the embedded etcd, which allows only one, and 3 with an external etcd.
 replicas: null
 
 etcd:
-  # Use your etcd cluster instead of the embedded etcd, as install-ha.yaml does. Changing this later moves no data.
+  # Use your own etcd cluster instead of the embedded etcd, as `install-ha.yaml` does. Changing this later does not migrate any data.
   external: false
-  # The ConfigMap in sandbox-system whose key "servers" has the members' URLs, separated by commas.
+  # For an external etcd, the ConfigMap in `sandbox-system` whose key `servers` lists the members' URLs, separated by commas.
   configMap: sandbox-etcd
-  # The Secret in sandbox-system with ca.crt, tls.crt and tls.key.
+  # For an external etcd, the Secret in `sandbox-system` with `ca.crt`, `tls.crt` and `tls.key`.
   clientSecret: sandbox-etcd-client
-  # The members' port, which the server's NetworkPolicy allows.
+  # For an external etcd, the members' port. The server's NetworkPolicy allows it.
   port: 2379
 
-# The volume of the embedded etcd. Kubernetes refuses to change these values after the installation.
+# The volume of the embedded etcd. Kubernetes does not allow these values to change after installation.
 storage:
-  # If empty, the cluster's default StorageClass is used.
+  # The volume's StorageClass. If empty, the cluster's default is used.
   className: ""
+  # The volume's size.
   size: 5Gi
 
-# The port at which the control plane reaches the server. Managed control planes often reach only 443 and 10250.
+# The port on which the control plane reaches the server. Managed control planes can often reach only 443 and 10250.
 securePort: 8443
 
-# For a control plane that cannot reach the pods' network. Each replica then needs a node on which securePort, 8083 and 8084 are free. The Pod
-# Security level of sandbox-system becomes "privileged", and most network plugins do not apply the server's NetworkPolicy.
+# Run the server in the host's network, for a control plane that cannot reach the pod network. Each replica then needs a node on
+# which `securePort`, 8083 and 8084 are free. The Pod Security level of `sandbox-system` becomes `privileged`, and most network
+# plugins do not apply the server's NetworkPolicy.
 hostNetwork: false
 
-# With hostNetwork, agent sessions need the addresses of the nodes on which the server may run, such as [10.0.0.0/24]. An agent's NetworkPolicy cannot name the
-# server's pods then, and allows the port 8083 at these addresses.
+# The addresses of the nodes on which the server may run, such as `[10.0.0.0/24]`. Agent sessions need them with `hostNetwork`: an
+# agent's NetworkPolicy cannot select the server's pods then, so it allows port 8083 at these addresses instead.
 podEndpointCIDRs: []
 
-# The mount roles that an acquire may declare in every Workspace. [] means none. If null, there is this one:
-#   - {name: project, path: "arena/workspaces/{id}/{user}", mustExist: true, minRole: editor}
-# The server does not start if two paths overlap, or if one reaches a reserved directory.
+# The mount roles that an acquire may declare in every Workspace. `[]` means none. If null, there is one role: `{name: project,
+# path: "arena/workspaces/{id}/{user}", mustExist: true, minRole: editor}`. The server does not start if two paths overlap, or if a
+# path reaches a reserved directory.
 mountRoles: null
 
-# The server's pods. resources are merged into the defaults, and Go's memory limit follows limits.memory. The default priority is system-cluster-critical.
+# The server's requests and limits, which are merged into the defaults. Go's memory limit follows `limits.memory`.
 resources: {}
+# The node selector of the server's pods.
 nodeSelector: {}
+# The tolerations of the server's pods.
 tolerations: []
+# The PriorityClass of the server's pods. If empty, it is `system-cluster-critical`.
 priorityClassName: ""
+# Additional labels for the server's pods.
 podLabels: {}
+# Additional annotations for the server's pods.
 podAnnotations: {}
 
-# For every pod: the server, the gateway, sandboxes, egress proxies, workspace pods and probes.
+# Settings for every pod: the server, the gateway, sandboxes, egress proxies, workspace pods and probes.
 allPods:
+  # Additional labels for every pod.
   labels: {}
+  # Additional annotations for every pod.
   annotations: {}
 
-# The keys that a class may use in podLabels and podAnnotations, such as example.com/team or example.com/*. List none that a network plugin or a
-# webhook acts on.
+# The keys that a class may use in `podLabels` and `podAnnotations`, such as `example.com/team` or `example.com/*`. Do not list keys
+# that a network plugin or a webhook acts on.
 classPodKeys: []
 
-# Whether sandboxes get a user namespace of their own: Always, Never, or Auto, with which a probe pod decides. A class can override it.
+# Whether each sandbox gets its own user namespace: `Always`, `Never` or `Auto`. With `Auto`, a probe pod tests for support. A class
+# can override this.
 userNamespaces: Auto
 
-# Sandboxes request as much ephemeral storage as they may use. GKE Autopilot needs this.
+# Make sandboxes request as much ephemeral storage as their limit. GKE Autopilot requires this.
 reserveDisk: false
 
-# Lets OpenShift choose the user of the server, the gateway and egress proxies, and lets sandboxes run under the SCC nonroot-v2.
+# Let OpenShift choose the user of the server, the gateway and egress proxies, and let sandboxes run under the SCC `nonroot-v2`.
 openShift: false
 
-# Every authenticated user may read the ConfigMaps with the probes' findings and the issuer of session tokens. If false, only ServiceAccounts may.
-# Some GKE clusters refuse any binding to the group system:authenticated.
+# Allow every authenticated user to read the ConfigMaps with the probe results and the issuer of session tokens. If false, only
+# ServiceAccounts may read them. Some GKE clusters refuse any binding to the group `system:authenticated`.
 bindAuthenticated: true
 
-# Further ports at which the server and the gateway may reach the Kubernetes API server, besides 443, 6443, 8443 and 16443.
+# Additional ports on which the server and the gateway may reach the Kubernetes API server, besides 443, 6443, 8443 and 16443.
 apiServerPorts: []
 
-# The names of admission webhooks that the server does not call, such as those that only the control plane can reach.
+# The names of admission webhooks that the server should skip, such as those that only the control plane can reach.
 ignoredWebhooks: []
 
 monitoring:
-  # ServiceMonitors and a PrometheusRule, which need the Prometheus operator, and a ConfigMap for Grafana.
+  # Create ServiceMonitors. This requires the Prometheus operator.
   serviceMonitor: false
+  # Create a PrometheusRule with the alerts. This requires the Prometheus operator.
   alerts: false
+  # Create a ConfigMap with the Grafana dashboard.
   dashboard: false
-  # Added to these objects, for a Prometheus that selects them by label.
+  # Additional labels for these objects, for a Prometheus that selects them by label.
   labels: {}
-  # The ServiceAccount of Prometheus as NAMESPACE/NAME. It gets the right to read the server's metrics.
+  # The ServiceAccount of Prometheus, as `NAMESPACE/NAME`. It is granted access to the server's metrics.
   serviceAccount: ""
 
-# Further flags of the server, such as --max-waiters=300.
+# Additional flags for the server, such as `--max-waiters=300`.
 extraArgs: []
 
-# The gateway gives MCP clients and the Python and TypeScript packages a sandbox at one URL. It never runs in the host's network.
+# The gateway serves sandboxes to MCP clients and to the Python and TypeScript packages at one URL. It never runs in the host's
+# network.
 gateway:
+  # Install the gateway.
   enabled: true
+  # The number of gateway replicas.
   replicas: 2
-  # A Secret in sandbox-system with tls.crt and tls.key. With it, port 8080 serves HTTPS instead of HTTP.
+  # A Secret in `sandbox-system` with `tls.crt` and `tls.key`. If set, port 8080 serves HTTPS instead of HTTP.
   tlsSecret: ""
-  # Further flags of the gateway, such as --max-calls=2000.
+  # Additional flags for the gateway, such as `--max-calls=2000`.
   extraArgs: []
-  # As for the server.
+  # The gateway's requests and limits, which are merged into the defaults.
   resources: {}
+  # The node selector of the gateway's pods.
   nodeSelector: {}
+  # The tolerations of the gateway's pods.
   tolerations: []
+  # The PriorityClass of the gateway's pods.
   priorityClassName: ""
+  # Additional labels for the gateway's pods.
   podLabels: {}
+  # Additional annotations for the gateway's pods.
   podAnnotations: {}
   previews:
-    # Previews are served at PORT-ID.DOMAIN, such as previews.example.net. Give them a registrable domain of their own, because their scripts can
-    # set cookies for it. The Ingress or the HTTPRoute below then also gets *.DOMAIN.
+    # The domain for previews, such as `previews.example.net`. They are served at `PORT-ID.DOMAIN`. Use a separate registrable domain,
+    # because a preview's scripts can set cookies for it. `*.DOMAIN` is added to the Ingress or the HTTPRoute.
     domain: ""
-    # A Secret in sandbox-system with the certificate of *.DOMAIN, for the Ingress. Browsers need TLS.
+    # A Secret in `sandbox-system` with the certificate for `*.DOMAIN`, for the Ingress. Browsers need TLS to open previews.
     tlsSecret: ""
-  # Either of these lets programs outside the cluster reach the gateway.
   ingress:
+    # Create an Ingress, so that programs outside the cluster can reach the gateway.
     enabled: false
+    # The gateway's host name, such as `sandboxes.example.com`. The Ingress requires it.
     host: ""
+    # The IngressClass. If empty, the cluster's default is used.
     className: ""
-    # A Secret in sandbox-system with the host's certificate. Leave it empty only if the load balancer has its own, because callers send tokens.
+    # A Secret in `sandbox-system` with the host's certificate. Callers send tokens, so leave it empty only if the load balancer has its
+    # own certificate.
     tlsSecret: ""
+    # Annotations for the Ingress.
     annotations: {}
   httpRoute:
+    # Create a Gateway API HTTPRoute, as an alternative to the Ingress.
     enabled: false
-    # The Gateways to attach to, as in [{name: public, namespace: gateways, sectionName: https}].
+    # The Gateways to attach to, such as `[{name: public, namespace: gateways, sectionName: https}]`. The HTTPRoute requires at least
+    # one.
     parentRefs: []
+    # The host names of the HTTPRoute.
     hostnames: []
-    # The limit for one request. A command may run for an hour, so there is none. Set "" for an implementation that does not support timeouts.
+    # The timeout for one request. `0s` disables it, because a command may run for an hour. Set it to `""` if your Gateway
+    # implementation does not support timeouts.
     timeout: 0s
+    # Annotations for the HTTPRoute.
     annotations: {}
