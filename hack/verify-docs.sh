@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Says whether the API reference is up to date with the types.
+# Checks that the generated pages docs/reference*.md are up to date.
 set -o errexit -o nounset -o pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-fresh=$(mktemp)
-trap 'rm -f "$fresh"' EXIT
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 
-"$root/hack/update-docs.sh" "$fresh"
-diff -u "$root/docs/reference.md" "$fresh" || { echo "docs/reference.md is not up to date: run make generate"; exit 1; }
+mkdir "$work/committed" "$work/generated"
+cp "$root"/docs/reference*.md "$work/committed/"
+"$root/hack/update-docs.sh" "$work/generated"
+diff -ruN "$work/committed" "$work/generated" || { echo "docs/reference*.md are not up to date: run make generate"; exit 1; }

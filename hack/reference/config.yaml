@@ -3,6 +3,7 @@ processor:
   ignoreTypes:
     - "v1alpha1\\..*List$"
     - "v1alpha1\\.DeploymentRecord$" # deprecated, and part of no object
+    - "omnia/v1alpha1\\.Connection(Spec)?$" # deprecated, and in no scheme
     - "meta/v1\\.TypeMeta$" # its two fields are written by the template
 render:
   kubernetesVersion: "1.37"

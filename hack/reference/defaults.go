@@ -3,7 +3,9 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -11,47 +13,60 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// fieldDefault is what an unset field becomes.
-type fieldDefault struct{ field, value string }
+// defaults maps <type>.<field> to the field's default. A field has several if its default depends on other fields.
+type defaults map[string][]string
 
 var ownPackage = reflect.TypeFor[v1alpha1.SandboxClaim]().PkgPath()
 
-// findDefaults fills one object of each kind with empty structs down to its leaves, applies the defaults, and looks at
-// what has become of the leaves: so it tells what the server does, whether a tag says it or a function.
-func findDefaults() ([]fieldDefault, error) {
+func newScheme() (*runtime.Scheme, error) {
 	scheme := runtime.NewScheme()
-	if err := v1alpha1.AddToScheme(scheme); err != nil {
-		return nil, err
-	}
-	var found []fieldDefault
-	seen := map[string]bool{}
-	for _, object := range []runtime.Object{
-		&v1alpha1.SandboxClaim{}, &v1alpha1.SandboxClass{}, &v1alpha1.ClusterSandboxClass{},
-		&v1alpha1.SandboxAcquire{}, &v1alpha1.SandboxTouch{}, &v1alpha1.SandboxRelease{},
-		&v1alpha1.Agent{}, &v1alpha1.TrustTier{}, &v1alpha1.SovereigntyPolicy{},
-	} {
-		value := reflect.ValueOf(object).Elem()
-		fill(value)
-		scheme.Default(object)
-		err := eachLeaf(value.Type().Name(), value, func(field string, leaf any) error {
-			text, err := json.Marshal(leaf)
-			if err != nil {
-				return fmt.Errorf("writing the default of %s: %w", field, err)
+	return scheme, v1alpha1.AddToScheme(scheme)
+}
+
+// findDefaults applies the defaults to an empty object of each kind, and to one that is filled with empty structs down to its leaves. The
+// leaves that are set afterwards show what the server does, whether a tag or a function defines the default.
+func findDefaults(scheme *runtime.Scheme) (defaults, error) {
+	kinds := scheme.KnownTypes(v1alpha1.SchemeGroupVersion)
+	found := defaults{}
+	for _, filled := range []bool{false, true} {
+		for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+			if !isOwn(kinds[kind]) {
+				continue
 			}
-			if !seen[field] {
-				found = append(found, fieldDefault{field, strings.Trim(string(text), `"`)})
+			object := reflect.New(kinds[kind])
+			if filled {
+				fill(object.Elem())
 			}
-			seen[field] = true
-			return nil
-		})
-		if err != nil {
-			return nil, err
+			scheme.Default(object.Interface().(runtime.Object))
+			if err := eachLeaf(kind, object.Elem(), found.add); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return found, nil
 }
 
-// isOwn says whether a type is a struct of the API's own, which has defaults of its own inside.
+func (d defaults) add(field string, leaf any) error {
+	text, err := json.Marshal(leaf)
+	if err != nil {
+		return fmt.Errorf("writing the default of %s: %w", field, err)
+	}
+	if value := strings.Trim(string(text), `"`); !slices.Contains(d[field], value) {
+		d[field] = append(d[field], value)
+	}
+	return nil
+}
+
+// lookup returns a template that turns <type>.<field> into its default, or into nothing.
+func lookup(d defaults) string {
+	var pairs strings.Builder
+	for _, field := range slices.Sorted(maps.Keys(d)) {
+		fmt.Fprintf(&pairs, " %q %q", field, "`"+strings.Join(d[field], "` or `")+"`")
+	}
+	return "{{ get (dict" + pairs.String() + ") . }}"
+}
+
+// isOwn reports whether a type is a struct of the API's own, which has defaults of its own inside.
 func isOwn(t reflect.Type) bool { return t.Kind() == reflect.Struct && t.PkgPath() == ownPackage }
 
 // fill makes every struct of the API's own exist, so that its defaults apply.

@@ -1,75 +1,97 @@
-// Command reference writes what docs/reference.md needs beyond crd-ref-docs, as templates for it: the package's words
-// (constants that belong to no type, with their comments), the field selectors, and the defaults, found by applying
-// them. It refuses to describe types: the tool does.
+// Command reference generates the parts of the reference that crd-ref-docs cannot. For each API group it writes templates that crd-ref-docs
+// includes: the index of resources, the constants and the defaults. It writes the pages of the MCP tools, the plugin and the chart itself.
 //
-//	go run ./hack/reference apis/sandbox/v1alpha1 >words.tpl
+// Run it through hack/update-docs.sh, which builds its inputs.
 package main
 
 import (
+	"errors"
+	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
-
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
+type options struct {
+	templates, pages string
+	plugin, tools    string
+}
+
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: go run ./hack/reference <folder of the types>")
-		os.Exit(2)
-	}
-	templates, err := generate(os.Args[1])
-	if err != nil {
+	var o options
+	flag.StringVar(&o.templates, "templates", "", "directory with the template directories sandbox and omnia, to which generated.tpl is added")
+	flag.StringVar(&o.pages, "pages", "", "directory to write the pages to")
+	flag.StringVar(&o.plugin, "plugin", "", "path of the kubectl-sandbox executable")
+	flag.StringVar(&o.tools, "tools", "", "file with the output of overlay/main.go.txt")
+	flag.Parse()
+	if err := o.run(); err != nil {
 		fmt.Fprintln(os.Stderr, "reference:", err)
 		os.Exit(1)
 	}
-	fmt.Print(templates)
 }
 
-// generate gives the templates "words", "wordsIndex", "claimSelectors", "sandboxSelectors" and "default"; the last is given <type>.<field>.
-func generate(dir string) (string, error) {
-	groups, err := readWords(dir)
+// run must be called in the repository's root.
+func (o options) run() error {
+	if o.templates == "" || o.pages == "" || o.plugin == "" || o.tools == "" {
+		return errors.New("all flags are required: run hack/update-docs.sh")
+	}
+	for _, output := range []struct {
+		file     string
+		generate func() (string, error)
+	}{
+		{filepath.Join(o.templates, "sandbox", "generated.tpl"), sandboxTemplates},
+		{filepath.Join(o.templates, "omnia", "generated.tpl"), omniaTemplates},
+		{filepath.Join(o.pages, "reference-tools.md"), func() (string, error) { return toolsPage(o.tools) }},
+		{filepath.Join(o.pages, "reference-plugin.md"), func() (string, error) { return pluginPage(helpOf(o.plugin)) }},
+		{filepath.Join(o.pages, "reference-chart.md"), chartPage},
+	} {
+		text, err := output.generate()
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(output.file, []byte(strings.TrimSpace(text)+"\n"), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sandboxTemplates() (string, error) {
+	resources, err := servedResources(discoveryTest, serverSource)
 	if err != nil {
 		return "", err
 	}
-	defaults, err := findDefaults()
+	scheme, err := newScheme()
 	if err != nil {
 		return "", err
 	}
-	var index, words strings.Builder
-	for _, g := range groups {
-		fmt.Fprintf(&index, "- [%s](#%s)\n", g.title, anchor(g.title))
-		words.WriteString(g.markdown())
+	found, err := findDefaults(scheme)
+	if err != nil {
+		return "", err
 	}
-	return define("wordsIndex", index.String()) + define("words", words.String()) + define("default", lookup(defaults)) +
-		define("claimSelectors", code(v1alpha1.ClaimFieldLabels)) + define("sandboxSelectors", code(v1alpha1.SandboxFieldLabels)), nil
+	words, err := wordTemplates("apis/sandbox/v1alpha1")
+	if err != nil {
+		return "", err
+	}
+	return kindTemplates(resources) + words +
+		define("subresources", subresourceRows(resources, scheme)) +
+		define("selectors", selectorRows(resources, scheme)) +
+		define("default", lookup(found)), nil
 }
 
-func code(words []string) string { return "`" + strings.Join(words, "`, `") + "`" }
+func omniaTemplates() (string, error) {
+	resources, err := customResources("manifests/omnia-crds")
+	if err != nil {
+		return "", err
+	}
+	words, err := wordTemplates("apis/omnia/v1alpha1")
+	if err != nil {
+		return "", err
+	}
+	return kindTemplates(resources) + words + define("default", ""), nil
+}
 
 func define(name, body string) string {
 	return fmt.Sprintf("{{ define %q -}}\n%s\n{{- end }}\n", name, strings.TrimSpace(body))
-}
-
-// lookup is a template that turns a field's name into its default, or into nothing.
-func lookup(defaults []fieldDefault) string {
-	var pairs strings.Builder
-	for _, d := range defaults {
-		fmt.Fprintf(&pairs, " %q %q", d.field, "`"+d.value+"`")
-	}
-	return "{{ get (dict" + pairs.String() + ") . }}"
-}
-
-// anchor is the name that Markdown's readers give a heading.
-func anchor(title string) string {
-	var b strings.Builder
-	for _, r := range strings.ToLower(title) {
-		switch {
-		case r == ' ':
-			b.WriteRune('-')
-		case r == '-' || r == '_' || r >= 'a' && r <= 'z' || r >= '0' && r <= '9':
-			b.WriteRune(r)
-		}
-	}
-	return b.String()
 }

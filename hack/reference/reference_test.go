@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -50,15 +51,89 @@ What a driver sees.
 }
 
 func TestDefaults(t *testing.T) {
-	found, err := findDefaults()
+	scheme, err := newScheme()
 	require.NoError(t, err)
-	assert.Contains(t, found, fieldDefault{"ClassReference.kind", "SandboxClass"}, "inside a struct")
-	assert.Contains(t, found, fieldDefault{"ScratchVolume.medium", "Disk"}, "behind a pointer, in a list")
-	assert.Contains(t, found, fieldDefault{"Enrolment.maxDuration", "15m0s"}, "not a string")
-	assert.Contains(t, found, fieldDefault{"ClusterSandboxClassSpec.imagePullPolicy", "IfNotPresent"}, "of an embedded struct")
-	for _, d := range found {
-		assert.NotEqual(t, "SandboxClassSpec.image", d.field, "a field without a default is not listed")
+	found, err := findDefaults(scheme)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"SandboxClass"}, found["ClassReference.kind"], "inside a struct")
+	assert.Equal(t, []string{"Disk"}, found["ScratchVolume.medium"], "behind a pointer, in a list")
+	assert.Equal(t, []string{"15m0s"}, found["Enrolment.maxDuration"], "not a string")
+	assert.Equal(t, []string{"IfNotPresent"}, found["ClusterSandboxClassSpec.imagePullPolicy"], "of an embedded struct")
+	assert.Equal(t, []string{"Inspect", "Passthrough"}, found["ConnectionSpec.tls"], "depends on another field")
+	assert.NotContains(t, found, "SandboxClassSpec.image", "a field without a default is not listed")
+}
+
+const discoverySource = `package integration
+
+var actionVerbs = metav1.Verbs{"create"}
+
+var golden = []metav1.APIResource{
+	{Name: "sandboxpools", Namespaced: true, Kind: "SandboxPool", Verbs: actionVerbs, ShortNames: []string{"sbp"}},
+	{Name: "sandboxpools/acquire", Namespaced: true, Kind: "SandboxAcquire", Verbs: actionVerbs},
+	{Name: "sandboxpools/diff", Namespaced: true, Kind: "SandboxPool", Verbs: metav1.Verbs{"get"}},
+	{Name: "agentrevocations", Kind: "AgentRevocation", Verbs: actionVerbs},
+}
+`
+
+func writeFile(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "source.go")
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func TestResources_ServerAndTestAgree_AllAreListed(t *testing.T) {
+	server := writeFile(t, `package apiserver
+var m = map[string]rest.Storage{"sandboxpools": a, "sandboxpools/acquire": b, "sandboxpools/diff": c, "agentrevocations": d}`)
+	resources, err := servedResources(writeFile(t, discoverySource), server)
+	require.NoError(t, err)
+	scheme, err := newScheme()
+	require.NoError(t, err)
+
+	assert.Contains(t, kindTemplates(resources), "| [SandboxPool](#sandboxpool) | `sandboxpools` | namespaced | `sbp` |")
+	assert.Contains(t, kindTemplates(resources), "| [AgentRevocation](#agentrevocation) | `agentrevocations` | cluster |  |")
+	assert.Equal(t, "| `sandboxpools/{name}/acquire` | `create` (POST) | [SandboxAcquire](#sandboxacquire) |\n"+
+		"| `sandboxpools/{name}/diff` | `get` (GET) | none |\n", subresourceRows(resources, scheme))
+	assert.Equal(t, "| [SandboxPool](#sandboxpool) | `spec.agentRuntimeRef.name`, `spec.sandbox` |\n", selectorRows(resources, scheme))
+}
+
+func TestResources_MissingFromTheTest_Fails(t *testing.T) {
+	server := writeFile(t, `package apiserver
+var m = map[string]rest.Storage{"sandboxpools/new": a}`)
+	_, err := servedResources(writeFile(t, discoverySource), server)
+	require.ErrorContains(t, err, "only the server has [sandboxpools/new]")
+}
+
+func TestPluginPage_ListsNestedCommandsWithTheirOwnFlags(t *testing.T) {
+	const global = "\nGlobal Flags:\n      --context string   the context\n"
+	help := map[string]string{
+		"":           "Available Commands:\n  help  Help\n  key   Manage keys\n\nFlags:\n      --context string   the context\n",
+		"key":        "Available Commands:\n  create  Create a key\n\nFlags:\n  -h, --help   help for key\n" + global,
+		"key create": "Create a key\n\nFlags:\n  -h, --help   help for create\n      --ttl duration   lifetime\n" + global,
 	}
+	page, err := pluginPage(func(path []string) (string, error) { return help[strings.Join(path, " ")], nil })
+	require.NoError(t, err)
+	assert.Contains(t, page, "| [key](#key) | Manage keys |\n| [key create](#key-create) | Create a key |\n")
+	assert.Contains(t, page, "## key\n\n```text\nAvailable Commands:\n  create  Create a key\n```\n")
+	assert.Contains(t, page, "## key create\n\n```text\nCreate a key\n\nFlags:\n      --ttl duration   lifetime\n```\n")
+	assert.NotContains(t, page, "[help]")
+}
+
+func TestValueRows(t *testing.T) {
+	rows, err := valueRows("# About the file.\n\nimages:\n  # The server's\n  # image.\n  server: \"@SERVER_IMAGE@\"\n# How many.\nreplicas: 2\n")
+	require.NoError(t, err)
+	assert.Equal(t, "| `images.server` | the release's image | The server's image. |\n| `replicas` | `2` | How many. |\n", rows)
+
+	_, err = valueRows("etcd:\n  port: 2379\n")
+	require.ErrorContains(t, err, "line 2: describe etcd.port")
+	_, err = valueRows("# Ports.\nports:\n  - 443\n")
+	require.ErrorContains(t, err, "line 3: write each value on one line")
+}
+
+func TestSchemaRows_RequiredFirst_ItemsFollowTheirArray(t *testing.T) {
+	entry := &schema{Type: "object", Properties: map[string]schema{"size": {Type: "integer", Description: "in bytes"}}}
+	s := schema{Required: []string{"path"}, Properties: map[string]schema{"path": {Type: "string"}, "entries": {Type: "array", Items: entry}}}
+	assert.Equal(t, "| `path` | string | yes |  |\n| `entries` | array of object | no |  |\n| `entries[].size` | integer | no | in bytes |\n", s.rows(""))
 }
 
 func TestAnchor(t *testing.T) {

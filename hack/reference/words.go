@@ -11,6 +11,7 @@ import (
 	"go/token"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -25,7 +26,21 @@ type word struct{ name, value, text string }
 // others gathers what stands alone or in a block without a comment.
 const others = "Other constants"
 
-// readWords gives the package's constants that belong to none of its types, in the order of the source.
+// wordTemplates returns the templates "words" and "wordsIndex" for the package in dir.
+func wordTemplates(dir string) (string, error) {
+	groups, err := readWords(dir)
+	if err != nil {
+		return "", err
+	}
+	var index, words strings.Builder
+	for _, g := range groups {
+		fmt.Fprintf(&index, "- %s\n", link(g.title))
+		words.WriteString(g.markdown())
+	}
+	return define("wordsIndex", index.String()) + define("words", words.String()), nil
+}
+
+// readWords returns the package's constants that belong to none of its types, in the order of the source.
 func readWords(dir string) ([]group, error) {
 	set := token.NewFileSet()
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
@@ -83,8 +98,12 @@ func wordsOf(set *token.FileSet, block *doc.Value) ([]word, error) {
 		if err := printer.Fprint(&value, set, constant.Values[0]); err != nil {
 			return nil, err
 		}
+		shown := value.String()
+		if unquoted, err := strconv.Unquote(shown); err == nil {
+			shown = unquoted
+		}
 		words = append(words, word{
-			name: constant.Names[0].Name, value: strings.Trim(value.String(), `"`),
+			name: constant.Names[0].Name, value: shown,
 			text: cmp.Or(constant.Comment.Text(), constant.Doc.Text(), alone),
 		})
 	}
@@ -117,9 +136,4 @@ func (g group) markdown() string {
 	}
 	b.WriteString("\n")
 	return b.String()
-}
-
-// cell is a comment as a table's cell holds it.
-func cell(comment string) string {
-	return strings.NewReplacer("<", "&lt;", "|", `\|`).Replace(strings.Join(strings.Fields(comment), " "))
 }
