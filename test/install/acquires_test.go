@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/semaphore"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -22,6 +23,9 @@ const (
 	perSecond = 20
 	// newEvery is after how many of them one asks for a new claim, which takes a leader and a pod.
 	newEvery = 3 * perSecond
+	// maxStarting is how many new claims may wait at once. A slow node that is given pods faster than it starts them falls ever further
+	// behind, and then fails acquires whatever the replicas do.
+	maxStarting = 2
 	// unharmed is for how long acquires are made before, and after, what happens.
 	unharmed = 2 * time.Second
 )
@@ -60,8 +64,10 @@ func (h *ha) startAcquires() *acquires {
 	config.Wrap(a.requests.Count)
 	client := sandboxclient.New(h.clients(config).SandboxV1alpha1(), h.namespace)
 	client.DialTimeout = 0
+	starting := semaphore.NewWeighted(maxStarting)
 	a.stop = framework.Steadily(h.t, perSecond, func(ctx context.Context, before int) error {
-		if before%newEvery == newEvery/2 {
+		if before%newEvery == newEvery/2 && starting.TryAcquire(1) {
+			defer starting.Release(1)
 			return a.comeAndGo(ctx, client, before)
 		}
 		session := standing[before%len(standing)]
