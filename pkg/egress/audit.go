@@ -23,6 +23,7 @@ type entry struct {
 	began                          time.Time
 	source                         rules.Source
 	connection, method, host, path string
+	port                           int // set for a tunnel to another port than 443
 	webSocket                      bool
 	// forwarded is set once the request has a connection to the host. From then on the host may act on it, however it ends here.
 	forwarded atomic.Bool
@@ -86,6 +87,9 @@ func (e *entry) subject() []slog.Attr {
 		if name, value := field[0], field[1]; value != "" {
 			fields = append(fields, slog.String(name, value[:min(len(value), maxPathBytes)]))
 		}
+	}
+	if e.port != 0 {
+		fields = append(fields, slog.Int("port", e.port))
 	}
 	if e.webSocket {
 		fields = append(fields, slog.String("upgrade", "websocket"))

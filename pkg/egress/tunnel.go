@@ -41,6 +41,9 @@ func (p *Proxy) connect(w http.ResponseWriter, r *http.Request, c *client, e *en
 
 func (p *Proxy) connectionFor(target rules.Target, e *entry) (*rules.Connection, error) {
 	e.host = target.Host
+	if target.Port != 443 {
+		e.port = target.Port
+	}
 	connection, err := p.rules.get().Connection(target)
 	if err == nil {
 		e.connection = connection.Name
