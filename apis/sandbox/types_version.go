@@ -44,6 +44,7 @@ type ProjectVersionSpec struct {
 	Of           *VersionReference
 	RequestedBy  *RequestedBy
 	Caller       string
+	Diff         bool
 	PromotionOptions
 }
 
@@ -113,6 +114,7 @@ type SandboxSyncSpec struct {
 	Version     string
 	UID         types.UID
 	WaitSeconds *int32
+	Diff        bool
 }
 
 type SandboxSyncStatus struct {

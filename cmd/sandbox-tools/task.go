@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
+	"fmt"
+	"net"
 	"os"
 	"runtime/debug"
 	"syscall"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff/handover"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
@@ -85,10 +88,31 @@ func runTask(command, volume, taskJSON string) (task.Answer, task.Details) {
 // report writes the details first, so that they are in the log whenever there is an answer.
 func report(answer task.Answer, details task.Details, terminationLog string) error {
 	message, err := json.Marshal(answer)
-	err = errors.Join(err, json.NewEncoder(os.Stdout).Encode(details), os.WriteFile(terminationLog, message, 0o644))
+	err = errors.Join(err, publish(details), os.WriteFile(terminationLog, message, 0o644))
 	if err == nil && answer.Reason != "" {
 		// Nothing goes to stderr. A container's log merges the two streams in any order, and the details must be its first line.
 		os.Exit(1)
 	}
 	return err
+}
+
+// publish logs the details. If they offer a diff, it then waits until the server has fetched that.
+func publish(details task.Details) error {
+	log := json.NewEncoder(os.Stdout)
+	if details.Offer == nil {
+		return log.Encode(details)
+	}
+	listener, err := net.Listen("tcp", fmt.Sprint(":", handover.Port))
+	if err != nil {
+		return err
+	}
+	certificate := handover.NewCertificate()
+	details.DiffKey = handover.Fingerprint(certificate)
+	if err := log.Encode(details); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), handover.Patience)
+	defer cancel()
+	handover.Offer(ctx, listener, certificate, details.Offer.Recipient, details.Offer.Diff)
+	return nil
 }

@@ -49,7 +49,7 @@ var watches = genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch"
 // isLongRunning says which requests have no timeout, and do not count against the limit of requests in flight. An acquire waits for long, and is
 // bounded by --max-waiters. Promotions and requests to a sandbox have limits of their own too.
 func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
-	return watches(r, info) || isProxied(info) ||
+	return watches(r, info) || isProxied(info) || isOf(info, "projectversions") && info.Subresource == "diff" ||
 		isOf(info, "sandboxclaims", "projectversions") && info.Verb == "create" && slices.Contains([]string{"acquire", "enrol", "sync", "undo", "retry"}, info.Subresource)
 }
 

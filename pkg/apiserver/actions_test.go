@@ -36,6 +36,7 @@ func TestIsLongRunning_OnlyRequestsThatWait(t *testing.T) {
 		"POST " + claimsPath + "/a/sync":               true,
 		"POST " + versionsPath + "/a/undo":             true,
 		"POST " + versionsPath + "/a/retry":            true,
+		"GET " + versionsPath + "/a/diff":              true,
 		"GET " + versionsPath + "/a/undo":              false,
 		"POST " + versionsPath:                         false,
 		"GET " + claimsPath + "?watch=true":            true,

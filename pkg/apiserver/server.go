@@ -160,6 +160,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"projectversions":       workspaces.Versions,
 		"projectversions/undo":  workspaces.Versions.Undo(),
 		"projectversions/retry": workspaces.Versions.Retry(),
+		"projectversions/diff":  workspaces.Versions.Diff(completed.Authorization.Authorizer, c.Host.CoreV1(), c.Keys.Ring),
 	})
 	return claims, s.install(claims, resources)
 }

@@ -11,9 +11,11 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
 )
 
 // SyncOption changes one call of Sync, Undo or Retry.
@@ -27,9 +29,12 @@ func WithSyncProgress(progress func(v1alpha1.SandboxSyncStatus)) SyncOption {
 // AtMostOnce has Sync never repeat a call that may have begun a promotion, so that the version which it returns holds all changes.
 func AtMostOnce() SyncOption { return func(p *promotion) { p.repeatable = false } }
 
+// WithUID refuses the call unless the claim or the version that it names has this UID.
+func WithUID(uid types.UID) SyncOption { return func(p *promotion) { p.spec.UID = uid } }
+
 // Sync is Client.Sync for this sandbox, and never for a later one of the same name.
 func (s *Sandbox) Sync(ctx context.Context, how v1alpha1.PromotionOptions, opts ...SyncOption) (v1alpha1.SandboxSyncStatus, error) {
-	return s.client.Sync(ctx, s.Name, how, append([]SyncOption{func(p *promotion) { p.spec.UID = s.UID }}, opts...)...)
+	return s.client.Sync(ctx, s.Name, how, append([]SyncOption{WithUID(s.UID)}, opts...)...)
 }
 
 // Sync promotes the work of a claim's sandbox into its project, or previews that, and waits for the end. Beside the last status it returns
@@ -59,10 +64,12 @@ type promotion struct {
 	generated              func(context.Context, string, *v1alpha1.SandboxSync, metav1.CreateOptions) (*v1alpha1.SandboxSync, error)
 	repeatable             bool // it does no harm to begin it twice
 	progress               func(v1alpha1.SandboxSyncStatus)
+	diff                   *diff.Diff // where WithDiff stores the diff
 
 	spec         v1alpha1.SandboxSyncSpec
 	status       v1alpha1.SandboxSyncStatus
 	mayHaveBegun bool
+	diffErr      error // why there is no diff yet
 }
 
 func (c *Client) promote(ctx context.Context, p promotion, how v1alpha1.PromotionOptions, opts []SyncOption) (v1alpha1.SandboxSyncStatus, error) {
@@ -79,6 +86,8 @@ func (c *Client) promote(ctx context.Context, p promotion, how v1alpha1.Promotio
 		err = &OutcomeUnknownError{Namespace: c.namespace, Version: s.Version, Err: err}
 	case err == nil && s.Phase != v1alpha1.PromotionCompleted:
 		err = &PromotionError{Version: s.Version, Phase: s.Phase, Reason: s.Reason, Message: s.Message}
+	case err == nil:
+		err = p.checkDiff()
 	}
 	return p.status, err
 }
@@ -105,6 +114,9 @@ func (c *Client) follow(ctx context.Context, p *promotion) error {
 			if p.progress != nil {
 				p.progress(p.status)
 			}
+			if p.awaitsDiff() {
+				c.fetchDiff(ctx, p, deadline.Sub(c.Clock.Now()))
+			}
 			last = fmt.Errorf("it is %s (%s): %s", p.status.Phase, p.status.Reason, p.status.Message)
 			delay, retry = callBackoff, retryPolicy{}
 		case mayRepeat && retry.allows(err, c.Clock.Now()):
@@ -120,8 +132,9 @@ func (c *Client) follow(ctx context.Context, p *promotion) error {
 func (c *Client) promoteOnce(ctx context.Context, p *promotion, remaining time.Duration) (*v1alpha1.SandboxSync, error) {
 	body, answer := &v1alpha1.SandboxSync{Spec: p.spec}, &v1alpha1.SandboxSync{}
 	waitSeconds, timeout := c.limitCall(remaining)
-	if p.spec.Version == "" {
-		*waitSeconds = 0 // The sooner the version's name is known, the sooner a broken call can be repeated.
+	// The sooner the version's name is known, the sooner a broken call can be repeated. And a preview does not end before its diff is fetched.
+	if p.spec.Version == "" || p.awaitsDiff() {
+		*waitSeconds = 0
 	}
 	body.Spec.WaitSeconds = waitSeconds
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -47,6 +47,8 @@ type step struct {
 	// These are found out while the step is placed.
 	applied bool
 	beside  string
+	// undoes is the step that this one takes back. Only the process that made the plan knows it.
+	undoes *step
 }
 
 func (s *step) slotName() string { return strconv.Itoa(s.Slot) }

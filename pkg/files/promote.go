@@ -90,7 +90,15 @@ func (p *promotion) preview(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	return planned.report(), nil
+	r := planned.report()
+	if p.DiffFor != "" {
+		changes, err := p.diff(ctx, planned)
+		if err != nil {
+			return result{}, err
+		}
+		r.Details.Offer = &task.Offer{Diff: changes, Recipient: p.DiffFor}
+	}
+	return r, nil
 }
 
 // runLocked returns the final result as it is stored, or the error that kept it from storing one.

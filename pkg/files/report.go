@@ -29,24 +29,39 @@ func (p *plan) report() result {
 			r.Applied = append(r.Applied, s.Slot)
 		}
 		r.Answer.Bytes += s.After.Size
-		list := func(to *[]task.Change, count *int32, action string) {
+		list := func(to *[]task.Change, count *int32) {
 			if *count++; len(*to) < task.MaxChanges {
-				*to = append(*to, task.Change{Path: printable(s.Path), Action: action, Note: s.note()})
+				*to = append(*to, task.Change{Path: printable(s.Path), Action: s.action(), Note: s.note()})
 			}
 		}
-		switch {
-		case s.Conflict != "":
-			list(&conflicts, &r.Answer.Conflicts, task.ActionConflict)
-		case s.Before.isLeaf() && s.After.isLeaf():
-			list(&changes, &r.Answer.Changed, task.ActionChanged)
-		case s.After.isLeaf():
-			list(&changes, &r.Answer.Added, task.ActionAdded)
-		case s.Before.isLeaf():
-			list(&changes, &r.Answer.Removed, task.ActionRemoved)
+		switch s.action() {
+		case task.ActionConflict:
+			list(&conflicts, &r.Answer.Conflicts)
+		case task.ActionChanged:
+			list(&changes, &r.Answer.Changed)
+		case task.ActionAdded:
+			list(&changes, &r.Answer.Added)
+		case task.ActionRemoved:
+			list(&changes, &r.Answer.Removed)
 		}
 	}
 	r.Details.Changes = byImportance(conflicts, p.Skipped, changes)
 	return r
+}
+
+// action returns how the step is listed, or "" if it only creates or removes a directory.
+func (s *step) action() string {
+	switch {
+	case s.Conflict != "":
+		return task.ActionConflict
+	case s.Before.isLeaf() && s.After.isLeaf():
+		return task.ActionChanged
+	case s.After.isLeaf():
+		return task.ActionAdded
+	case s.Before.isLeaf():
+		return task.ActionRemoved
+	}
+	return ""
 }
 
 // byImportance orders a list whose end may be cut off, by count or by size. Neither conflicts nor skipped paths can crowd out the other.

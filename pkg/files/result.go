@@ -96,7 +96,7 @@ func (r *result) fit() {
 	for encodedSize(a) > task.MaxAnswer {
 		a.Message = abbreviate(a.Message, len(a.Message)*3/4)
 	}
-	const room = task.MaxDetails - 64 // No task has both lists.
+	const room = task.MaxDetails - 128 // No task has both lists.
 	d.Changes = fitting(d.Changes[:min(len(d.Changes), task.MaxChanges)], room)
 	d.Directories = fitting(d.Directories, room)
 }

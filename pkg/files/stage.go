@@ -83,7 +83,7 @@ func (w *stager) stage(ctx context.Context, c *candidate, slot int) error {
 		return err
 	}
 	s := &step{Path: c.path, Slot: slot, Before: now, After: state{Kind: n.Kind, Mode: a.mode, Size: n.Size, Sum: n.Sum},
-		Conflict: conflictOf(base, now, n.state)}
+		Conflict: conflictOf(base, now, n.state), undoes: c.undoes}
 	if n.isLeaf() && !w.Preview {
 		if err := w.sourceReader.copy(ctx, &n, w.staged, s.slotName(), a); err != nil {
 			return err

@@ -36,7 +36,7 @@ func TestGolden_Workspace(t *testing.T) {
 	require.NoError(t, err)
 	assertGolden(t, "workspace-volume", volume)
 	volume.UID = "0b9f6b1e-0000-4000-8000-000000000005"
-	assertGolden(t, "workspace-networkpolicy", WorkspacePolicy(volume))
+	assertGolden(t, "workspace-networkpolicy", WorkspacePolicy(volume, "sandbox-system"))
 	job := WorkspaceJob{Command: task.CommandRemove, Task: task.Remove{Paths: []string{"sandboxes/a", "sessions/b"}}, For: []types.UID{"a", "b"}}
 	for name, pod := range map[string]*corev1.Pod{
 		"workspace-sandbox-pod": podWith(v1alpha1.SandboxWorkspace{Role: "scratch", CopyFrom: "projects/shop", MaxFiles: 10, MaxBytes: 1000}),

@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff/handover"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
@@ -84,9 +85,18 @@ func WorksFor(pod *corev1.Pod) []types.UID {
 	return uids
 }
 
-// WorkspacePolicy denies workspace pods all traffic.
-func WorkspacePolicy(volume *corev1.PersistentVolumeClaim) *networkingv1.NetworkPolicy {
-	return denyAll(workspaceMeta(volume, WorkspacePods))
+// WorkspacePolicy denies workspace pods all traffic, except that the server may fetch a diff from them.
+func WorkspacePolicy(volume *corev1.PersistentVolumeClaim, serverNamespace string) *networkingv1.NetworkPolicy {
+	policy := denyAll(workspaceMeta(volume, WorkspacePods))
+	policy.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{{
+		From: []networkingv1.NetworkPolicyPeer{podsNamed(serverName, serverNamespace)}, Ports: tcpPorts(handover.Port),
+	}}
+	return policy
+}
+
+// WorkspaceLog selects the part of a workspace pod's log that holds its task.Details.
+func WorkspaceLog(pod *corev1.Pod) *corev1.PodLogOptions {
+	return &corev1.PodLogOptions{Container: strings.TrimPrefix(pod.Name, WorkspacePodName("")), LimitBytes: ptr.To[int64](task.MaxDetails)}
 }
 
 // workspaceMeta makes the volume the controller of an object: so it goes with the volume, and kubectl drain does not stop at a pod that has none.

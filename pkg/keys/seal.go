@@ -52,7 +52,14 @@ func (r Ring) Decrypt(id string, sealed []byte, of Owner) ([]byte, error) {
 
 // ViewCertificate is the certificate of an enrolment's view, by its Sandbox's UID. Both the view and the server show it, and each accepts no other.
 func (s Seal) ViewCertificate(sandbox string) tls.Certificate {
-	own := must(NewAuthority(s.key("view of "+sandbox), "view", []string{"view.sandbox.omnia"}))
+	return s.selfSigned("view", sandbox)
+}
+
+// DiffCertificate is the certificate with which the server fetches the diff of the ProjectVersion that has this UID.
+func (s Seal) DiffCertificate(version string) tls.Certificate { return s.selfSigned("diff", version) }
+
+func (s Seal) selfSigned(purpose, uid string) tls.Certificate {
+	own := must(NewAuthority(s.key(purpose+" of "+uid), purpose, []string{purpose + ".sandbox.omnia"}))
 	return tls.Certificate{Certificate: [][]byte{own.Certificate.Raw}, PrivateKey: own.Key}
 }
 

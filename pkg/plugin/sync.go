@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
 )
 
 // actionMarks are those of git status --short.
@@ -53,9 +54,11 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 	var (
 		how      v1alpha1.PromotionOptions
 		keepBoth bool
+		withDiff bool
 		timeout  time.Duration
 	)
 	cmd.Flags().BoolVar(&how.Preview, "preview", false, "Only list what would change")
+	cmd.Flags().BoolVar(&withDiff, "diff", false, "With --preview, also print the changed lines")
 	cmd.Flags().StringVar(&how.Expect, "expect", "", "Change nothing unless the changes are still those of the preview with this `DIGEST`")
 	cmd.Flags().BoolVar(&keepBoth, "keep-both", false, "If a file was changed on both sides, keep the project's and put the other beside it")
 	cmd.Flags().StringArrayVar(&how.Exclude, "exclude", nil, "Leave out this `PATH`, or this name at any depth; may be repeated")
@@ -66,15 +69,30 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 		if cmd.Flags().Changed("expect") && how.Expect == "" { // a script's empty variable must not promote what nobody has seen
 			return errors.New("--expect is empty: give it the digest that --preview prints")
 		}
+		if withDiff && !how.Preview {
+			return errors.New("--diff shows the changes of a preview: add --preview")
+		}
 		if keepBoth {
 			how.Conflicts = v1alpha1.ConflictsKeepBoth
 		}
 		progress := p.newProgress()
-		status, err := promote(p.helper(timeout), cmd.Context(), args[0], how, sandboxclient.AtMostOnce(), sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
+		options := []sandboxclient.SyncOption{sandboxclient.AtMostOnce(), sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
 			progress.show(fmt.Sprintf("%s: %s", s.Phase, printable(cmp.Or(s.Message, s.Version))))
-		}))
+		})}
+		var changes diff.Diff
+		if withDiff {
+			options = append(options, sandboxclient.WithDiff(&changes))
+		}
+		status, err := promote(p.helper(timeout), cmd.Context(), args[0], how, options...)
 		progress.show("")
-		if status.Phase.Ended() {
+		switch {
+		case withDiff && status.Phase == v1alpha1.PromotionCompleted:
+			if err != nil {
+				return err
+			}
+			p.printDiff(&changes)
+			return p.printOutcome(status, how.Preview)
+		case status.Phase.Ended():
 			p.printChanges(status)
 			return p.printOutcome(status, how.Preview)
 		}
@@ -89,18 +107,40 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 // printChanges prints nothing but one line for each path to stdout.
 func (p *plugin) printChanges(s v1alpha1.SandboxSyncStatus) {
 	for _, change := range s.Changes {
-		path := change.Path
-		if quoted := strconv.Quote(path); quoted != `"`+path+`"` || strings.Contains(path, " ") { // with a space, a name could imitate a note
-			path = quoted
-		}
-		line := cmp.Or(actionMarks[change.Action], "?") + "  " + path
-		if change.Note != "" {
-			line += "  (" + printable(change.Note) + ")"
-		}
-		fmt.Fprintln(p.Out, line)
+		p.printChange(change.Action, change.Path, change.Note)
 	}
 	if more := int(s.Added+s.Changed+s.Removed+s.Skipped+s.Conflicts) - len(s.Changes); more > 0 {
 		fmt.Fprintf(p.ErrOut, "Not listed: %d more.\n", more)
+	}
+}
+
+func (p *plugin) printChange(action, path string, notes ...string) {
+	if quoted := strconv.Quote(path); quoted != `"`+path+`"` || strings.Contains(path, " ") { // with a space, a name could imitate a note
+		path = quoted
+	}
+	line := cmp.Or(actionMarks[action], "?") + "  " + path
+	for _, note := range notes {
+		if note != "" {
+			line += "  (" + printable(note) + ")"
+		}
+	}
+	fmt.Fprintln(p.Out, line)
+}
+
+// printDiff prints each path as printChanges does, followed by its changed lines.
+func (p *plugin) printDiff(changes *diff.Diff) {
+	for _, file := range changes.Files {
+		omitted := ""
+		if file.Omitted != "" {
+			omitted = "not shown: " + file.Omitted
+		}
+		p.printChange(file.Action, file.Path, file.Note, omitted)
+		for _, line := range file.Lines() {
+			fmt.Fprintln(p.Out, diff.Visible(line.Text))
+		}
+	}
+	if hidden := changes.Hidden(); hidden > 0 {
+		fmt.Fprintf(p.ErrOut, "Changes that are not shown: %d, of which %d are not listed either.\n", hidden, changes.Unlisted)
 	}
 }
 

@@ -73,7 +73,7 @@ func (r *PromoteREST) Create(ctx context.Context, name string, obj runtime.Objec
 	}
 	var version *sandbox.ProjectVersion
 	if body.Spec.Version == "" {
-		version, err = r.versions.start(ctx, source, &body.Spec.PromotionOptions, options)
+		version, err = r.versions.start(ctx, source, &body.Spec, options)
 	} else {
 		version, err = r.versions.startedFrom(ctx, source, body.Spec.Version)
 	}
@@ -110,12 +110,13 @@ func checkBody(ctx context.Context, name string, obj runtime.Object, admit rest.
 }
 
 // start creates the project's next version. If another takes its number first, it takes the next.
-func (v *Versions) start(ctx context.Context, source Source, how *sandbox.PromotionOptions, options *metav1.CreateOptions) (*sandbox.ProjectVersion, error) {
+func (v *Versions) start(ctx context.Context, source Source, how *sandbox.SandboxSyncSpec, options *metav1.CreateOptions) (*sandbox.ProjectVersion, error) {
 	spec, err := source.Describe()
 	if err != nil {
 		return nil, err
 	}
 	spec.Preview, spec.Expect, spec.Conflicts = how.Preview, how.Expect, cmp.Or(v1alpha1.ConflictPolicy(how.Conflicts), v1alpha1.ConflictsRefuse)
+	spec.Diff = how.Diff
 	if len(how.Exclude) > 0 {
 		spec.Exclude = how.Exclude
 	}
@@ -180,6 +181,13 @@ func (v *Versions) await(ctx context.Context, version *sandbox.ProjectVersion, l
 		return version
 	}
 	defer v.waiting.Return(version.Namespace)
+	return v.watchUntil(ctx, version, longest, func(v *sandbox.ProjectVersion) bool { return v.Status.EndedAt != nil })
+}
+
+// watchUntil returns the version once it is as wanted, or as it was last seen.
+func (v *Versions) watchUntil(
+	ctx context.Context, version *sandbox.ProjectVersion, longest time.Duration, wanted func(*sandbox.ProjectVersion) bool,
+) *sandbox.ProjectVersion {
 	events, err := watching.Objects(v, fields.OneTermEqualSelector("metadata.name", version.Name)).WatchWithContext(v.own(ctx), metav1.ListOptions{ResourceVersion: "0"})
 	if err != nil {
 		return version
@@ -187,7 +195,7 @@ func (v *Versions) await(ctx context.Context, version *sandbox.ProjectVersion, l
 	defer watching.Stop(events)
 	timer := v.clock.NewTimer(longest)
 	defer timer.Stop()
-	for version.Status.EndedAt == nil {
+	for !wanted(version) {
 		select {
 		case event := <-events.ResultChan(): // it is closed when ctx ends
 			changed, ok := event.Object.(*sandbox.ProjectVersion)

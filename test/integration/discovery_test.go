@@ -43,6 +43,7 @@ func TestDiscovery_Golden(t *testing.T) {
 		{Name: "connections/status", Namespaced: true, Kind: "Connection", Verbs: statusVerbs},
 		{Name: "connectionsessions", SingularName: "connectionsession", Namespaced: true, Kind: "ConnectionSession", Verbs: allVerbs, ShortNames: []string{"connsess"}},
 		{Name: "projectversions", SingularName: "projectversion", Namespaced: true, Kind: "ProjectVersion", Verbs: allVerbs, ShortNames: []string{"pver"}},
+		{Name: "projectversions/diff", Namespaced: true, Kind: "ProjectVersion", Verbs: metav1.Verbs{"get"}},
 		{Name: "projectversions/retry", Namespaced: true, Kind: "SandboxSync", Verbs: actionVerbs},
 		{Name: "projectversions/undo", Namespaced: true, Kind: "SandboxSync", Verbs: actionVerbs},
 		{Name: "sandboxclaims", SingularName: "sandboxclaim", Namespaced: true, Kind: "SandboxClaim", Verbs: allVerbs, ShortNames: []string{"sbclaim"}},

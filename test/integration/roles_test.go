@@ -40,6 +40,7 @@ func TestPeoplesRoles_SeeClaimsAndClasses_MakeNone(t *testing.T) {
 				assert.False(t, may("create", "sandboxclaims", action), action)
 			}
 			assert.False(t, may("create", "projectversions", "undo") || may("create", "projectversions", "retry"), "these change a project")
+			assert.False(t, may("get", "projectversions", "diff"), "it has the contents of files")
 			assert.False(t, may("use", "trusttiers", "") || may("impersonate", "users", "") || may("create", "agentsessions", "result"))
 		})
 	}

@@ -93,7 +93,10 @@ type ProjectVersionSpec struct {
 	RequestedBy *RequestedBy `json:"requestedBy,omitempty"`
 	// caller is the authenticated user who called sync, undo or retry.
 	// +optional
-	Caller           string `json:"caller,omitempty"`
+	Caller string `json:"caller,omitempty"`
+	// diff is true for a preview whose caller fetches the changed lines from projectversions/{name}/diff.
+	// +optional
+	Diff             bool `json:"diff,omitempty"`
 	PromotionOptions `json:",inline"`
 }
 
@@ -242,6 +245,10 @@ type SandboxSyncSpec struct {
 	// waitSeconds is how long this call may wait. The maximum and the default are 25.
 	// +optional
 	WaitSeconds *int32 `json:"waitSeconds,omitempty"`
+	// diff makes a preview offer the changed lines at projectversions/{name}/diff, once and to this caller only. The preview ends when they
+	// have been fetched, or after 30 seconds, so set waitSeconds to 0.
+	// +optional
+	Diff bool `json:"diff,omitempty"`
 }
 
 // SandboxSyncStatus is the response to a sync, an undo or a retry. Check phase to see whether the changes were applied.

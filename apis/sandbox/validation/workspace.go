@@ -30,6 +30,9 @@ func ValidateSandboxSync(sync *sandbox.SandboxSync) field.ErrorList {
 	if spec.Preview && spec.Expect != "" {
 		errs = append(errs, field.Forbidden(at.Child("expect"), "is for the promotion that follows a preview: drop it, or drop preview"))
 	}
+	if spec.Diff && !spec.Preview {
+		errs = append(errs, field.Forbidden(at.Child("diff"), "only a preview has a diff: set preview, or drop diff"))
+	}
 	if policies := []sandbox.ConflictPolicy{sandbox.ConflictsRefuse, sandbox.ConflictsKeepBoth}; spec.Conflicts != "" && !slices.Contains(policies, spec.Conflicts) {
 		errs = append(errs, field.NotSupported(at.Child("conflicts"), spec.Conflicts, policies))
 	}

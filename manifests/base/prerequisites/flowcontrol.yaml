@@ -45,6 +45,10 @@ spec:
           resources: [sandboxclaims/acquire, sandboxclaims/enrol, sandboxclaims/sync, projectversions/undo, projectversions/retry]
           verbs: [create]
           namespaces: ["*"]
+        - apiGroups: [sandbox.omnia]
+          resources: [projectversions/diff]
+          verbs: [get]
+          namespaces: ["*"]
 ---
 # The server's own requests. All its callers wait for some of them, and so they must not queue behind what other ServiceAccounts ask. One namespace's
 # sandboxes do not hold up those of others.

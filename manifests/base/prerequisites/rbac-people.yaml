@@ -67,6 +67,10 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [projectversions/undo, projectversions/retry]
     verbs: [create]
+  # The server gives a diff only to the user who requested the preview.
+  - apiGroups: [sandbox.omnia]
+    resources: [projectversions/diff]
+    verbs: [get]
   # It may revoke keys, but not create them.
   - apiGroups: [sandbox.omnia]
     resources: [sandboxkeys]

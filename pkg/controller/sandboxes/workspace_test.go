@@ -56,7 +56,7 @@ func TestDeletedSandbox_ItsFilesMayGoOnlyAfterItsPod(t *testing.T) {
 func TestWorkspacePodAndItsPolicy_AreNoLeftoversOfASandbox(t *testing.T) {
 	w := newWorld(t)
 	pod := hostobjects.WorkspacePod(setuptest.Volume(), "tools", hostobjects.WorkspaceJob{Command: task.CommandPromote})
-	w.Create(pod, hostobjects.WorkspacePolicy(setuptest.Volume()))
+	w.Create(pod, hostobjects.WorkspacePolicy(setuptest.Volume(), "sandbox-system"))
 	for _, name := range []string{hostobjects.WorkspacePods, pod.Name} {
 		did, _, err := w.Reconcile(w.r, name)
 		require.NoError(t, err)

@@ -1,10 +1,8 @@
 package workspace
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -179,7 +177,7 @@ func (p *pass) workspacePods(ctx context.Context, namespace string) ([]*corev1.P
 
 // isolate creates or restores the NetworkPolicy of the namespace's workspace pods.
 func (p *pass) isolate(ctx context.Context) error {
-	built, live := hostobjects.WorkspacePolicy(p.volume), &networkingv1.NetworkPolicy{}
+	built, live := hostobjects.WorkspacePolicy(p.volume, p.ServerNamespace), &networkingv1.NetworkPolicy{}
 	switch err := p.Host.Get(ctx, client.ObjectKeyFromObject(built), live); {
 	case apierrors.IsNotFound(err):
 		return p.Host.Create(ctx, built)
@@ -206,7 +204,7 @@ func (p *pass) details(ctx context.Context, pod *corev1.Pod) (task.Details, bool
 	var details task.Details
 	text, err := p.log(ctx, pod)
 	if err == nil {
-		err = json.NewDecoder(bytes.NewReader(text)).Decode(&details)
+		details, err = task.DetailsIn(text)
 	}
 	if err != nil {
 		klog.FromContext(ctx).Error(err, "Reading the log of a workspace pod", "pod", klog.KObj(pod))

@@ -98,7 +98,7 @@ func TestPod_TheClusterHasItsMost_WaitsButNotForEver(t *testing.T) {
 }
 
 func TestPod_ItsPolicyWasOpened_ThatIsRestoredFirst(t *testing.T) {
-	w, policy := editedWorld(t), hostobjects.WorkspacePolicy(setuptest.Volume())
+	w, policy := editedWorld(t), hostobjects.WorkspacePolicy(setuptest.Volume(), "sandbox-system")
 	policy.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{{}}
 	w.Create(policy)
 	w.Before[createPod] = func(client.Object) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff/handover"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -39,6 +40,9 @@ func (p promotions) next(ctx context.Context) (*hostobjects.WorkspaceJob, error)
 		}
 		promote := lifecycle.PromotionTask(version, p.Workspaces.Limits)
 		promote.FinishOnly = promote.FinishOnly || p.attempts[attemptKey{p.command(), version.UID}].deaths.Len() >= maxDeaths
+		if version.Spec.Diff {
+			promote.DiffFor = handover.Fingerprint(p.Keys().Oldest().DiffCertificate(string(version.UID)))
+		}
 		// A version that an earlier leader has ended as Failed must not be promoted after all, because the cache lags behind.
 		live := &v1alpha1.ProjectVersion{}
 		if err := errors.Join(p.Confirm(ctx), client.IgnoreNotFound(p.Own.Live.Get(ctx, client.ObjectKeyFromObject(version), live))); err != nil {

@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	expiring "k8s.io/apimachinery/pkg/util/cache"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -19,7 +17,6 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -40,8 +37,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		return fmt.Errorf("making a client of pods' logs: %w", err)
 	}
 	r := &Reconciler{Clusters: to, unconfirmed: expiring.NewExpiring(), log: func(ctx context.Context, pod *corev1.Pod) ([]byte, error) {
-		options := &corev1.PodLogOptions{Container: strings.TrimPrefix(pod.Name, hostobjects.WorkspacePodName("")), LimitBytes: ptr.To[int64](task.MaxDetails)}
-		return core.Pods(pod.Namespace).GetLogs(pod.Name, options).Timeout(logTimeout).MaxRetries(0).DoRaw(ctx)
+		return core.Pods(pod.Namespace).GetLogs(pod.Name, hostobjects.WorkspaceLog(pod)).Timeout(logTimeout).MaxRetries(0).DoRaw(ctx)
 	}}
 	host, own := to.Host.Cache, to.Own.Cache
 	if err := errors.Join(addIndex(ctx, to), setup.Fill(ctx, own, &v1alpha1.WorkspaceDirectory{}, &v1alpha1.ProjectVersion{})); err != nil {

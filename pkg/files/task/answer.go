@@ -1,5 +1,12 @@
 package task
 
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+)
+
 // Why a task was not done.
 const (
 	ReasonMountNotFound     = "MountNotFound"
@@ -66,6 +73,22 @@ type Details struct {
 	Changes []Change `json:"changes,omitempty"`
 	// Directories are those that Check and Remove leave in Sandboxes, Sessions and Promotions, as many as there is room for.
 	Directories []string `json:"directories,omitempty"`
+	// DiffKey is the fingerprint of the key with which the pod offers a diff.
+	DiffKey string `json:"diffKey,omitempty"`
+	// Offer is that diff. It is never encoded, because everybody who may view the namespace can read the log.
+	Offer *Offer `json:"-"`
+}
+
+// Offer is a diff, with the fingerprint of its recipient's key.
+type Offer struct {
+	Diff      *diff.Diff
+	Recipient string
+}
+
+// DetailsIn decodes the beginning of a container's log.
+func DetailsIn(log []byte) (details Details, err error) {
+	err = json.NewDecoder(bytes.NewReader(log)).Decode(&details)
+	return details, err
 }
 
 // Change is what a promotion does to one path.

@@ -71,6 +71,8 @@ type Promote struct {
 	Undo      string `json:"undo,omitempty"`
 	// Preview only tells what would change, and writes nothing.
 	Preview bool `json:"preview,omitempty"`
+	// DiffFor makes a preview offer its diff to the holder of the key with this fingerprint.
+	DiffFor string `json:"diffFor,omitempty"`
 	// Expect is the digest of a preview. Any other changes are refused.
 	Expect string `json:"expect,omitempty"`
 	// KeepBoth puts the directory's file beside a conflicting one. Without it a conflict refuses the whole promotion.

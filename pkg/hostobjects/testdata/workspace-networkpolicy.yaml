@@ -12,6 +12,17 @@ metadata:
     name: workspace-my-agents-content
     uid: 0b9f6b1e-0000-4000-8000-000000000005
 spec:
+  ingress:
+  - from:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: sandbox-system
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: sandbox-apiserver
+    ports:
+    - port: 7084
+      protocol: TCP
   podSelector:
     matchLabels:
       sandbox.omnia/uid: sandbox-workspace

@@ -1,0 +1,138 @@
+// Package diff describes the changes of a promotion line by line, so that a person can review them. Paths and patches come from a sandbox:
+// pass them through Visible before you show them.
+package diff
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	udiff "github.com/aymanbagabas/go-udiff"
+)
+
+// The limits keep a diff small enough for a workspace pod's memory and for a browser.
+const (
+	// MaxFiles is how many paths a diff lists.
+	MaxFiles = 1000
+	// MaxFileSize is the size of the largest file whose lines are shown.
+	MaxFileSize = 512 << 10
+	// MaxBytes and MaxLines bound all patches together.
+	MaxBytes, MaxLines = 2 << 20, 20_000
+	// MaxEncoded bounds a diff as JSON, which can take six bytes for a character.
+	MaxEncoded = 48 << 20
+)
+
+// The reasons why the lines of a file are not shown.
+const (
+	OmittedBinary     = "it is binary, or not UTF-8"
+	OmittedLarge      = "it is larger than 512 KiB"
+	OmittedOverLimit  = "the diff would be too long"
+	OmittedUnreadable = "it changed while it was read, or cannot be read"
+)
+
+// Diff holds the changes of a preview.
+type Diff struct {
+	// Digest is the preview's digest. A promotion that expects it makes exactly these changes.
+	Digest string `json:"digest"`
+	// Files lists conflicts first, then the other changes, then skipped paths.
+	Files []File `json:"files,omitempty"`
+	// Unlisted is how many further paths are missing from Files.
+	Unlisted int `json:"unlisted,omitempty"`
+}
+
+// File is the change to one path.
+type File struct {
+	Path string `json:"path"`
+	// Action is Added, Changed, Removed, Conflict or Skipped.
+	Action string `json:"action"`
+	// Note explains a conflict or a skipped path, and mentions what the lines do not show, such as a new executable bit.
+	Note string `json:"note,omitempty"`
+	// Patch has the hunks of a unified diff from the project's file to the new one.
+	Patch string `json:"patch,omitempty"`
+	// Omitted is the reason why there is no Patch although the content differs.
+	Omitted string `json:"omitted,omitempty"`
+}
+
+// Hidden returns the number of paths whose changes the diff does not show.
+func (d *Diff) Hidden() int {
+	hidden := d.Unlisted
+	for _, file := range d.Files {
+		if file.Omitted != "" {
+			hidden++
+		}
+	}
+	return hidden
+}
+
+// Budget tracks how much of MaxBytes and MaxLines the patches of one diff have used.
+type Budget struct{ bytes, lines int }
+
+// Patch compares two versions of a file. It returns their hunks, or the reason why they are omitted.
+func (b *Budget) Patch(before, after string) (patch, omitted string) {
+	if !isText(before) || !isText(after) {
+		return "", OmittedBinary
+	}
+	patch = strings.TrimPrefix(udiff.Unified("a", "b", before, after), "--- a\n+++ b\n")
+	used := Budget{bytes: b.bytes + len(patch), lines: b.lines + strings.Count(patch, "\n")}
+	if used.bytes > MaxBytes || used.lines > MaxLines {
+		return "", OmittedOverLimit
+	}
+	*b = used
+	return patch, ""
+}
+
+func isText(s string) bool { return utf8.ValidString(s) && !strings.Contains(s, "\x00") }
+
+// Line is one line of a patch.
+type Line struct {
+	// Mark is "+", "-", " ", "@" for the header of a hunk, or "\\" for a remark about the line before.
+	Mark string
+	// Text is the whole line, including its mark.
+	Text string
+	// Old and New are its numbers in the two files, or zero.
+	Old, New int
+}
+
+// Lines splits the file's patch, and numbers its lines.
+func (f File) Lines() []Line {
+	var lines []Line
+	var oldNumber, newNumber int
+	for text := range strings.Lines(f.Patch) {
+		line := Line{Mark: text[:1], Text: strings.TrimSuffix(text, "\n")}
+		if line.Mark == "@" {
+			oldNumber, newNumber = startAfter(text, " -"), startAfter(text, " +")
+		}
+		if line.Mark == " " || line.Mark == "-" {
+			line.Old = oldNumber
+			oldNumber++
+		}
+		if line.Mark == " " || line.Mark == "+" {
+			line.New = newNumber
+			newNumber++
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// startAfter returns the line number that follows a sign in the header of a hunk.
+func startAfter(header, sign string) (number int) {
+	_, rest, _ := strings.Cut(header, sign)
+	_, _ = fmt.Sscanf(rest, "%d", &number) // A malformed header only yields wrong numbers.
+	return number
+}
+
+// Visible escapes all characters of a line that could control a terminal, break the line, reverse its direction or hide in it. Tabs stay.
+func Visible(line string) string {
+	var out strings.Builder
+	for _, r := range line {
+		if r == '\t' || unicode.IsGraphic(r) {
+			out.WriteRune(r)
+		} else {
+			out.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
+		}
+	}
+	return out.String()
+}

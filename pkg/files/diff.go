@@ -1,0 +1,127 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+)
+
+// differ reads both sides of a plan's steps.
+type differ struct {
+	project, source cursor
+	reader          reader
+	budget          diff.Budget
+}
+
+// diff describes a plan that was just made. It shows only content that has the checksums from which the plan's digest was computed.
+func (p *promotion) diff(ctx context.Context, planned *plan) (*diff.Diff, error) {
+	project, err := p.volume.open(p.Content, p.Project)
+	if err != nil && !isMissing(err) {
+		return nil, err
+	}
+	defer project.close()
+	source, err := p.volume.open(p.Content, cmp.Or(p.Directory, path.Join(task.Promotions, p.Undo, wasDir)))
+	if err != nil {
+		return nil, err
+	}
+	defer source.close()
+	d := &differ{project: cursor{root: project}, source: cursor{root: source}}
+	defer d.project.close()
+	defer d.source.close()
+
+	out := &diff.Diff{Digest: planned.Digest}
+	steps := listedSteps(planned)
+	for _, s := range steps[:min(len(steps), diff.MaxFiles)] {
+		out.Files = append(out.Files, d.describe(ctx, s))
+	}
+	for _, skipped := range planned.Skipped[:min(len(planned.Skipped), diff.MaxFiles-len(out.Files))] {
+		out.Files = append(out.Files, diff.File{Path: skipped.Path, Action: skipped.Action, Note: skipped.Note})
+	}
+	out.Unlisted = len(steps) + int(planned.SkippedCount) - len(out.Files)
+	return out, ctx.Err()
+}
+
+// listedSteps returns the conflicts, followed by the other steps that change a file or a link.
+func listedSteps(planned *plan) []*step {
+	var conflicts, others []*step
+	for _, s := range planned.steps {
+		if s.Conflict != "" {
+			conflicts = append(conflicts, s)
+		} else if s.action() != "" {
+			others = append(others, s)
+		}
+	}
+	return slices.Concat(conflicts, others)
+}
+
+func (d *differ) describe(ctx context.Context, s *step) diff.File {
+	file := diff.File{Path: s.Path, Action: s.action(), Note: s.remarks()}
+	if max(s.Before.Size, s.After.Size) > diff.MaxFileSize {
+		file.Omitted = diff.OmittedLarge
+		return file
+	}
+	sourcePath := s.Path
+	if s.undoes != nil {
+		sourcePath = s.undoes.slotName()
+	}
+	before, beforeErr := d.content(ctx, &d.project, s.Path, s.Before)
+	after, afterErr := d.content(ctx, &d.source, sourcePath, s.After)
+	if beforeErr != nil || afterErr != nil {
+		file.Omitted = diff.OmittedUnreadable
+		return file
+	}
+	file.Patch, file.Omitted = d.budget.Patch(before, after)
+	return file
+}
+
+// content returns a file's bytes or a link's target. It fails with errChanging unless they are what the plan saw.
+func (d *differ) content(ctx context.Context, tree *cursor, at string, planned state) (string, error) {
+	if !planned.isLeaf() {
+		return "", nil
+	}
+	n, err := tree.find(at)
+	if err != nil {
+		return "", err
+	}
+	if n.Kind != planned.Kind || n.Size != planned.Size {
+		return "", errChanging
+	}
+	var content strings.Builder
+	if n.Kind == kindLink {
+		content.WriteString(n.target + "\n")
+	} else {
+		err = d.reader.read(ctx, &n, func(chunk []byte, _ int64) error {
+			content.Write(chunk)
+			return nil
+		})
+	}
+	// The project's side of a conflict may have no checksum. No promotion replaces it.
+	if err == nil && n.Sum != planned.Sum && (planned.Sum != "" || !n.sameVersion(planned)) {
+		return "", errChanging
+	}
+	return content.String(), err
+}
+
+// remarks returns what a reviewer cannot see in the step's lines.
+func (s *step) remarks() string {
+	var remarks []string
+	if s.Conflict != "" {
+		remarks = append(remarks, s.Conflict)
+	}
+	if s.After.Kind == kindLink {
+		remarks = append(remarks, "it is a symbolic link")
+	} else if s.Before.Kind == kindLink {
+		remarks = append(remarks, "it was a symbolic link")
+	}
+	if s.After.executable() && !s.Before.executable() {
+		remarks = append(remarks, "it becomes executable")
+	} else if s.After.Kind == kindFile && s.Before.executable() && !s.After.executable() {
+		remarks = append(remarks, "it is no longer executable")
+	}
+	return strings.Join(remarks, "; ")
+}
