@@ -172,21 +172,31 @@ func (f Facts) class() string {
 
 // egress lists what its class and its Connections let a sandbox reach.
 func (f Facts) egress() string {
-	var allowed []string
-	if egress := f.Class.Egress; egress != nil {
-		for _, service := range egress.AllowedServices {
-			text := fmt.Sprintf("Service %s/%s", cmp.Or(service.Namespace, f.Claim.Namespace), service.Name)
-			if len(service.Ports) > 0 {
-				text += fmt.Sprint(" at the ports ", service.Ports)
-			}
-			allowed = append(allowed, text)
-		}
-		if egress.DNS {
-			allowed = append(allowed, "the cluster's DNS")
-		}
-	}
+	allowed := destinations(f.Class, f.Claim.Namespace)
 	for _, binding := range f.Claim.Spec.Connections {
 		allowed = append(allowed, "the hosts of Connection "+binding.Connection)
 	}
+	return listDestinations(allowed)
+}
+
+// destinations lists what a class lets a sandbox reach inside the cluster.
+func destinations(class *v1alpha1.SandboxClassSpec, namespace string) (allowed []string) {
+	if class.Egress == nil {
+		return nil
+	}
+	for _, service := range class.Egress.AllowedServices {
+		text := fmt.Sprintf("Service %s/%s", cmp.Or(service.Namespace, namespace), service.Name)
+		if len(service.Ports) > 0 {
+			text += fmt.Sprint(" at the ports ", service.Ports)
+		}
+		allowed = append(allowed, text)
+	}
+	if class.Egress.DNS {
+		allowed = append(allowed, "the cluster's DNS")
+	}
+	return allowed
+}
+
+func listDestinations(allowed []string) string {
 	return cmp.Or(strings.Join(allowed, ", "), "nothing, not even DNS")
 }

@@ -134,3 +134,8 @@ func (f SessionFacts) advice(reason string) string {
 	return strings.NewReplacer("{session}", s.Name+in, "{agent}", "Agent "+s.AgentName(), "{volume}", "pvc "+lifecycle.VolumeName(s.Namespace)+in,
 		"{path}", fmt.Sprintf("/apis/%s/namespaces/%s/agentsessions/%s", v1alpha1.SchemeGroupVersion, s.Namespace, s.Name)).Replace(advice)
 }
+
+// SessionEgress lists what the pod of an admitted session may reach.
+func SessionEgress(session *v1alpha1.AgentSession) string {
+	return listDestinations(append(destinations(&session.Status.Run.Class, session.Namespace), "the server's pod endpoint"))
+}

@@ -60,11 +60,17 @@ func given(flags *pflag.FlagSet) (args []string) {
 	return args
 }
 
+// may reports whether the person has a right.
+func (p *plugin) may(ctx context.Context, action authorizationv1.ResourceAttributes) (bool, error) {
+	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &action}}
+	err := p.objects.Create(ctx, review)
+	return review.Status.Allowed, err
+}
+
 // mayOnPods says which right is missing for a subresource of pods. kubectl's own refusal would not say why the plugin needs it.
 func (p *plugin) mayOnPods(ctx context.Context, verb, subresource string) error {
-	review := &authorizationv1.SelfSubjectAccessReview{}
-	review.Spec.ResourceAttributes = &authorizationv1.ResourceAttributes{Namespace: p.namespace, Verb: verb, Resource: "pods", Subresource: subresource}
-	if err := p.objects.Create(ctx, review); err != nil || review.Status.Allowed {
+	action := authorizationv1.ResourceAttributes{Namespace: p.namespace, Verb: verb, Resource: "pods", Subresource: subresource}
+	if allowed, err := p.may(ctx, action); err != nil || allowed {
 		return err
 	}
 	return fmt.Errorf("this needs the verb %s on pods/%s in namespace %s, because a sandbox is a pod: ask for the ClusterRole edit there", verb, subresource, p.namespace)

@@ -74,8 +74,8 @@ func (p *plugin) main(ctx context.Context, args []string) int {
 	root.CompletionOptions.DisableDefaultCmd = true // kubectl's own completion asks kubectl_complete-sandbox
 	p.flags = genericclioptions.NewConfigFlags(true)
 	p.flags.AddFlags(root.PersistentFlags())
-	root.AddCommand(p.initCommand(), p.allowCommand(), p.runCommand(), p.lsCommand(), p.whyCommand(), p.shellCommand(), p.logsCommand(), p.cpCommand(),
-		p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.syncCommand(), p.undoCommand(), p.retryVersionCommand(),
+	root.AddCommand(p.initCommand(), p.allowCommand(), p.runCommand(), p.lsCommand(), p.whyCommand(), p.uiCommand(), p.shellCommand(), p.logsCommand(),
+		p.cpCommand(), p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.syncCommand(), p.undoCommand(), p.retryVersionCommand(),
 		p.suspendCommand(), p.urlCommand(), p.keyCommand(), p.mcpCommand(), p.enrolCommand(), p.doctorCommand(), p.versionCommand())
 	shortenHelp(root)
 	root.SetFlagErrorFunc(flagerrors.Explain)

@@ -28,13 +28,19 @@ func (p *plugin) retryCommand() *cobra.Command {
 
 func (p *plugin) retry(ctx context.Context, name string, timeout time.Duration) error {
 	claim, err := p.claim(ctx, name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	return p.retryClaim(ctx, claim, timeout)
+}
+
+func (p *plugin) retryClaim(ctx context.Context, claim *v1alpha1.SandboxClaim, timeout time.Duration) (err error) {
+	name := claim.Name
+	switch {
 	case claim.Status.Phase != v1alpha1.PhaseFailed:
 		return fmt.Errorf("claim %s has not failed, so it is left as it is: see kubectl sandbox why %[1]s -n %s", name, p.namespace)
 	case claim.Spec.Enrolment != nil:
-		return fmt.Errorf("claim %s is an enrolment: its person runs kubectl sandbox enrol %s -n %s again", name, claim.Spec.Enrolment.Connection, p.namespace)
+		return fmt.Errorf("claim %s is an enrolment: the person who started it must run kubectl sandbox enrol %s -n %s again", name, claim.Spec.Enrolment.Connection, p.namespace)
 	case !v1alpha1.WrittenByAcquire(claim.Status.Conditions):
 		return fmt.Errorf("claim %s was written by hand: delete it, and create it again", name)
 	}

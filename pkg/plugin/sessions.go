@@ -52,12 +52,17 @@ func (p *plugin) explanation(ctx context.Context, claim *v1alpha1.SandboxClaim, 
 		f, err := p.facts(ctx, claim)
 		return explain.Claim(f), err
 	}
+	f, err := p.sessionFacts(ctx, session)
+	return explain.Session(f), err
+}
+
+func (p *plugin) sessionFacts(ctx context.Context, session *v1alpha1.AgentSession) (explain.SessionFacts, error) {
 	s, err := p.sandboxOf(ctx, session, session.Status.SandboxName)
 	f := explain.SessionFacts{Session: session, Sandbox: s, Now: p.clock.Now()}
 	if s != nil {
 		f.Events, err = p.podEvents(ctx, s)
 	}
-	return explain.Session(f), err
+	return f, err
 }
 
 // logOf gives kubectl's arguments for the main container of a claim or a session.

@@ -1,0 +1,181 @@
+package console
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+)
+
+const (
+	// maxReviews and reviewTTL bound the diffs that are kept in memory.
+	maxReviews = 20
+	reviewTTL  = 8 * time.Hour
+
+	// maxExcludedLength is the API's limit for one entry of exclude.
+	maxExcludedLength = 256
+
+	busyComparing = "Comparing files…"
+)
+
+var errReviewGone = errors.New("this review has expired: start a new one from the sandbox or the project")
+
+// promoteFunc is the client's Sync, Undo or Retry.
+type promoteFunc func(
+	*sandboxclient.Client, context.Context, string, v1alpha1.PromotionOptions, ...sandboxclient.SyncOption,
+) (v1alpha1.SandboxSyncStatus, error)
+
+// subject is what a review is about: a sandbox's changes, or the undo or retry of a version.
+type subject struct {
+	Heading, Project string
+	// Verb labels the button that applies the changes.
+	Verb string
+	// Back is the page where the review was started.
+	Back string
+	// OfSandbox is true if the sandbox's later promotions will include what this review leaves out.
+	OfSandbox bool
+
+	source  metav1.Object
+	promote promoteFunc
+}
+
+// review is a preview with its diff.
+type review struct {
+	subject
+	Path    string
+	Exclude []string
+	Status  v1alpha1.SandboxSyncStatus
+	Diff    diff.Diff
+	// applied keeps a second click from reporting that the files have changed.
+	applied atomic.Bool
+}
+
+// HasChanges reports whether applying the review would do anything.
+func (r *review) HasChanges() bool {
+	return r.Status.Added+r.Status.Changed+r.Status.Removed+r.Status.Conflicts > 0
+}
+
+// Applied reports whether the review's changes are in the project.
+func (r *review) Applied() bool { return r.applied.Load() }
+
+// CanExclude reports whether the API accepts a path as an entry of exclude.
+func (*review) CanExclude(path string) bool {
+	return len(path) <= maxExcludedLength && !strings.Contains(path, "*")
+}
+
+func (c *Console) reviewClaim(r *http.Request, claim *v1alpha1.SandboxClaim) (outcome, error) {
+	return c.preview(r.Context(), nil, subject{
+		Heading: "Changes of " + claim.Name, Project: claim.Spec.TargetPath, Verb: "Promote", Back: pathOf("sandboxes", claim), OfSandbox: true,
+		source: claim, promote: (*sandboxclient.Client).Sync,
+	})
+}
+
+func (c *Console) reviewVersion(r *http.Request) (outcome, error) {
+	version := &v1alpha1.ProjectVersion{}
+	if err := c.getShown(r, version); err != nil {
+		return outcome{path: "/projects"}, err
+	}
+	of := subject{Project: version.Spec.Project, Back: "/projects", source: version}
+	var exclude []string
+	switch r.PathValue("kind") {
+	case "undo":
+		of.Heading, of.Verb, of.promote = fmt.Sprint("Undo version ", version.Spec.Number), "Undo", (*sandboxclient.Client).Undo
+	case "retry":
+		of.Heading, of.Verb, of.promote = fmt.Sprint("Retry version ", version.Spec.Number), "Promote", (*sandboxclient.Client).Retry
+		exclude = version.Spec.Exclude
+	default:
+		return outcome{path: of.Back}, errors.New("a version can only be undone or retried")
+	}
+	return c.preview(r.Context(), exclude, of)
+}
+
+func (c *Console) call(ctx context.Context, of subject, how v1alpha1.PromotionOptions, option sandboxclient.SyncOption) (v1alpha1.SandboxSyncStatus, error) {
+	helper := sandboxclient.New(c.Actions, of.source.GetNamespace())
+	helper.Deadline, helper.Clock = 5*time.Minute, c.Clock
+	return of.promote(helper, ctx, of.source.GetName(), how, sandboxclient.WithUID(of.source.GetUID()), option)
+}
+
+// preview makes a new review, and leads to it.
+func (c *Console) preview(ctx context.Context, exclude []string, of subject) (outcome, error) {
+	id := rand.Text()
+	made := &review{subject: of, Path: "/reviews/" + id, Exclude: exclude}
+	var err error
+	made.Status, err = c.call(ctx, of, v1alpha1.PromotionOptions{Preview: true, Exclude: exclude}, sandboxclient.WithDiff(&made.Diff))
+	if err != nil {
+		return outcome{path: of.Back}, err
+	}
+	c.reviews.Add(id, made, reviewTTL)
+	return outcome{path: made.Path}, nil
+}
+
+func (c *Console) findReview(r *http.Request) (*review, error) {
+	found, ok := c.reviews.Get(r.PathValue("id"))
+	if !ok {
+		return nil, errReviewGone
+	}
+	return found.(*review), nil
+}
+
+func (c *Console) showReview(r *http.Request) (view, error) {
+	shown, err := c.findReview(r)
+	return view{Template: "review", Title: "Review", Section: "/projects", Frozen: true, Data: shown}, err
+}
+
+// submitReview applies exactly the changes that were shown. If the person has chosen other files to leave out, it previews again instead.
+func (c *Console) submitReview(r *http.Request) (outcome, error) {
+	shown, err := c.findReview(r)
+	if err != nil {
+		return outcome{path: "/projects"}, err
+	}
+	exclude := slices.Compact(slices.Sorted(slices.Values(r.PostForm["exclude"])))
+	apply := r.PostFormValue("do") == "apply"
+	if apply && sets.New(exclude...).Equal(sets.New(shown.Exclude...)) {
+		return c.apply(r, shown)
+	}
+	result, err := c.preview(r.Context(), exclude, shown.subject)
+	if err != nil {
+		return outcome{path: shown.Path}, err
+	}
+	if apply {
+		result.notice.Text = "Nothing was changed yet, because you chose other files to leave out. Here is the new preview."
+	}
+	return result, nil
+}
+
+func (c *Console) apply(r *http.Request, shown *review) (outcome, error) {
+	if shown.Applied() {
+		return outcome{path: "/projects", notice: notice{Text: "These changes were already applied."}}, nil
+	}
+	how := v1alpha1.PromotionOptions{Expect: shown.Status.Digest, Exclude: shown.Exclude}
+	if r.PostFormValue("conflicts") == "keep" {
+		how.Conflicts = v1alpha1.ConflictsKeepBoth
+	}
+	status, err := c.call(r.Context(), shown.subject, how, sandboxclient.AtMostOnce())
+	switch {
+	case status.Reason == v1alpha1.ReasonPlanChanged:
+		err = errors.New("nothing was changed, because the files are no longer those of this review: preview again")
+	case status.Phase == v1alpha1.PromotionRefused && status.Reason == v1alpha1.ReasonConflicts:
+		err = errors.New("nothing was changed, because there are conflicts: leave those files out, or choose to keep both versions")
+	}
+	if err != nil {
+		return outcome{path: shown.Path}, err
+	}
+	shown.applied.Store(true)
+	text := fmt.Sprintf("%s was updated: %d added, %d changed, %d removed.", shown.Project, status.Added, status.Changed, status.Removed)
+	if status.Conflicts > 0 {
+		text += fmt.Sprintf(" Files in conflict, whose new version was saved beside the project's: %d.", status.Conflicts)
+	}
+	return outcome{path: "/projects", notice: notice{Text: text}}, nil
+}
