@@ -81,7 +81,7 @@ func newRestoreCommand() *cobra.Command {
 		Use:   "restore [flags] FILE",
 		Short: "Restore the embedded etcd's folder from a snapshot",
 		Long: "Restores the folder of an embedded etcd from the snapshot in FILE, or from standard input if FILE is -. No server\n" +
-			"may run on the folder meanwhile. Start the server with --accept-new-store the first time: otherwise it refuses to\n" +
+			"may use the folder during the restore. Start the server with --accept-new-store the first time: otherwise it refuses to\n" +
 			"serve an earlier state of its store.",
 		Args: checkArguments(&cfg.Dir),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -100,7 +100,8 @@ func newRestoreCommand() *cobra.Command {
 		},
 	}
 	flags := folderFlags(cmd, &cfg.Dir)
-	flags.BoolVar(&cfg.MoveExisting, "move-existing", false, "Move existing data to data.before-TIME in the folder, where they stay. Without this flag, a folder that holds data is refused.")
+	flags.BoolVar(&cfg.MoveExisting, "move-existing", false,
+		"Move existing data to data.before-TIME in the folder, and keep it there. Without this flag, the restore fails if the folder already contains data.")
 	cmd.Flags().AddFlagSet(flags)
 	return cmd
 }

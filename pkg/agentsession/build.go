@@ -117,7 +117,8 @@ func (in Setting) PoolOf(pool *v1alpha1.SandboxPool, by Governance, revocations 
 	case violations != "" && by.enforces():
 		return cannot(v1alpha1.ReasonSovereigntyViolation, violations)
 	case by.Tier.Spec.Mode != v1alpha1.ModeClaim:
-		return cannot(v1alpha1.ReasonNotPoolable, fmt.Sprintf("TrustTier %s creates each pod for its session: give the Agent a tier with the mode Claim", by.Tier.Name))
+		return cannot(v1alpha1.ReasonNotPoolable, fmt.Sprintf(
+			"TrustTier %s creates a new pod for each session, so its pods cannot be pooled: give the Agent a tier with the mode Claim", by.Tier.Name))
 	}
 	spec, obstacle := in.specFor(pool.AgentName(), by.run())
 	if obstacle != nil {

@@ -53,7 +53,7 @@ func (g Governance) judge(s *v1alpha1.AgentSession, now time.Time) Verdict {
 	if violations := g.violations(); violations != "" {
 		SetCondition(s, v1alpha1.ConditionSovereigntyViolation, true, v1alpha1.ReasonSovereigntyViolation, violations, now)
 		if g.enforces() {
-			return failed(v1alpha1.ReasonSovereigntyViolation, "%s: change the Agent, or SovereigntyPolicy default", violations)
+			return failed(v1alpha1.ReasonSovereigntyViolation, "%s: change the Agent, or the SovereigntyPolicy named default", violations)
 		}
 	}
 	effective := g.effectiveScopes()
@@ -107,7 +107,7 @@ func (g Governance) escalation(more sets.Set[string]) string {
 		causes = append(causes, fmt.Sprintf("Agent %s has no scope %s", g.Agent.Name, strings.Join(unknown, ", ")))
 	}
 	if denied := sets.List(more.Intersection(own)); len(denied) > 0 {
-		causes = append(causes, fmt.Sprintf("TrustTier %s allows no scope %s", g.Tier.Name, strings.Join(denied, ", ")))
+		causes = append(causes, fmt.Sprintf("TrustTier %s does not allow the scope %s", g.Tier.Name, strings.Join(denied, ", ")))
 	}
 	return strings.Join(causes, ", and ") + ": drop it, or add it there"
 }
@@ -118,7 +118,7 @@ func (g Governance) clamp(s *v1alpha1.AgentSession, now time.Time) {
 	cut := func(limit *metav1.Duration, of string) {
 		if limit != nil && limit.Duration < run.TTL.Duration {
 			run.TTL = *limit
-			message := fmt.Sprintf("the ttl of %s was cut to %s, the maxSessionTTL of %s", asked.Duration, limit.Duration, of)
+			message := fmt.Sprintf("the ttl of %s was reduced to %s, the maxSessionTTL of %s", asked.Duration, limit.Duration, of)
 			SetCondition(s, v1alpha1.ConditionTTLClamped, true, v1alpha1.ConditionTTLClamped, message, now)
 		}
 	}

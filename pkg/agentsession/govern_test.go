@@ -48,7 +48,7 @@ func TestGovern(t *testing.T) {
 			scopes: []string{"more"}, want: "Failed SovereigntyViolation: image .*; jurisdiction .*; host llm.example.com .*; host search.agents.svc of tool search"},
 		"a violation in Audit mode":    {by: policy(rules{Mode: v1alpha1.SovereigntyAudit, Images: []string{}}), want: "Pending Accepted"},
 		"a scope too many":             {by: unchanged, scopes: []string{"tools:git", "tools:deploy"}, want: "Failed ScopeEscalation: Agent coder has no scope tools:deploy: drop it, or add it there"},
-		"a scope that the tier denies": {by: func(g *Governance) { g.Tier.Spec.Scopes = []string{} }, scopes: []string{"tools:git"}, want: "Failed ScopeEscalation: TrustTier standard allows no"},
+		"a scope that the tier denies": {by: func(g *Governance) { g.Tier.Spec.Scopes = []string{} }, scopes: []string{"tools:git"}, want: "Failed ScopeEscalation: TrustTier standard does not allow"},
 	} {
 		s := sessiontest.New("a")
 		s.Spec.Scopes = tt.scopes
@@ -176,12 +176,12 @@ func TestFork_Check(t *testing.T) {
 		"exited": {func(f *Fork) {
 			f.Sandbox.Spec.OperatingMode, f.Sandbox.Status.Exit = "", &v1alpha1.SandboxExit{Code: ptr.To[int32](0)}
 		}, "<nil>"},
-		"still running": {func(f *Fork) { f.Sandbox.Spec.OperatingMode = "" }, "not at rest"},
-		"not judged":    {func(f *Fork) { f.Source.Status.Run = nil }, "not at rest"},
+		"still running": {func(f *Fork) { f.Sandbox.Spec.OperatingMode = "" }, "cannot be forked yet"},
+		"not judged":    {func(f *Fork) { f.Source.Status.Run = nil }, "cannot be forked yet"},
 		"gone":          {func(f *Fork) { f.Source = nil }, "does not exist"},
-		"another Agent": {func(f *Fork) { f.Source.Spec.AgentRef.Name = "x" }, "another Agent"},
-		"another user":  {func(f *Fork) { f.Source.Status.Principal.User = "eve" }, "another user"},
-		"other scopes":  {func(f *Fork) { f.Source.Status.Run.Scopes = nil }, "other scopes"},
+		"another Agent": {func(f *Fork) { f.Source.Spec.AgentRef.Name = "x" }, "a different Agent"},
+		"another user":  {func(f *Fork) { f.Source.Status.Principal.User = "eve" }, "a different user"},
+		"other scopes":  {func(f *Fork) { f.Source.Status.Run.Scopes = nil }, "different scopes"},
 		"no workspace":  {func(f *Fork) { f.Source.Status.Run.Class.Filesystem = nil }, "no workspace"},
 		"never ran":     {func(f *Fork) { f.Sandbox, f.Source.Status.Outcome = nil, &v1alpha1.SessionOutcome{} }, "left no files"},
 	} {

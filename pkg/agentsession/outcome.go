@@ -94,7 +94,7 @@ func revoked(by Revocation, exit *v1alpha1.SandboxExit) Verdict {
 }
 
 func expiry(s *v1alpha1.AgentSession) Verdict {
-	message := fmt.Sprintf("its ttl of %s is over", s.Status.Run.TTL.Duration)
+	message := fmt.Sprintf("its ttl of %s has expired", s.Status.Run.TTL.Duration)
 	if ready := v1alpha1.ReadyCondition(s.Status.Conditions); s.Status.ReadyAt == nil {
 		message += fmt.Sprintf(", and it never ran; last reported: %s: %s", ready.Reason, ready.Message)
 	}
@@ -105,7 +105,7 @@ func exited(s *v1alpha1.AgentSession, exit *v1alpha1.SandboxExit) Verdict {
 	reason, result, message := v1alpha1.ReasonFinished, v1alpha1.ResultFailed, exit.Message
 	switch {
 	case exit.Code == nil && exit.StartedAt != nil && HasWorkspace(s.Status.Run):
-		reason, message = v1alpha1.ReasonDisrupted, message+": to go on from its files, fork it"
+		reason, message = v1alpha1.ReasonDisrupted, message+": fork the session to continue from its files"
 	case exit.Code == nil:
 		reason, message = v1alpha1.ReasonDisrupted, message+": create another session"
 	case *exit.Code == 0:

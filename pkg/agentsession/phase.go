@@ -35,7 +35,8 @@ func Next(s *v1alpha1.AgentSession, f Facts) (Verdict, Step) {
 	case asked != "":
 		return verdict(v1alpha1.SessionSuspended, v1alpha1.ReasonSuspendRequested, "%s", asked), StepNone
 	case isIdle(s, f.Now):
-		return verdict(v1alpha1.SessionSuspended, v1alpha1.ReasonIdle, "no activity since %s: the next wakes it", inUTC(s.Status.LastActivityAt.Time)), StepNone
+		return verdict(v1alpha1.SessionSuspended, v1alpha1.ReasonIdle,
+			"no activity since %s: new activity resumes the session", inUTC(s.Status.LastActivityAt.Time)), StepNone
 	case phase == v1alpha1.SessionSuspended && f.BeingForked:
 		return verdict(phase, v1alpha1.ReasonBeingForked, "it resumes once its fork has copied its files"), StepNone
 	case revocation.Exists() && phase == v1alpha1.SessionRunning:
@@ -51,7 +52,7 @@ func Next(s *v1alpha1.AgentSession, f Facts) (Verdict, Step) {
 	case f.Sandbox.AtRest():
 		return resuming(lifecycle.CreatingMessage), StepResume
 	case f.Sandbox.Suspends():
-		return resuming("its earlier pod has not gone yet"), StepNone
+		return resuming("its previous pod is still terminating"), StepNone
 	case NeedsCredentials(s, f):
 		return follow(s, f), StepRenew
 	}

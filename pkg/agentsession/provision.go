@@ -49,7 +49,7 @@ func PrincipalOf(s *v1alpha1.AgentSession, review authenticationv1.TokenReviewSt
 	case !review.Authenticated:
 		return nil, refuses(v1alpha1.ReasonPrincipalUnverified, "the cluster does not accept the ID token in Secret %s: put a valid one there, and create another session", secret)
 	case s.Spec.User != "" && s.Spec.User != review.User.Username:
-		return nil, refuses(v1alpha1.ReasonPrincipalUnverified, "the ID token in Secret %s is that of %s, not of %s: correct spec.user, or drop it", secret, review.User.Username, s.Spec.User)
+		return nil, refuses(v1alpha1.ReasonPrincipalUnverified, "the ID token in Secret %s belongs to %s, not to %s: correct spec.user, or drop it", secret, review.User.Username, s.Spec.User)
 	}
 	return &v1alpha1.Principal{User: review.User.Username, Groups: review.User.Groups, VerifiedBy: v1alpha1.VerifiedByIDToken}, nil
 }
@@ -72,7 +72,8 @@ func TaskOf(s *v1alpha1.AgentSession, read func(name string) (*corev1.ConfigMap,
 		}
 	}
 	if InClaimMode(s) && len(task) > v1alpha1.MaxClaimTaskBytes {
-		return "", refuses(v1alpha1.ReasonTaskTooLargeForClaim, "the task has %d bytes, and claim mode allows 4 KiB: shorten it, or use a tier in direct mode", len(task))
+		return "", refuses(v1alpha1.ReasonTaskTooLargeForClaim,
+			"the task has %d bytes, but claim mode allows only 4 KiB: shorten it, or use a tier in direct mode", len(task))
 	}
 	return task, nil
 }
@@ -104,22 +105,22 @@ type Fork struct {
 func (f Fork) Check(s *v1alpha1.AgentSession) error {
 	source, name := f.Source, s.Spec.Fork.SessionName
 	mismatch := func(why string) error {
-		return refuses(v1alpha1.ReasonForkMismatch, "session %s %s: fork one of the same Agent, user and scopes that has a workspace", name, why)
+		return refuses(v1alpha1.ReasonForkMismatch, "session %s %s: fork a session that has a workspace and the same Agent, user and scopes", name, why)
 	}
-	waits := Awaits(v1alpha1.ReasonWaitingForSnapshot, "session %s is not at rest: once it has run, suspend it or wait for its end", name)
+	waits := Awaits(v1alpha1.ReasonWaitingForSnapshot, "session %s cannot be forked yet: once it has run, suspend it or wait for it to end", name)
 	switch {
 	case source == nil || source.DeletionTimestamp != nil:
 		return mismatch("does not exist")
 	case source.AgentName() != s.AgentName():
-		return mismatch("has another Agent")
+		return mismatch("has a different Agent")
 	case (source.Status.Run == nil || source.Status.Principal == nil) && !source.Ended():
 		return waits
 	case source.User() != s.User():
-		return mismatch("has another user")
+		return mismatch("has a different user")
 	case source.Status.Run == nil, !HasWorkspace(source.Status.Run), !HasWorkspace(s.Status.Run):
 		return mismatch("or its fork has no workspace")
 	case !slices.Equal(source.Status.Run.Scopes, s.Status.Run.Scopes):
-		return mismatch("has other scopes")
+		return mismatch("has different scopes")
 	case f.Sandbox != nil && !f.Sandbox.AtRest() && ptr.Deref(f.Sandbox.Status.Exit, v1alpha1.SandboxExit{}).Code == nil:
 		return waits
 	case KeepsFiles(source, f.Sandbox):

@@ -39,7 +39,7 @@ func limitURLs(next http.Handler) http.Handler {
 		}
 		refuse(w, r, &apierrors.StatusError{ErrStatus: metav1.Status{
 			Status: metav1.StatusFailure, Code: http.StatusRequestURITooLong, Reason: metav1.StatusReasonBadRequest,
-			Message: fmt.Sprintf("the URL may have a path of %d bytes and a query of %d: shorten its selectors", maxPath, maxQuery),
+			Message: fmt.Sprintf("the URL's path is limited to %d bytes and its query to %d: shorten its selectors", maxPath, maxQuery),
 		}})
 	})
 }
@@ -98,7 +98,7 @@ func limitBody(r *http.Request, info *request.RequestInfo) error {
 	case err != nil:
 		return apierrors.NewBadRequest(fmt.Sprintf("reading the body: %v", err))
 	case len(body) > limit:
-		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the body may have %d KiB: drop metadata that nobody needs", limit>>10))
+		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the request body must be at most %d KiB: remove unneeded metadata", limit>>10))
 	case len(body) == 0 && info.Subresource == "activity":
 		body = []byte("{}")
 	}

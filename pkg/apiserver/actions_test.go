@@ -91,7 +91,7 @@ func TestLimitCallers_Bodies(t *testing.T) {
 				assert.Equal(t, tt.body, got)
 			} else {
 				assert.Empty(t, got)
-				assert.Contains(t, answer.Body.String(), "drop metadata that nobody needs")
+				assert.Contains(t, answer.Body.String(), "remove unneeded metadata")
 			}
 		})
 	}

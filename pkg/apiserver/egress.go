@@ -52,17 +52,24 @@ func defaultEgressOptions() EgressOptions {
 }
 
 func (o *EgressOptions) addFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&o.Image, "egress-image", o.Image, "Image sandbox-egress, the proxy of sandboxes with Connections. Nodes must be able to pull it for pods of every namespace.")
-	fs.Func("egress-allowed-cidr", "Private addresses, as a `CIDR`, at which the hosts of Connections may be. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Allowed))
+	fs.StringVar(&o.Image, "egress-image", o.Image,
+		"The sandbox-egress image, which runs the egress proxy for sandboxes with Connections. It must be pullable in every namespace.")
+	fs.Func("egress-allowed-cidr",
+		"Private address range, as a `CIDR`, that the hosts of Connections may resolve to. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Allowed))
 	fs.Func("egress-denied-cidr", "Public addresses, as a `CIDR`, that no Connection may reach, such as the cluster's own. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Denied))
-	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What becomes of a sandbox that has waited 30 seconds for its NetworkPolicy to be enforced. Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
-	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: Always, Never, or Auto, with which they wait unless a daily probe finds that the cluster enforces it from a pod's start.")
-	fs.Func("insecure-egress-test-hosts", "For tests only: `NAME=ADDRESS` makes egress proxies find a host at this address, and allows the address. Repeat the flag for each host.", o.addTestHost)
-	fs.BoolVar(&o.AnyUser, "egress-any-user", o.AnyUser, "Leave the user ID of egress proxies to the cluster, as OpenShift requires.")
+	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What happens to a sandbox whose NetworkPolicy is still not enforced after 30 seconds. Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
+	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: Always, Never or Auto. With Auto, they wait unless a daily probe finds that the cluster enforces it from a pod's start.")
+	fs.Func("insecure-egress-test-hosts",
+		"For tests only: `NAME=ADDRESS` makes egress proxies resolve the host to this address, and allows the address. Repeat the flag for each host.", o.addTestHost)
+	fs.BoolVar(&o.AnyUser, "egress-any-user", o.AnyUser, "Let the cluster assign the user ID of egress proxies, as OpenShift requires.")
 	fs.StringVar(&o.EnrolmentClass, "enrolment-class", o.EnrolmentClass, "ClusterSandboxClass of the browser in which a person signs in to a Connection, unless the enrolment names a class.")
-	fs.IntVar(&o.PodPort, "pod-endpoint-port", o.PodPort, "Port at which egress proxies ask for their rules, and agents for their sessions. The server's Service must lead its port 8083 there.")
-	fs.Func("pod-endpoint-cidr", "Addresses, as a `CIDR`, at which agents may reach that port besides the server's pods. A server with hostNetwork needs those of its nodes. Repeat the flag for each range.", rules.AppendRange(&o.PodEndpointCIDRs))
-	fs.IntVar(&o.CanaryPort, "canary-port", o.CanaryPort, "Port by which sandboxes find out whether their NetworkPolicy is enforced. The server's Service must lead its port 8084 there.")
+	fs.IntVar(&o.PodPort, "pod-endpoint-port", o.PodPort,
+		"Port from which egress proxies fetch their rules, and agents fetch their sessions. The server's Service must forward its port 8083 to this port.")
+	fs.Func("pod-endpoint-cidr",
+		"Address range, as a `CIDR`, in which agents may reach --pod-endpoint-port, in addition to the server's pods. "+
+			"If the server uses hostNetwork, set this to its nodes' addresses. Repeat the flag for each range.", rules.AppendRange(&o.PodEndpointCIDRs))
+	fs.IntVar(&o.CanaryPort, "canary-port", o.CanaryPort,
+		"Port that sandboxes connect to in order to check whether their NetworkPolicy is enforced. The server's Service must forward its port 8084 to this port.")
 }
 
 func (o *EgressOptions) addTestHost(text string) error {
@@ -83,7 +90,7 @@ func (o *EgressOptions) addTestHost(text string) error {
 func (o *EgressOptions) validate() []error {
 	var errs []error
 	if _, err := reference.ParseNormalizedNamed(o.Image); err != nil {
-		errs = append(errs, fmt.Errorf("--egress-image is %q: %w: name the image sandbox-egress of this release", o.Image, err))
+		errs = append(errs, fmt.Errorf("--egress-image is %q: %w: set it to this release's sandbox-egress image", o.Image, err))
 	}
 	if err := o.Ranges.Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("--egress-allowed-cidr: %w", err))

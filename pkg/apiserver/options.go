@@ -124,12 +124,17 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	own.StringVar(&o.EmbeddedEtcdDir, "embedded-etcd-dir", o.EmbeddedEtcdDir, "Folder of the embedded etcd, which the server runs if --etcd-servers is not set. More than one replica needs --etcd-servers. (default \""+DefaultEmbeddedEtcdDir+"\")")
 	own.Int64Var(&o.EmbeddedEtcdQuotaBytes, "embedded-etcd-quota-bytes", o.EmbeddedEtcdQuotaBytes, "How large the embedded etcd's database may grow before writes are refused.")
 	o.Store.addFlags(own)
-	own.IntVar(&o.MaxWaiters, "max-waiters", o.MaxWaiters, "How many acquires may wait in this replica at once. One namespace gets half of them at most. Further ones are answered immediately and told when to retry.")
+	own.IntVar(&o.MaxWaiters, "max-waiters", o.MaxWaiters,
+		"Maximum number of acquire calls that may wait in this replica at once. One namespace can use at most half. "+
+			"Further calls return immediately, with a time to retry.")
 	own.DurationVar(&o.MaxKeep, "max-keep", o.MaxKeep, "How far ahead a caller may set a claim's keepUntil.")
 	own.Var(&o.PreviewDomain, "preview-domain", "The gateway's --preview-domain, so that kubectl sandbox url can print whole links.")
 	own.StringVar(&o.Namespace, "namespace", o.Namespace, "Namespace that the server runs in. It holds the Lease for leader election, the server's Service and the Secret of its serving certificate.")
 	own.StringVar(&o.ServiceName, "service-name", o.ServiceName, "Name of the server's Service, by which pods reach it. With --serving-cert-secret, the serving certificate is issued for it.")
-	own.StringVar(&o.ServingCertSecret, "serving-cert-secret", o.ServingCertSecret, "Secret in --namespace, created empty, in which the server stores a CA and a serving certificate. The server issues and renews both, writes the certificate to --cert-dir and updates the APIService's caBundle. If unset, set --tls-cert-file and --tls-private-key-file, and the caBundle, for example by cert-manager.")
+	own.StringVar(&o.ServingCertSecret, "serving-cert-secret", o.ServingCertSecret,
+		"Secret in --namespace, created empty, in which the server stores a CA and a serving certificate. "+
+			"The server issues and renews both, writes the certificate to --cert-dir and updates the APIService's caBundle. "+
+			"Without this flag, provide --tls-cert-file, --tls-private-key-file and the caBundle yourself, for example with cert-manager.")
 	own.StringArrayVar(&o.DNSPeers, "dns-peer", o.DNSPeers,
 		"DNS server that egress proxies and the sandboxes of a class with egress.dns may reach: NAMESPACE/LABEL-SELECTOR for pods, or a CIDR for a resolver "+
 			"on each node, with @PORT if it is not 53. Repeat the flag for each server. Without the flag, the pods of NodeLocal DNS and of OpenShift's DNS, "+
@@ -138,9 +143,9 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	own.StringArrayVar(&o.IgnoredWebhooks, "ignore-webhook", o.IgnoredWebhooks,
 		"Name of an admission webhook that is not called for this server's kinds, such as one that only the control plane can reach. "+
 			"Repeat the flag for each webhook.")
-	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "Image sandbox-tools, which gives sandboxes their tool server, and prepares, removes and promotes the files of workspaces. Nodes must be able to pull it for pods of every namespace.")
-	own.Float32Var(&o.HostQPS, "kube-api-qps", o.HostQPS, "Requests a second that the controllers may make to the host cluster.")
-	own.IntVar(&o.HostBurst, "kube-api-burst", o.HostBurst, "Requests that the controllers may make to the host cluster at once.")
+	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "The sandbox-tools image, which gives sandboxes their tool server, and prepares, removes and promotes the files of workspaces. It must be pullable in every namespace.")
+	own.Float32Var(&o.HostQPS, "kube-api-qps", o.HostQPS, "Maximum requests per second from the controllers to the host cluster.")
+	own.IntVar(&o.HostBurst, "kube-api-burst", o.HostBurst, "Maximum burst of requests from the controllers to the host cluster.")
 	o.Election.AddFlags(own)
 	o.Workspaces.addFlags(sets.FlagSet("workspaces"))
 	o.Egress.addFlags(sets.FlagSet("egress"))
@@ -237,7 +242,7 @@ func (o *Options) Validate() error {
 		errs = append(errs, errors.New("--namespace is empty: name the namespace that the server runs in, and may write Leases in"))
 	}
 	if _, err := reference.ParseNormalizedNamed(o.ToolsImage); err != nil {
-		errs = append(errs, fmt.Errorf("--tools-image is %q: %w: name the image sandbox-tools of this release", o.ToolsImage, err))
+		errs = append(errs, fmt.Errorf("--tools-image is %q: %w: set it to this release's sandbox-tools image", o.ToolsImage, err))
 	}
 	if _, err := o.dnsPeers(); err != nil {
 		errs = append(errs, err)

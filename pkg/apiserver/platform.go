@@ -37,10 +37,10 @@ func (o *PlatformOptions) addFlags(fs *pflag.FlagSet) {
 	fs.Func("pod-annotation", "Annotation, as `KEY=VALUE`, of all pods that the server creates. Repeat the flag for each annotation.", setKey(o.Annotations))
 	fs.StringSliceVar(&o.ClassKeys, "class-pod-keys", o.ClassKeys,
 		"Keys that a class may use in podLabels and podAnnotations, separated by commas. DOMAIN/* allows all keys of a domain. "+
-			"List none that a network plugin or a webhook acts on.")
+			"Do not list keys that a network plugin or a webhook acts on.")
 	fs.StringVar((*string)(&o.UserNamespaces), "user-namespaces", string(o.UserNamespaces),
-		"Whether sandboxes without a workspace or a RuntimeClass get a user namespace: Always, Never, or Auto, "+
-			"with which they do once a probe pod with one has started on their kind of node. A class can override it.")
+		"Whether sandboxes without a workspace or a RuntimeClass get a user namespace: Always, Never or Auto. With Auto, "+
+			"they get one once a probe pod has shown that user namespaces work on their kind of node. A class can override it.")
 	fs.BoolVar(&o.ImageVolumes, "image-volumes", o.ImageVolumes,
 		"Mount the tool server as an image volume on kinds of node where a probe pod has shown that this works. Otherwise an init container copies it.")
 	fs.BoolVar(&o.ReserveDisk, "reserve-disk", o.ReserveDisk,

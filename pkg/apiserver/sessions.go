@@ -42,15 +42,17 @@ func defaultSessionOptions() SessionOptions {
 
 func (o *SessionOptions) addFlags(fs *pflag.FlagSet) {
 	fs.DurationVar(&o.DefaultTTL, "default-session-ttl", o.DefaultTTL, "How long an AgentSession without a ttl may live once it is admitted: 1m to 720h.")
-	fs.DurationVar(&o.TokenTTL, "session-token-ttl", o.TokenTTL, "How long a session's token is valid: 10m to 24h. Another is minted after 80% of that.")
+	fs.DurationVar(&o.TokenTTL, "session-token-ttl", o.TokenTTL, "How long a session's token is valid: 10m to 24h. A new token is minted after 80% of this time.")
 	fs.StringVar(&o.Audience, "session-token-audience", o.Audience, "Audience of the tokens that this server mints.")
-	fs.StringVar(&o.TrustDomain, "trust-domain", o.TrustDomain, "Trust domain in the SPIFFE IDs of those tokens.")
+	fs.StringVar(&o.TrustDomain, "trust-domain", o.TrustDomain, "Trust domain in the SPIFFE IDs of session tokens.")
 	fs.StringVar(&o.BrokerURL, "broker-url", o.BrokerURL, "URL of a broker that mints the tokens of sessions in place of this server.")
-	fs.StringVar(&o.BrokerTokenFile, "broker-token-file", o.BrokerTokenFile, "File with the bearer token for that broker and for the attestation service. It is read at each call.")
+	fs.StringVar(&o.BrokerTokenFile, "broker-token-file", o.BrokerTokenFile,
+		"File with the bearer token for --broker-url and for the attestation service. It is read at each call.")
 	fs.StringVar(&o.AttestURL, "attest-url", o.AttestURL, "URL of the attestation service, for TrustTiers with attestation. It needs --broker-url.")
-	fs.StringVar(&o.AttestPodURL, "attest-pod-url", o.AttestPodURL, "URL by which pods reach that service. Its host must be <service>.<namespace>.svc. If unset, --attest-url.")
+	fs.StringVar(&o.AttestPodURL, "attest-pod-url", o.AttestPodURL,
+		"URL at which pods reach the attestation service. Its host must be <service>.<namespace>.svc. Defaults to --attest-url.")
 	fs.StringVar(&o.UsageURL, "usage-report-url", o.UsageURL, "URL to which the usage of each session is posted once it has ended.")
-	fs.StringVar(&o.UsageTokenFile, "usage-token-file", o.UsageTokenFile, "File with the bearer token for that URL. If empty, none is sent.")
+	fs.StringVar(&o.UsageTokenFile, "usage-token-file", o.UsageTokenFile, "File with the bearer token for --usage-report-url. If empty, none is sent.")
 }
 
 func (o *SessionOptions) validate() []error {
@@ -60,9 +62,11 @@ func (o *SessionOptions) validate() []error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	require(o.DefaultTTL >= v1alpha1.MinSessionTTL && o.DefaultTTL <= v1alpha1.MaxSessionTTL, "--default-session-ttl is %s: give 1m to 720h", o.DefaultTTL)
-	require(o.TokenTTL >= minTokenTTL && o.TokenTTL <= maxTokenTTL, "--session-token-ttl is %s: give 10m to 24h", o.TokenTTL)
-	require(o.Audience != "" && o.Audience != hostobjects.Audience, "--session-token-audience is %q: name the gateway or the tools that take the tokens", o.Audience)
+	require(o.DefaultTTL >= v1alpha1.MinSessionTTL && o.DefaultTTL <= v1alpha1.MaxSessionTTL,
+		"--default-session-ttl is %s: it must be between 1m and 720h", o.DefaultTTL)
+	require(o.TokenTTL >= minTokenTTL && o.TokenTTL <= maxTokenTTL, "--session-token-ttl is %s: it must be between 10m and 24h", o.TokenTTL)
+	require(o.Audience != "" && o.Audience != hostobjects.Audience,
+		"--session-token-audience is %q: name the gateway or the tools that accept the tokens", o.Audience)
 	err := broker.ValidateTrustDomain(o.TrustDomain)
 	require(err == nil, "--trust-domain: %w", err)
 	for _, flag := range [][2]string{{"broker-url", o.BrokerURL}, {"attest-url", o.AttestURL}, {"usage-report-url", o.UsageURL}} {

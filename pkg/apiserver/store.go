@@ -24,7 +24,10 @@ type StoreOptions struct {
 }
 
 func (o *StoreOptions) addFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&o.AcceptNew, "accept-new-store", o.AcceptNew, "Serve what etcd holds even if the store was emptied, set back or replaced. Without this flag, the server refuses such a store with StoreEmpty, StoreOlder or StoreForeign. Sandboxes whose claims are not in the store are deleted. Remove the flag once the server serves.")
+	fs.BoolVar(&o.AcceptNew, "accept-new-store", o.AcceptNew,
+		"Serve the data in etcd even if the store was emptied, rolled back or replaced. "+
+			"Without this flag, the server refuses such a store with StoreEmpty, StoreOlder or StoreForeign. "+
+			"Sandboxes whose claims are not in the store are deleted. Remove the flag once the server has started.")
 }
 
 // openStore checks that etcd holds the server's store, and starts the checks that end the group if the store is lost later.

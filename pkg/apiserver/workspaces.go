@@ -43,17 +43,21 @@ func defaultWorkspaceOptions() WorkspaceOptions {
 
 func (o *WorkspaceOptions) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Provision, "provision-workspace-volumes", o.Provision, "Create the PersistentVolumeClaim of a Workspace with storage when a sandbox first needs it.")
-	fs.StringVar(&o.StorageClass, "workspace-storage-class", o.StorageClass, "StorageClass of those volumes, unless the Workspace names one. If unset, the cluster's default.")
-	fs.BoolVar(&o.ContentScoped, "workspace-content-scoped", o.ContentScoped, "A workspace's content is at its volume's root, and not at <workspace>/<namespace>/. Changing it moves no files.")
+	fs.StringVar(&o.StorageClass, "workspace-storage-class", o.StorageClass,
+		"StorageClass of the workspace volumes that the server creates, unless the Workspace names one. If unset, the cluster's default.")
+	fs.BoolVar(&o.ContentScoped, "workspace-content-scoped", o.ContentScoped,
+		"Keep a workspace's content at the root of its volume instead of at <workspace>/<namespace>/. Changing this flag does not move existing files.")
 	fs.StringVar(&o.MountRoles, "sandbox-mount-roles", o.MountRoles, "Mount roles that an acquire may declare: a JSON list of {name, path, mustExist, minRole}.")
-	fs.DurationVar(&o.CheckInterval, "mount-check-interval", o.CheckInterval, "How often the directories of declared mounts are checked for links.")
-	fs.StringVar(&o.Issuer, "delegation-issuer", o.Issuer, "Issuer of the delegation tokens that name the user of a declared mount. If unset, the user is the person who calls.")
-	fs.StringVar(&o.JWKS, "delegation-jwks", o.JWKS, "URL of that issuer's keys.")
-	fs.DurationVar(&o.SessionRetention, "session-retention", o.SessionRetention, "How long the record and the files of a session stay after its last claim, where no session-api tells whether it still exists. A suspended claim and an ended AgentSession stay as long.")
+	fs.DurationVar(&o.CheckInterval, "mount-check-interval", o.CheckInterval, "How often the directories of declared mounts are checked for symbolic links.")
+	fs.StringVar(&o.Issuer, "delegation-issuer", o.Issuer, "Issuer of the delegation tokens that name the user of a declared mount. If unset, the user is the caller.")
+	fs.StringVar(&o.JWKS, "delegation-jwks", o.JWKS, "URL of the signing keys (JWKS) of --delegation-issuer.")
+	fs.DurationVar(&o.SessionRetention, "session-retention", o.SessionRetention,
+		"How long a session's WorkspaceDirectory and files are kept after its last claim, if there is no session-api to ask whether the session still exists. "+
+			"Suspended claims and ended AgentSessions are kept for the same time.")
 	fs.IntVar(&o.MaxDirectories, "max-workspace-directories", o.MaxDirectories, "How many WorkspaceDirectories a namespace may have.")
 	fs.IntVar(&o.VersionsKept, "project-versions-kept", o.VersionsKept, "How many promotions of a project can be undone.")
-	fs.Int64Var(&o.Limits.Files, "project-max-files", o.Limits.Files, "How many files a project may have that is copied or compared.")
-	fs.Var(&o.MaxBytes, "project-max-bytes", "How large such a project may be.")
+	fs.Int64Var(&o.Limits.Files, "project-max-files", o.Limits.Files, "Maximum number of files in a project that is copied or compared.")
+	fs.Var(&o.MaxBytes, "project-max-bytes", "Maximum size of a project that is copied or compared.")
 	fs.Int64Var(&o.Limits.Changes, "promotion-max-files", o.Limits.Changes, "How many files one promotion may change.")
 	fs.IntVar(&o.MaxPods, "max-workspace-pods", o.MaxPods, "How many of the pods that check, remove and promote files may run in the cluster at once.")
 }

@@ -104,9 +104,9 @@ func TestIntrospection(t *testing.T) {
 	token, other := mint(t, builtin(signer)), keys.NewSigner(now)
 	assert.Regexp(t, `^200 {"active":true,"username":"bob",.*"scope":"tools:git models:x"`, ask(token, true, nil))
 	assert.Contains(t, ask(token, false, nil), inactive)
-	assert.Regexp(t, "^503 .*ask again", ask(token, true, assert.AnError))
+	assert.Regexp(t, "^503 .*try again", ask(token, true, assert.AnError))
 	assert.Regexp(t, "^503 ", ask(mint(t, builtin(other)), true, nil), "another replica's new key")
-	assert.Regexp(t, "^400 .*the field token", ask("", true, nil))
+	assert.Regexp(t, "^400 .*the form field named token", ask("", true, nil))
 	unsigned := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none","kid":"`+signer.ID+`"}`)) + "." + strings.Split(token, ".")[1] + "."
 	assert.Contains(t, ask(unsigned, true, nil), inactive)
 	for name, change := range map[string]func(*Builtin){

@@ -51,7 +51,7 @@ func (b *Builtin) Introspection(active func(context.Context, agentapi.Grant) (bo
 		w.Header().Set("Cache-Control", "no-store")
 		token := r.PostFormValue("token")
 		if token == "" {
-			answer(w, http.StatusBadRequest, oauthError("invalid_request", "send the session token as the field token of a form"))
+			answer(w, http.StatusBadRequest, oauthError("invalid_request", "send the session token in the form field named token"))
 			return
 		}
 		live := false
@@ -64,7 +64,7 @@ func (b *Builtin) Introspection(active func(context.Context, agentapi.Grant) (bo
 		case err != nil && !errors.Is(err, errInvalid):
 			klog.FromContext(r.Context()).V(2).Info("Could not introspect a session token", "err", err)
 			w.Header().Set("Retry-After", "1")
-			answer(w, http.StatusServiceUnavailable, oauthError("temporarily_unavailable", "the server cannot tell at the moment: ask again"))
+			answer(w, http.StatusServiceUnavailable, oauthError("temporarily_unavailable", "the server cannot check the token at the moment: try again"))
 		case live:
 			answer(w, http.StatusOK, introspection{Active: true, Username: valid.Session.User, claims: valid})
 		default:
@@ -73,7 +73,7 @@ func (b *Builtin) Introspection(active func(context.Context, agentapi.Grant) (bo
 	}
 }
 
-var errInvalid = errors.New("no valid token of this issuer")
+var errInvalid = errors.New("not a valid token from this issuer")
 
 func (b *Builtin) verify(text string) (*claims, error) {
 	token, err := jwt.ParseSigned(text, []jose.SignatureAlgorithm{jose.RS256})

@@ -44,7 +44,7 @@ var (
 // ValidateTrustDomain checks the name by SPIFFE's rules.
 func ValidateTrustDomain(name string) error {
 	if !trustDomain.MatchString(name) {
-		return fmt.Errorf("%q is no SPIFFE trust domain: use at most 255 lowercase letters, digits, dots, dashes and underscores, as in cluster.local", name)
+		return fmt.Errorf("%q is not a valid SPIFFE trust domain: use at most 255 lowercase letters, digits, dots, dashes and underscores, as in cluster.local", name)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func EnrolmentRole(ref v1alpha1.ClassReference, class *v1alpha1.SandboxClassSpec
 		return "", refuse(v1alpha1.StatusReasonWorkspaceNotSupported, "class %s has a filesystem.workspace, and an enrolment has none: name another class", ref.Name)
 	case class.Enrolment == nil, class.View == nil, i < 0:
 		return "", refuse(v1alpha1.StatusReasonClassNotInteractive,
-			"class %s runs no enrolments: name one that has enrolment, view and a role with a session", ref.Name)
+			"class %s does not support enrolments: name a class that has enrolment, view and a role with a session", ref.Name)
 	}
 	return class.Connections[i].Role, nil
 }
@@ -38,7 +38,8 @@ func ToSignIn(name string, find Finder) (*v1alpha1.Connection, *Refusal) {
 	case c == nil:
 		return nil, refuse(v1alpha1.StatusReasonConnectionNotFound, "Connection %q does not exist: kubectl get connections lists those that do", name)
 	case c.Spec.BrowserSession == nil:
-		return nil, refuse(v1alpha1.StatusReasonConnectionKindNotAccepted, "Connection %s has no browserSession, so nobody signs in to it: add that, or name another", name)
+		return nil, refuse(v1alpha1.StatusReasonConnectionKindNotAccepted,
+			"Connection %s has no browserSession, so nobody can sign in to it: add browserSession, or name another Connection", name)
 	default:
 		return c, nil
 	}

@@ -63,9 +63,10 @@ func (s Sessions) Usable(session *v1alpha1.ConnectionSession) bool {
 func NotEnrolled(namespace, connection string, perUser bool) string {
 	command := fmt.Sprintf("kubectl sandbox enrol %s -n %s", connection, namespace)
 	if perUser {
-		return fmt.Sprintf("the user has not signed in to Connection %s, or the session has ended: each user runs %s, or enrols with a delegation token if acquire has one", connection, command)
+		return fmt.Sprintf("the user has not signed in to Connection %s, or the session has ended: each user must run %s, "+
+			"or enrol with a delegation token if the acquire uses one", connection, command)
 	}
-	return fmt.Sprintf("nobody has signed in to Connection %s, or the session has ended: a person with the verb enrol on it runs %s", connection, command)
+	return fmt.Sprintf("nobody has signed in to Connection %s, or the session has ended: a person who has the verb enrol on it must run %s", connection, command)
 }
 
 // Add adds the browser sessions and their arguments to the egress that Bind has given for the same class and bindings.
@@ -99,7 +100,8 @@ func (s Sessions) sessionFor(role v1alpha1.ClassConnection, c *v1alpha1.Connecti
 	switch {
 	case role.Session == nil:
 		return out, refuse(v1alpha1.StatusReasonConnectionKindNotAccepted,
-			"the class's role %q takes no browser session, and Connection %s has one: bind another Connection, or use a class whose role has session", role.Role, c.Name)
+			"the class's role %q does not accept a browser session, but Connection %s has one: "+
+				"bind another Connection, or use a class whose role has session", role.Role, c.Name)
 	case c.Spec.PerUser && subject == "":
 		return out, refuse(v1alpha1.StatusReasonUserNotVerified, "Connection %s has a session for each user, and the claim has no user: acquire it again", c.Name)
 	case c.Spec.PerUser:

@@ -57,7 +57,7 @@ func TestSessionsAdd(t *testing.T) {
 		"being deleted":                  {func(s *signIn) { s.stored.DeletionTimestamp = &metav1.Time{} }, `^NotEnrolled`},
 		"not required: signed out":       {func(s *signIn) { expired(s); s.class.Connections[1].Required = false }, `^\[{forum   }\] \[forum https://a/in,https://a/out\]$`},
 		"perUser: the user's own":        {perUser("ann", "ann"), `^\[{forum ann enrolment`},
-		"perUser: not another's":         {perUser("bob", "ann"), `^NotEnrolled.*each user runs`},
+		"perUser: not another's":         {perUser("bob", "ann"), `^NotEnrolled.*each user must run`},
 		"perUser: not the shared one":    {perUser("bob", ""), `^NotEnrolled`},
 		"perUser without a user":         {perUser("", ""), `^UserNotVerified`},
 		"an argument that cannot render": {func(s *signIn) { s.class.Connections[1].Session.Args[1] = "{{slice .Connection 99}}" }, `^InvalidClass.*connections\[1\].session.args\[1\]`},

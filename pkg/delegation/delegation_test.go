@@ -73,7 +73,7 @@ func TestUser_BadToken_NamesTheCheck(t *testing.T) {
 		"not a signed JWT":            {"password", "Bearer " + w.Sign(w.valid)},
 		"(alg) is not RS256":          {by("none"), by("HS256"), by("PS256"), by("RS512")},
 		"has no kid":                  {w.Sign(w.valid, delegationtest.WithoutKeyID())},
-		"kid names no key":            {w.Sign(w.valid, delegationtest.WithKeyID("other"))},
+		"kid does not match":          {w.Sign(w.valid, delegationtest.WithKeyID("other"))},
 		"verify signature":            {newWorld(t).Sign(w.valid, delegationtest.WithKeyID(kid))},
 		"issued by a different":       {with("iss", "other"), with("iss", nil)},
 		"expected audience":           {with("aud", "other"), with("aud", nil)},
@@ -86,7 +86,7 @@ func TestUser_BadToken_NamesTheCheck(t *testing.T) {
 		"another Workspace (wid)":     {with("wid", "other"), with("wid", nil)},
 		"origin is not oidc":          {with("origin", "client-key"), with("origin", nil)},
 		"(wrole) is less than editor": {with("wrole", "viewer"), with("wrole", "admin"), with("wrole", nil)},
-		"(sub) cannot name a directory": {with("sub", nil), with("sub", "."), with("sub", ".."), with("sub", "a/b"), with("sub", "a\x00"),
+		"(sub) cannot be used as a directory name": {with("sub", nil), with("sub", "."), with("sub", ".."), with("sub", "a/b"), with("sub", "a\x00"),
 			with("sub", "{id}"), with("sub", "\xff"), with("sub", strings.Repeat("é", 128))},
 	} {
 		for i, token := range tokens {
@@ -139,7 +139,7 @@ func TestKeys_Rotated_NewIsAcceptedAndOldExpires(t *testing.T) {
 	require.NoError(t, w.check(t.Context(), token))
 	w.Rotate()
 	w.clock.Step(keysMaxAge)
-	assert.ErrorContains(t, w.check(t.Context(), token), "kid names no key")
+	assert.ErrorContains(t, w.check(t.Context(), token), "kid does not match")
 }
 
 func TestKeys_IssuerIsDown_CachedOnesServeUntilTheyExpire(t *testing.T) {

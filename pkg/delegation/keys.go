@@ -69,7 +69,7 @@ func (s *keySet) get(ctx context.Context, kid string) (*rsa.PublicKey, error) {
 	case keys.failed:
 		return nil, fmt.Errorf("%w: try again; if it lasts, check --delegation-jwks and the server's log", ErrKeysUnavailable)
 	case keys.byID[kid] == nil:
-		return nil, fmt.Errorf("the delegation token's kid names no key of the issuer: get a fresh token, or try again in %s if the key is new",
+		return nil, fmt.Errorf("the delegation token's kid does not match any of the issuer's keys: get a fresh token, or try again in %s if the key is new",
 			fetchInterval)
 	}
 	return keys.byID[kid], nil

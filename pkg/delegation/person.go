@@ -27,7 +27,7 @@ func IsServiceAccount(caller user.Info) bool {
 // person returns the caller's pseudonym, if the caller is a person who may declare the mount.
 func person(r Request, now time.Time) (string, error) {
 	if r.Caller == nil || r.Caller.GetName() == "" || r.Caller.GetName() == user.Anonymous {
-		return "", errors.New("the caller is anonymous, and a mount is declared for a user: sign in to the cluster")
+		return "", errors.New("the caller is anonymous, but only a known user can declare a mount: sign in to the cluster")
 	}
 	name := r.Caller.GetName()
 	switch {

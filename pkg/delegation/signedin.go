@@ -28,7 +28,7 @@ func (v *Verifier) SignedIn(ctx context.Context, r Request) (SignedIn, error) {
 		return SignedIn{}, errors.New("this server accepts no delegation tokens: call as the person, or start the server with --delegation-issuer and --delegation-jwks")
 	case token != "":
 	case name == user.Anonymous || IsServiceAccount(r.Caller):
-		return SignedIn{}, fmt.Errorf("%s is no person: send the user's delegation token, or call as the person", name)
+		return SignedIn{}, fmt.Errorf("%s is not a person: send the user's delegation token, or call as the person", name)
 	default:
 		return SignedIn{Subject: Pseudonym(name), Pseudonym: Pseudonym(name)}, nil
 	}

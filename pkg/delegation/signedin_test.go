@@ -24,8 +24,8 @@ func TestSignedIn(t *testing.T) {
 		want            string
 	}{
 		"a person":                         {"ann", "agent", nil, "^{" + Pseudonym("ann") + " " + Pseudonym("ann") + "}"},
-		"a ServiceAccount alone":           {account, "agent", nil, "is no person"},
-		"anonymous":                        {user.Anonymous, "", nil, "is no person"},
+		"a ServiceAccount alone":           {account, "agent", nil, "is not a person"},
+		"anonymous":                        {user.Anonymous, "", nil, "is not a person"},
 		"an agent with its user's token":   {account, "agent", ofAgent, "^{u1 [0-9a-f]{16}}"},
 		"a token for another runtime":      {account, "other", ofAgent, "another runtime"},
 		"a user who has not signed in":     {account, "agent", ofAgent.With("origin", "anonymous"), "the user must sign in"},

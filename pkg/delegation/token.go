@@ -69,7 +69,7 @@ func (v *Verifier) verify(ctx context.Context, token string) (*claims, error) {
 // keyID reads the header of a token that is not verified yet. It drops the parser's errors, because they may quote the token.
 func keyID(token string) (string, error) {
 	if token == "" {
-		return "", fmt.Errorf("the request has no delegation token: send the user's in the header %s", v1alpha1.DelegationHeader)
+		return "", fmt.Errorf("the request has no delegation token: send the user's token in the header %s", v1alpha1.DelegationHeader)
 	}
 	if len(token) > maxTokenBytes {
 		return "", fmt.Errorf("the delegation token is longer than %d bytes: get one with fewer claims", maxTokenBytes)
@@ -106,7 +106,7 @@ func (c *claims) authorise(r Request) error {
 		return fmt.Errorf("the delegation token's role (wrole) is less than %s: ask the owner of Workspace %s to give the user that role",
 			r.MinRole, r.Workspace.Name)
 	case !isSegment(c.Subject):
-		return fmt.Errorf("the delegation token's user (sub) cannot name a directory: get one whose sub has 1 to %d printable bytes, "+
+		return fmt.Errorf("the delegation token's user (sub) cannot be used as a directory name: get one whose sub has 1 to %d printable bytes, "+
 			"no slash and no brace, and does not begin with a dot", maxUserBytes)
 	}
 	return nil

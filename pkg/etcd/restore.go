@@ -61,7 +61,7 @@ func Restore(ctx context.Context, cfg RestoreConfig, snapshot io.Reader) (_ *Res
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	if !empty(data(dir)) && !cfg.MoveExisting {
-		return nil, fmt.Errorf("%s already holds data: remove them, or use --move-existing to keep them under another name", data(dir))
+		return nil, fmt.Errorf("%s already holds data: remove it, or use --move-existing to keep it under another name", data(dir))
 	}
 	staging := filepath.Join(dir, "restoring")
 	if err := os.RemoveAll(staging); err != nil {
@@ -87,7 +87,7 @@ func lockUnused(ctx context.Context, dir string) (*fileutil.LockedFile, error) {
 	case err == nil:
 		return lock, nil
 	case waiting.Err() != nil && ctx.Err() == nil:
-		return nil, fmt.Errorf("a server or another restore uses %s: end it first", dir)
+		return nil, fmt.Errorf("a server or another restore is using %s: stop it first", dir)
 	default:
 		return nil, fmt.Errorf("locking the embedded etcd's folder: %w", err)
 	}

@@ -102,7 +102,7 @@ func TestRestore_DataThere_AreRefused(t *testing.T) {
 	snapshot := snapshotOf(t, "/a", "1")
 	dir := occupied(t)
 	_, err := Restore(t.Context(), RestoreConfig{Dir: dir, Clock: testClock}, bytes.NewReader(snapshot))
-	require.ErrorContains(t, err, data(dir)+" already holds data: remove them, or use --move-existing to keep them under another name")
+	require.ErrorContains(t, err, data(dir)+" already holds data: remove it, or use --move-existing to keep it under another name")
 	got, _ := keys(t, connect(t, runOn(t, dir)))
 	assert.Equal(t, map[string]string{"/there": "before"}, got, "they are as they were")
 }
@@ -144,7 +144,7 @@ func TestRestore_ServerRuns_IsRefusedSoon(t *testing.T) {
 	snapshot := snapshotOf(t, "/a", "1")
 	s, dir := running(t)
 	_, err := Restore(t.Context(), RestoreConfig{Dir: dir, MoveExisting: true, Clock: testClock}, bytes.NewReader(snapshot))
-	require.ErrorContains(t, err, "a server or another restore uses "+dir+": end it first")
+	require.ErrorContains(t, err, "a server or another restore is using "+dir+": stop it first")
 	_, err = connect(t, s).Get(t.Context(), "/a")
 	require.NoError(t, err, "nothing happened to it")
 }
@@ -163,7 +163,7 @@ func TestRestore_NoGoodSnapshot_IsRefusedAndTheDataStay(t *testing.T) {
 		"cut off where a page ends":     {good[:4096+len(good)%sectorSize], "damaged or altered"},
 		"without its checksum":          {good[:len(good)-len(good)%sectorSize], "do not end with a checksum"},
 		"empty":                         {nil, "its 0 bytes do not end with a checksum"},
-		"no snapshot":                   {[]byte("a file of another kind"), "is no snapshot of an etcd"},
+		"no snapshot":                   {[]byte("a file of another kind"), "is not an etcd snapshot"},
 		"one bit of the content is off": {altered, "damaged or altered"},
 		"one bit of the sum is off":     {otherSum, "damaged or altered"},
 	}

@@ -124,7 +124,7 @@ func (v *verifier) Write(p []byte) (int, error) {
 // check returns an error if the snapshot is incomplete or damaged.
 func (v *verifier) check() error {
 	if v.size <= sha256.Size || v.size%sectorSize != sha256.Size {
-		return fmt.Errorf("its %d bytes do not end with a checksum: it was cut off, or is no snapshot of an etcd", v.size)
+		return fmt.Errorf("its %d bytes do not end with a checksum: it was cut off, or is not an etcd snapshot", v.size)
 	}
 	if !bytes.Equal(v.hash.Sum(nil), v.tail) {
 		return errors.New("it does not match the checksum at its end: it was damaged or altered")

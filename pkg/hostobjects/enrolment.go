@@ -100,7 +100,7 @@ func EnrolmentExit(pod *corev1.Pod, now time.Time) *v1alpha1.SandboxExit {
 		case said != "":
 			out.Message += ": " + said
 		case exit.ExitCode != 0:
-			out.Message += "; it left no message of its own — see the pod's logs"
+			out.Message += "; it left no termination message: see the pod's logs"
 		}
 		break
 	}

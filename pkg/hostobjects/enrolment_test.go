@@ -36,7 +36,7 @@ func TestGolden_BrowserSessions(t *testing.T) {
 }
 
 func TestEnrolmentExit_QuotesOnlyAContainersOwnWords_WithoutSecrets(t *testing.T) {
-	const said, silent = ": browser-bridge failed: ", "; it left no message of its own — see the pod's logs"
+	const said, silent = ": browser-bridge failed: ", "; it left no termination message: see the pod's logs"
 	for message, want := range map[string]string{
 		"browser-bridge failed: opening the start URL failed after 12 attempt(s): net::ERR_TUNNEL_CONNECTION_FAILED\n": said + "opening the start URL failed after 12 attempt(s): net::ERR_TUNNEL_CONNECTION_FAILED",
 		"browser-bridge failed: a\r\nSet-Cookie: a=b; c=d\nb":                                                          said + "a|Set-Cookie: [redacted]|b",

@@ -46,9 +46,13 @@ func DefaultElection() Election {
 
 // AddFlags adds the election's flags.
 func (e *Election) AddFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&e.Identity, "lease-identity", e.Identity, "Unique identity of this replica in the Lease. A replica that starts with the identity that holds the Lease leads at once. So if it is the pod's name and UID, a leader's restarted container need not wait until its own Lease expires. (default: the host's name and a random suffix)")
+	fs.StringVar(&e.Identity, "lease-identity", e.Identity,
+		"Unique identity of this replica in the Lease. A replica that starts with the identity of the Lease's holder becomes the leader immediately. "+
+			"Use the pod's name and UID, so that a restarted leader does not have to wait for its own Lease to expire. "+
+			"(default: the host's name and a random suffix)")
 	fs.DurationVar(&e.LeaseDuration, "leader-elect-lease-duration", e.LeaseDuration, "How long the other replicas wait after the leader's last renewal of the Lease before one of them takes over. Whole seconds.")
-	fs.DurationVar(&e.RenewDeadline, "leader-elect-renew-deadline", e.RenewDeadline, "How long a leader that cannot renew the Lease goes on. Then it writes nothing more. Must be shorter than --leader-elect-lease-duration.")
+	fs.DurationVar(&e.RenewDeadline, "leader-elect-renew-deadline", e.RenewDeadline,
+		"How long a leader that cannot renew the Lease keeps leading before it stops writing. Must be shorter than --leader-elect-lease-duration.")
 	fs.DurationVar(&e.RetryPeriod, "leader-elect-retry-period", e.RetryPeriod, "How often the leader renews the Lease, and the minimum time between two attempts of another replica to acquire it.")
 }
 

@@ -54,7 +54,7 @@ var (
 	errNotHeld   = errors.New("this server does not hold the Lease")
 	errReleased  = errors.New("this server has released the Lease")
 	errLeaseLost = errors.New("this server has lost the Lease")
-	errHostGone  = errors.New("the host cluster does not answer about the Lease")
+	errHostGone  = errors.New("the host cluster does not respond to requests for the Lease")
 )
 
 // Term is one life of the controllers: they wait for the Lease, hold it, and lose or release it. The term decides whether they may write.

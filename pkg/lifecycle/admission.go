@@ -41,7 +41,7 @@ func Refuse(in Admission) (Verdict, bool) {
 			"class %s does not offer the mount role %s: add it to the class's spec.mounts", spec.ClassRef.Name, roleInClass(spec.Mounted().Role))
 	case !hasWorkspace(in.Class) && (len(spec.Mounts) > 0 || spec.Mount != nil || spec.TargetPath != ""):
 		return refuse(v1alpha1.ReasonWorkspaceNotSupported,
-			"class %s has no filesystem.workspace, so a claim of it can have no mounts and no targetPath: drop them or name another class", spec.ClassRef.Name)
+			"class %s has no filesystem.workspace, so its claims cannot have mounts or a targetPath: drop them or name another class", spec.ClassRef.Name)
 	}
 	return Verdict{}, false
 }
@@ -71,7 +71,7 @@ func SessionIsFull(limit Limit, claim *v1alpha1.SandboxClaim, limits SessionLimi
 // classMissing says that a namespace does not have a class, and how it gets it.
 func classMissing(ref v1alpha1.ClassReference, namespace string) string {
 	if ref.Kind == v1alpha1.ClusterSandboxClassKind {
-		return fmt.Sprintf("there is no %s %s for namespace %s: create it, or let its namespaceSelector match the namespace", ref.Kind, ref.Name, namespace)
+		return fmt.Sprintf("there is no %s %s for namespace %s: create it, or make its namespaceSelector match the namespace", ref.Kind, ref.Name, namespace)
 	}
 	return fmt.Sprintf("there is no %s %s in namespace %s: create it", ref.Kind, ref.Name, namespace)
 }
@@ -82,5 +82,6 @@ func RegistryMissing(runtime *omniav1alpha1.AgentRuntime) string {
 		return fmt.Sprintf("ToolRegistry %s does not exist (AgentRuntime %s refers to it): create it in namespace %s, or correct spec.toolRegistryRef",
 			ref.Name, runtime.Name, runtime.Namespace)
 	}
-	return fmt.Sprintf("AgentRuntime %s/%s has no ToolRegistry: set its spec.toolRegistryRef to one of its namespace that declares the sandbox", runtime.Namespace, runtime.Name)
+	return fmt.Sprintf("AgentRuntime %s/%s has no ToolRegistry: set its spec.toolRegistryRef to a ToolRegistry in the same namespace that declares the "+
+		"sandbox", runtime.Namespace, runtime.Name)
 }

@@ -51,7 +51,7 @@ func ServiceHeadless(service string) Obstacle {
 
 // NoUserNamespace means that no node can run a pod as root, with this RuntimeClass unless that is empty.
 func NoUserNamespace(runtimeClass string) Obstacle {
-	lack := "none of its nodes supports one, which takes Linux 6.3 and containerd 2.0 or CRI-O 1.25: choose other nodes"
+	lack := "none of its nodes supports one, which requires Linux 6.3 and containerd 2.0 or CRI-O 1.25: choose other nodes"
 	if runtimeClass != "" {
 		lack = fmt.Sprintf("none of its nodes supports one with RuntimeClass %s: choose another runtimeClassName", runtimeClass)
 	}
@@ -60,7 +60,8 @@ func NoUserNamespace(runtimeClass string) Obstacle {
 
 // UserNamespaceFails means that no node can run a pod as root, for this reason.
 func UserNamespaceFails(why string) Obstacle {
-	return Obstacle{v1alpha1.ReasonNoUserNamespace, "the class runs as root, which needs a user namespace: enable those, or drop the class's user. " + why}
+	return Obstacle{v1alpha1.ReasonNoUserNamespace,
+		"the class runs as root, which needs a user namespace: enable user namespaces, or drop the class's user. " + why}
 }
 
 // ProbingNodes means that the pod is created once a probe has found out whether its nodes can give it a user namespace.
@@ -180,7 +181,7 @@ func assessObjects(seen Observed) Assessment {
 		return sandboxPending(v1alpha1.ReasonUnschedulable, explainUnschedulable(pod.Unschedulable))
 	case pod.LostNode != "":
 		return sandboxPending(v1alpha1.ReasonPodNotReady, fmt.Sprintf(
-			"pod %s: its node %s is not ready or does not answer. Unless the node comes back, Kubernetes evicts the pod", pod.Name, pod.LostNode))
+			"pod %s: its node %s is not ready or does not answer. Kubernetes will evict the pod unless the node recovers", pod.Name, pod.LostNode))
 	case temporaryWaiting[pod.WaitingReason] != "":
 		return sandboxPending(temporaryWaiting[pod.WaitingReason], fmt.Sprintf("pod %s: %s", pod.Name, kubeletMessage(pod)))
 	case pod.Name != "" && pod.LastExit != "":

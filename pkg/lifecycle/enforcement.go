@@ -59,7 +59,7 @@ func notIsolated(what string, others []Widening) string {
 	if i := slices.IndexFunc(others, opensEgress); i >= 0 {
 		remedy = fmt.Sprintf("restrict NetworkPolicy %s, which allows it more", others[i].Policy)
 	}
-	return fmt.Sprintf("%s: %s, or accept that by the server's --egress-isolation=Report", what, remedy)
+	return fmt.Sprintf("%s: %s, or accept the risk by starting the server with --egress-isolation=Report", what, remedy)
 }
 
 // ProxyObserved is what was seen of an egress proxy that has no available replica.
@@ -72,7 +72,7 @@ type ProxyObserved struct {
 // Obstacle says what the proxy's sandboxes wait for.
 func (p ProxyObserved) Obstacle() Obstacle {
 	why := cmp.Or(p.Refusal, p.Pod.Unschedulable, strings.TrimSuffix(kubeletMessage(p.Pod), "; "), "if this lasts, kubectl logs deployment/"+p.Name+" says why")
-	return Obstacle{v1alpha1.ReasonWaitingForEgressProxy, fmt.Sprintf("the egress proxy %s does not run yet: %s", p.Name, why)}
+	return Obstacle{v1alpha1.ReasonWaitingForEgressProxy, fmt.Sprintf("the egress proxy %s is not running yet: %s", p.Name, why)}
 }
 
 // StartedUnisolated is the condition of a sandbox that was started although its NetworkPolicy was not enforced.

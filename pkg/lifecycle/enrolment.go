@@ -63,14 +63,15 @@ func (e Enrolment) Next() EnrolmentStep {
 	ends := func(verdict Verdict) EnrolmentStep { return EnrolmentStep{Verdict: &verdict, After: enrolmentKept} }
 	switch failure := e.failure(); {
 	case !v1alpha1.WrittenByAcquire(claim.Status.Conditions):
-		return ends(failed(v1alpha1.ReasonEnrolmentNotGranted, "an enrolment is created by sandboxclaims/-/enrol alone: use that"))
+		return ends(failed(v1alpha1.ReasonEnrolmentNotGranted, "an enrolment cannot be created directly: use sandboxclaims/-/enrol"))
 	case e.Stored && (failure != "" || !e.Now.Before(deadline)):
 		return ends(Verdict{Phase: v1alpha1.PhaseCompleted, Reason: v1alpha1.ReasonSessionStored,
 			Message: fmt.Sprintf("the session is stored, and new sandboxes with Connection %s are signed in", claim.Spec.Enrolment.Connection)})
 	case failure != "":
 		return ends(failed(v1alpha1.ReasonEnrolmentFailed, failure))
 	case !e.Now.Before(startBy) && (s == nil || s.Status.StartedAt == nil):
-		return ends(failed(v1alpha1.ReasonEnrolmentUnschedulable, fmt.Sprintf("the browser did not run within %s; last reported: %s", enrolmentStart, e.lastReported())))
+		return ends(failed(v1alpha1.ReasonEnrolmentUnschedulable, fmt.Sprintf(
+			"the browser did not start within %s; last reported: %s", enrolmentStart, e.lastReported())))
 	case !e.Now.Before(deadline):
 		return ends(failed(v1alpha1.ReasonEnrolmentExpired, fmt.Sprintf("no session was stored within %s, and the browser is stopped: enrol again", deadline.Sub(AskedAt(claim)))))
 	case s == nil, s.Status.StartedAt == nil:
@@ -82,7 +83,7 @@ func (e Enrolment) Next() EnrolmentStep {
 	}
 	view := s.Spec.Class.View.Port
 	return EnrolmentStep{
-		Verdict: &Verdict{Phase: v1alpha1.PhaseBound, Reason: v1alpha1.ReasonSandboxReady, Message: "the browser waits for the person to sign in",
+		Verdict: &Verdict{Phase: v1alpha1.PhaseBound, Reason: v1alpha1.ReasonSandboxReady, Message: "the browser is waiting for the person to sign in",
 			Addresses: map[string]string{view: s.Status.Addresses[view]}},
 		ExpiresAt: inSeconds(s.Status.StartedAt.Add(claim.Spec.Enrolment.MaxDuration.Duration)), After: deadline.Sub(e.Now),
 	}

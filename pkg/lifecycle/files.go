@@ -155,7 +155,7 @@ func (f Files) Superseded(version *v1alpha1.ProjectVersion) (Progress, bool) {
 	}
 	for _, s := range f.Sandboxes {
 		if HoldsWork(s) && s.DeletionTimestamp == nil && DirectoryOf(s) == version.Spec.Directory && s.Spec.Workspace.CopyFrom == version.Spec.Project {
-			return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonSuperseded, "the session goes on, so its next promotion includes these changes"}, true
+			return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonSuperseded, "the session is still active, so its next promotion includes these changes"}, true
 		}
 	}
 	return Progress{}, false

@@ -24,7 +24,7 @@ type Widening struct {
 // false, and the sandbox does not have the condition.
 func EgressResolved(asks bool, faults []EgressFault) (metav1.Condition, bool) {
 	condition := metav1.Condition{Type: v1alpha1.ConditionEgressResolved, Status: metav1.ConditionTrue,
-		Reason: v1alpha1.ReasonEgressAllowed, Message: "the sandbox may reach all that its class's egress names, and nothing else but its Connections"}
+		Reason: v1alpha1.ReasonEgressAllowed, Message: "the sandbox may reach only the destinations in its class's egress, and its Connections"}
 	if len(faults) > 0 {
 		var messages []string
 		for _, fault := range faults {

@@ -214,7 +214,7 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	}
 	if claim.Spec.RequireNoEgress && HasEgress(want) {
 		return Placement{Claim: claim, Verdict: failed(string(v1alpha1.StatusReasonEgressNotExcluded),
-			"the claim requires a sandbox without egress, and its class has Connections or egress by now: use a class without them")}
+			"the claim requires a sandbox without egress, but its class now has Connections or egress: use a class without them")}
 	}
 	if !Admitted(claim) {
 		if limit := session.fullFor(claim); limit != "" {

@@ -97,9 +97,10 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 		return cannot(v1alpha1.ReasonClassNotFound, "%s", classMissing(ref, pool.Namespace))
 	case declared.TargetPath != "", !mounts.Plain(declared).Scratch():
 		return cannot(v1alpha1.ReasonNotPoolable, "sandbox %s has a targetPath or the session's workspace, "+
-			"so it is created for its claim and cannot stand ready: delete the pool", pool.Spec.Sandbox)
+			"so it must be created for a specific claim and cannot be pooled: delete the pool", pool.Spec.Sandbox)
 	case hasWorkspace(class) && !permits(class, v1alpha1.MountRoleScratch):
-		return cannot(v1alpha1.ReasonNotPoolable, "class %s offers no scratch mount, and only that can stand ready: add it to the class's spec.mounts", ref.Name)
+		return cannot(v1alpha1.ReasonNotPoolable,
+			"class %s does not offer the scratch mount, which pooled sandboxes need: add it to the class's spec.mounts", ref.Name)
 	}
 	return Pool{Object: pool, Bindings: connections.Resolve(class, runtime, declared), Wanted: &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: &pool.Spec.AgentRuntimeRef, Sandbox: declared.Name, ClassRef: ref, Class: *class,
@@ -142,7 +143,8 @@ func (p Places) planPools(free *stock, room, roomSoon int) []PoolPlan {
 		if pool.Wanted != nil && pool.Wanted.Agent == nil {
 			wanted, verdict := p.complete(pool.Wanted, pool.Bindings)
 			if verdict.Reason == string(v1alpha1.StatusReasonUserNotVerified) {
-				verdict = failed(v1alpha1.ReasonNotPoolable, "the sandbox has a perUser Connection, so it is created for its user and cannot stand ready: delete the pool")
+				verdict = failed(v1alpha1.ReasonNotPoolable,
+					"the sandbox has a perUser Connection, so it must be created for a specific user and cannot be pooled: delete the pool")
 			}
 			pool.Wanted, pool.Reason, pool.Message = wanted, verdict.Reason, verdict.Message
 		}
@@ -318,12 +320,13 @@ func (plan *PoolPlan) report(p Places, has poolStock, free int, full bool) {
 	case ready >= plan.Target:
 		condition.Status, condition.Reason, condition.Message = metav1.ConditionTrue, v1alpha1.ReasonPoolFull, stands
 	case len(has.failed) > 0:
-		condition.Reason, condition.Message = v1alpha1.ReasonBackOff, fmt.Sprintf("%s: %s; another one is tried after a pause", stands, whyNot(has.failed[0]))
+		condition.Reason, condition.Message = v1alpha1.ReasonBackOff, fmt.Sprintf("%s: %s; the pool will try again after a delay", stands, whyNot(has.failed[0]))
 	case inTheWay >= 0:
 		condition.Reason, condition.Message = v1alpha1.ReasonBackOff, fmt.Sprintf("%s: %s", stands, whyNot(has.starting[inTheWay]))
 	case full:
 		condition.Reason = v1alpha1.ReasonCeilingReached
-		condition.Message = fmt.Sprintf("%s, and AgentRuntime %s/%s has no place for more: raise its spec.sandbox.maxConcurrent of %d, or wait until sandboxes end",
+		condition.Message = fmt.Sprintf(
+			"%s, and AgentRuntime %s/%s has no capacity for more: raise its spec.sandbox.maxConcurrent of %d, or wait until sandboxes end",
 			stands, plan.Object.Namespace, plan.Object.RuntimeName(), p.Runtime.MaxConcurrent())
 	case plan.pauses:
 		condition.Reason, condition.Message = v1alpha1.ReasonRefilling, stands+": claims have taken the others, and new ones are created in a moment"

@@ -406,9 +406,9 @@ func TestPoolOf(t *testing.T) {
 		"no class":            {runtime, registry(asIs), nil, v1alpha1.ReasonClassNotFound, "there is no ClusterSandboxClass small"},
 		"a workspace":         {runtime, registry(asIs), withWorkspace, "", ""},
 		"no scratch mount":    {runtime, registry(asIs), offering("project"), v1alpha1.ReasonNotPoolable, "add it to the class's spec.mounts"},
-		"a target path":       {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.TargetPath = "a" }), class, v1alpha1.ReasonNotPoolable, "created for its claim"},
+		"a target path":       {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.TargetPath = "a" }), class, v1alpha1.ReasonNotPoolable, "created for a specific claim"},
 		"its own scratch":     {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Workspace = "scratch" }), class, "", ""},
-		"a session directory": {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Workspace = "session" }), class, v1alpha1.ReasonNotPoolable, "created for its claim"},
+		"a session directory": {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Workspace = "session" }), class, v1alpha1.ReasonNotPoolable, "created for a specific claim"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pool := PoolOf(poolOf(1).Object, tt.runtime, tt.registry, Classes{small: tt.class})

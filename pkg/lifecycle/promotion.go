@@ -80,9 +80,10 @@ var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 // created. A preview has no number, and changes no file.
 func NextVersion(namespace string, spec v1alpha1.ProjectVersionSpec, existing []v1alpha1.ProjectVersion, now time.Time) *v1alpha1.ProjectVersion {
 	version := &v1alpha1.ProjectVersion{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}, Spec: spec}
-	waiting := Progress{v1alpha1.PromotionWaiting, v1alpha1.ReasonInLine, "it starts as soon as no other promotion of the namespace runs"}
+	waiting := Progress{v1alpha1.PromotionWaiting, v1alpha1.ReasonInLine, "the promotion starts as soon as no other promotion is running in the namespace"}
 	if spec.AfterSandbox != "" {
-		waiting.Reason, waiting.Message = v1alpha1.ReasonWaitingForPod, "it starts once the sandbox's pod has ended. If this lasts, check the pod's node"
+		waiting.Reason, waiting.Message = v1alpha1.ReasonWaitingForPod, "the promotion starts once the sandbox's pod has ended. If this persists, "+
+			"check the pod's node"
 	}
 	SetProgress(version, waiting, now)
 	version.Status.QueuedAt = &metav1.MicroTime{Time: now}
@@ -155,7 +156,7 @@ func progressOf(version *v1alpha1.ProjectVersion, answer task.Answer) Progress {
 	case spec.Preview:
 		return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPreviewed, figures + "; nothing was written"}
 	case answer.Conflicts > 0:
-		figures += fmt.Sprintf(": the project's files stay, so look for *.conflict-%d beside them", spec.Number)
+		figures += fmt.Sprintf(": the project's versions were kept, so look for the *.conflict-%d files next to them", spec.Number)
 	}
 	switch {
 	case answer.Retriable > 0 && (spec.Cause == v1alpha1.CauseFinal || spec.Cause == v1alpha1.CauseRetry):

@@ -72,7 +72,7 @@ func faultOf(reason, format string, args ...any) []fault {
 // sandboxFaults checks that a handle can name the sandbox, that its class exists, and that the class has a workspace if the sandbox uses one.
 func (in Registry) sandboxFaults(sandbox omniav1alpha1.RegistrySandbox) []fault {
 	if wrong := validation.IsDNS1123Label(sandbox.Name); len(wrong) > 0 {
-		return faultOf(omniav1alpha1.ReasonInvalidName, "sandbox %q: no handle can name it, so rename it: %s", sandbox.Name, strings.Join(wrong, "; "))
+		return faultOf(omniav1alpha1.ReasonInvalidName, "sandbox %q: the name cannot be used in a handle, so rename it: %s", sandbox.Name, strings.Join(wrong, "; "))
 	}
 	if err := (mounts.Roles{}).CheckSandbox(sandbox); err != nil {
 		return faultOf(omniav1alpha1.ReasonInvalidWorkspace, "sandbox %s: %v: change it", sandbox.Name, err)

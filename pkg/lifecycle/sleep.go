@@ -64,7 +64,7 @@ func Wake(claim *v1alpha1.SandboxClaim, now time.Time) bool {
 }
 
 func suspended(why string) Verdict {
-	return pending(v1alpha1.ReasonSuspended, "the sandbox is suspended, and the next acquire wakes it with its files: "+why)
+	return pending(v1alpha1.ReasonSuspended, "the sandbox is suspended, and the next acquire resumes it with its files: "+why)
 }
 
 // Follows says whether a claim's status is copied from its Sandbox. From its suspension until it has a place again, it is not.
@@ -92,7 +92,7 @@ func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 	case expiry.Cause == ExpiredRelease, expiry.Cause == ExpiredStopped, claim.DeletionTimestamp != nil:
 	case claim.Status.BoundAt == nil, !maySleep(s.Sandbox):
 	case Suspending(claim):
-		return Expiry{Suspend: ptr.To(suspended("its caller asked for that"))}, 0
+		return Expiry{Suspend: ptr.To(suspended("its caller requested the suspension"))}, 0
 	case expiry.Stop != nil:
 		// A wake that has not succeeded must not cost the files.
 		expiry.Stop.Suspend = claim.Spec.SuspendAtEnd || wasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
@@ -108,7 +108,7 @@ func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 	case expiry.Failed != nil:
 		return Expiry{Suspend: ptr.To(suspended(expiry.Failed.Message))}, 0
 	case s.Abandoned:
-		return Expiry{Suspend: ptr.To(suspended("its last caller stopped waiting for a place"))}, 0
+		return Expiry{Suspend: ptr.To(suspended("its last caller stopped waiting for capacity"))}, 0
 	}
 	return expiry, after
 }

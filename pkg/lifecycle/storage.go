@@ -53,13 +53,13 @@ func StorageOf(in StorageFacts) Storage {
 	case in.Claim == nil && !workspace.StorageEnabled():
 		return never("the storage of Workspace %s is disabled. Set its spec.storage.enabled to true", workspace.Name)
 	case in.Claim == nil && !in.Provision:
-		return never("the server creates none. Start it with --provision-workspace-volumes")
+		return never("the server does not create volumes. Start it with --provision-workspace-volumes")
 	case in.Claim == nil:
 		out := AwaitedStorage("PersistentVolumeClaim %s is being created", name)
 		out.CreateFor = workspace
 		return out
 	case in.Claim.DeletionTimestamp != nil:
-		return AwaitedStorage("PersistentVolumeClaim %s is being deleted: it goes when no pod uses it", name)
+		return AwaitedStorage("PersistentVolumeClaim %s is being deleted: it is removed once no pod uses it", name)
 	case in.Claim.Spec.VolumeName == "" && in.Claim.Spec.StorageClassName == nil:
 		return AwaitedStorage("PersistentVolumeClaim %s has no StorageClass: give the cluster a default one, "+
 			"or set the Workspace's spec.storage.storageClass and delete the PersistentVolumeClaim", name)
@@ -96,7 +96,7 @@ func VolumeFailure(volume *corev1.PersistentVolumeClaim, events []corev1.Event) 
 	}
 	remedy := RepairStorage + ", or name another in the Workspace's spec.storage.storageClass and"
 	if slices.Contains(volume.Spec.AccessModes, corev1.ReadWriteMany) {
-		remedy = "It asks for ReadWriteMany, which local and block storage refuse. In the Workspace's spec.storage, set accessModes to [ReadWriteOnce] " +
+		remedy = "It asks for ReadWriteMany, which local and block storage do not support. In the Workspace's spec.storage, set accessModes to [ReadWriteOnce] " +
 			"or name a storageClass for shared files. Then"
 	}
 	return fmt.Sprintf("%s: %s. %s delete PersistentVolumeClaim %s and this claim",

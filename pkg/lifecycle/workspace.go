@@ -115,7 +115,7 @@ func nested(claim *v1alpha1.SandboxClaim, others []v1alpha1.SandboxClaim) (Verdi
 		other := &others[i]
 		if Live(other.Status.Phase, other.DeletionTimestamp != nil) && mounts.Nested(own, other.Spec.Mounted().Path) {
 			return failed(v1alpha1.ReasonInvalidMount,
-				fmt.Sprintf("%s lies inside or around the directory that claim %s mounts: declare it again when that claim has ended", own, other.Name)), true
+				fmt.Sprintf("%s is inside, or contains, the directory that claim %s mounts: declare it again when that claim has ended", own, other.Name)), true
 		}
 	}
 	return Verdict{}, false

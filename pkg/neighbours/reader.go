@@ -69,7 +69,7 @@ func (r *Reader) ToolRegistry(ctx context.Context, owner *omniav1alpha1.AgentRun
 	}
 	if ref.Namespace != "" && ref.Namespace != owner.Namespace {
 		return nil, apierrors.NewForbidden(omniav1alpha1.Resource("toolregistries"), ref.Name, fmt.Errorf(
-			"AgentRuntime %s/%s refers to a ToolRegistry in namespace %s: it must be in the runtime's own", owner.Namespace, owner.Name, ref.Namespace))
+			"AgentRuntime %s/%s refers to a ToolRegistry in namespace %s: it must be in the runtime's own namespace", owner.Namespace, owner.Name, ref.Namespace))
 	}
 	out := &omniav1alpha1.ToolRegistry{}
 	return out, r.get(ctx, client.ObjectKey{Namespace: owner.Namespace, Name: ref.Name}, out)

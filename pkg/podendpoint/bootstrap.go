@@ -21,7 +21,7 @@ import (
 func (e *Endpoint) bootstrap(r *http.Request, pod caller) (any, error) {
 	wait, err := waitOf(r)
 	if err != nil {
-		return nil, refusal{http.StatusBadRequest, "send wait as seconds: " + err.Error()}
+		return nil, refusal{http.StatusBadRequest, "the parameter wait must be a number of seconds: " + err.Error()}
 	}
 	waiting, end := context.WithTimeout(r.Context(), wait)
 	defer end()

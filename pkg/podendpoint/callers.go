@@ -66,7 +66,7 @@ func newCallers(host kubernetes.Interface) *callers {
 
 var (
 	errNoPod   = errors.New("send a ServiceAccount token that is bound to your pod, and has the audience " + hostobjects.Audience)
-	errTooFast = errors.New("too many requests: send at most five a second")
+	errTooFast = errors.New("too many requests: send at most five per second")
 )
 
 type callerKey struct{}

@@ -41,7 +41,7 @@ func forProxy(serve func(http.ResponseWriter, *http.Request, caller)) http.Handl
 func (e *Endpoint) authority(w http.ResponseWriter, _ *http.Request, pod caller) {
 	boxes := e.state.sandboxesOf(pod)
 	if len(boxes) == 0 {
-		http.Error(w, "no Sandbox of this namespace has the proxy "+pod.proxy, http.StatusForbidden)
+		http.Error(w, "no Sandbox in this namespace uses the proxy "+pod.proxy, http.StatusForbidden)
 		return
 	}
 	egress, ring := boxes[0].Spec.Egress, e.Keys()
@@ -81,7 +81,7 @@ func (e *Endpoint) rules(w http.ResponseWriter, r *http.Request, pod caller) {
 		}
 	}
 	if !e.isLatest(r.Context(), pod.namespace, set) {
-		http.Error(w, "this replica lags behind its store: ask again", http.StatusServiceUnavailable)
+		http.Error(w, "this replica's cache is out of date: ask again", http.StatusServiceUnavailable)
 		return
 	}
 	writeJSON(w, set)

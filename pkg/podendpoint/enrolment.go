@@ -25,7 +25,7 @@ import (
 var (
 	errNoEnrolment    = refusal{http.StatusForbidden, "this call is for the pod of an enrolment"}
 	errNoSuchSession  = refusal{http.StatusForbidden, "this call is for the init container of a sandbox that starts with this Connection's session"}
-	errNotRecorded    = refusal{http.StatusServiceUnavailable, "the pod's Sandbox does not say yet that it starts: ask again"}
+	errNotRecorded    = refusal{http.StatusServiceUnavailable, "the status of the pod's Sandbox does not show yet that it is starting: ask again"}
 	errEnrolmentEnded = refusal{http.StatusGone, "the enrolment has ended: enrol again"}
 	errStoredBefore   = refusal{http.StatusConflict, "this enrolment has stored its session already: enrol again to store another"}
 )
@@ -70,7 +70,7 @@ func (e *Endpoint) view(r *http.Request, pod caller) (any, error) {
 		return nil, err
 	}
 	if box.Status.StartedAt != nil {
-		return nil, refusal{http.StatusConflict, "the browser runs already"}
+		return nil, refusal{http.StatusConflict, "the browser is already running"}
 	}
 	certificate := e.Keys().Oldest().ViewCertificate(string(box.UID))
 	key, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
@@ -94,7 +94,7 @@ func (e *Endpoint) store(r *http.Request, pod caller) (any, error) {
 	case err != nil || json.Unmarshal(text, &state) != nil: // the decoder's error could quote a cookie
 		return nil, refusal{http.StatusBadRequest, `send JSON such as {"cookies": […], "origins": […]}`}
 	case state.Empty(), !state.ExpiresAt().IsZero() && !now.Before(state.ExpiresAt()):
-		return nil, refusal{http.StatusUnprocessableEntity, "the site has left nothing that could sign a browser in: sign in first"}
+		return nil, refusal{http.StatusUnprocessableEntity, "the site has stored no cookies or local storage that could keep a browser signed in: sign in first"}
 	}
 	return nil, e.write(r.Context(), e.sealed(box, claim, &state, text))
 }

@@ -39,16 +39,16 @@ type Error struct {
 
 // Error says what was found, what it means, and what to do.
 func (e *Error) Error() string {
-	const remedy = "Give the server its store back (check --etcd-servers, --etcd-prefix and --embedded-etcd-dir, or restore a backup), " +
+	const remedy = "Point the server at its original store (check --etcd-servers, --etcd-prefix and --embedded-etcd-dir, or restore a backup), " +
 		"or start it with --accept-new-store: then it serves what etcd holds now, and deletes the sandboxes whose claims are not in it"
 	var found string
 	switch e.Reason {
 	case ReasonEmpty:
-		found = fmt.Sprintf("etcd holds no mark of a store at %s: the store was emptied, or is somewhere else", e.Key)
+		found = fmt.Sprintf("etcd holds no store marker at %s: the store was emptied, or is somewhere else", e.Key)
 	case ReasonForeign:
 		found = fmt.Sprintf("etcd holds store %s at %s: it belongs to another server, or was accepted in place of this one", e.Etcd.ID, e.Key)
 	default:
-		found = fmt.Sprintf("etcd holds generation %d of it at %s: the store was set back to an earlier state", e.Etcd.Generation, e.Key)
+		found = fmt.Sprintf("etcd holds generation %d of it at %s: the store was rolled back to an earlier state", e.Etcd.Generation, e.Key)
 	}
 	return fmt.Sprintf("%s: the server's store is %s at generation %d (ConfigMap %s), but %s. The server does not serve it, because it would delete the sandboxes whose claims are missing. %s",
 		e.Reason, e.Known.ID, e.Known.Generation, e.ConfigMap, found, remedy)

@@ -49,7 +49,7 @@ func TestError_SaysWhatWasFoundWhereAndWhatToDo(t *testing.T) {
 		etcd *Mark
 		says string
 	}{
-		ReasonEmpty:   {nil, "etcd holds no mark of a store at /prefix/store"},
+		ReasonEmpty:   {nil, "etcd holds no store marker at /prefix/store"},
 		ReasonForeign: {&Mark{ID: "other", Generation: 9}, "etcd holds store other at /prefix/store"},
 		ReasonOlder:   {&Mark{ID: "ours", Generation: 4}, "etcd holds generation 4 of it at /prefix/store"},
 	}

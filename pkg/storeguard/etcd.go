@@ -17,7 +17,7 @@ import (
 // requestTimeout bounds one request to etcd or to the host cluster.
 const requestTimeout = 10 * time.Second
 
-var errUnreadable = errors.New("this is not the mark of a store")
+var errUnreadable = errors.New("this is not a store marker")
 
 // inEtcd is the mark in etcd. If there is none, mark is nil and revision is 0, which is etcd's revision of a missing key.
 type inEtcd struct {
@@ -50,14 +50,15 @@ func (e *etcdMark) read(ctx context.Context) (inEtcd, error) {
 	got, err := e.client.Get(ctx, e.key)
 	if err != nil {
 		failed("etcd")
-		return inEtcd{}, fmt.Errorf("reading the store's mark from etcd: %w", err)
+		return inEtcd{}, fmt.Errorf("reading the store marker from etcd: %w", err)
 	}
 	if len(got.Kvs) == 0 {
 		return inEtcd{}, nil
 	}
 	mark, err := decode(got.Kvs[0].Value)
 	if err != nil {
-		return inEtcd{}, fmt.Errorf("reading the store's mark from etcd: %s: %w (restore the earlier value; or delete the key, and the server says how to go on)", e.key, err)
+		return inEtcd{}, fmt.Errorf(
+			"reading the store marker from etcd: %s: %w (restore the earlier value; or delete the key, and the server will report what to do next)", e.key, err)
 	}
 	return inEtcd{mark: &mark, revision: got.Kvs[0].ModRevision}, nil
 }
@@ -72,7 +73,7 @@ func (e *etcdMark) write(ctx context.Context, before inEtcd, mark Mark) (bool, e
 		Commit()
 	if err != nil {
 		failed("etcd")
-		return false, fmt.Errorf("writing the store's mark to etcd: %w", err)
+		return false, fmt.Errorf("writing the store marker to etcd: %w", err)
 	}
 	return done.Succeeded, nil
 }

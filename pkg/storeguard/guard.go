@@ -132,7 +132,7 @@ func (g *Guard) agree(ctx context.Context) error {
 			return err
 		}
 	}
-	return fmt.Errorf("checking the store: other replicas changed its mark %d times meanwhile", maxConflicts)
+	return fmt.Errorf("checking the store: other replicas changed its marker %d times during the check", maxConflicts)
 }
 
 // opened remembers the mark of the store that the server serves.

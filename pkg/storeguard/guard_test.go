@@ -165,7 +165,7 @@ func TestConfirm_EtcdDoesNotAnswer_IsNoLoss(t *testing.T) {
 	failed := counted(t, "etcd")
 	hasty, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	require.ErrorContains(t, g.Confirm(hasty), "reading the store's mark from etcd")
+	require.ErrorContains(t, g.Confirm(hasty), "reading the store marker from etcd")
 	require.Error(t, g.check(hasty))
 	assert.Equal(t, failed+2, counted(t, "etcd"))
 	require.NoError(t, g.lost.Err())

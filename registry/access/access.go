@@ -50,5 +50,5 @@ func (r Review) Require(ctx context.Context, verb string, resource schema.GroupR
 // RequireGet requires get on the Secret or the ConfigMap that a field names.
 func (r Review) RequireGet(ctx context.Context, kind, name, field string) error {
 	return r.Require(ctx, "get", schema.GroupResource{Resource: strings.ToLower(kind) + "s"}, name,
-		fmt.Sprintf("you may not get %s %s/%s: ask for get on it, or leave %s out", kind, request.NamespaceValue(ctx), name, field))
+		fmt.Sprintf("you may not get %s %s/%s: ask for permission to get it, or omit %s", kind, request.NamespaceValue(ctx), name, field))
 }

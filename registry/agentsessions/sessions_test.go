@@ -173,7 +173,7 @@ func TestCreate_NeedsARightForWhatItNames(t *testing.T) {
 		spec, right, says string
 		principal         *sandbox.Principal
 	}{
-		"user":      {"user: ann", "impersonate users/ann", "ask for impersonate on users.sandbox.omnia/ann", &sandbox.Principal{User: "ann", VerifiedBy: "trustedCreators"}},
+		"user":      {"user: ann", "impersonate users/ann", "ask for the verb impersonate on users.sandbox.omnia/ann", &sandbox.Principal{User: "ann", VerifiedBy: "trustedCreators"}},
 		"secret":    {"user: ann, userAssertionRef: {name: id}", "get secrets/id", "you may not get Secret agents/id", nil},
 		"configmap": {"input: {configMapRef: {name: task}}", "get configmaps/task", "get ConfigMap agents/task", &sandbox.Principal{User: "bob", Groups: []string{"dev"}, VerifiedBy: "requester"}},
 	} {
@@ -183,7 +183,7 @@ func TestCreate_NeedsARightForWhatItNames(t *testing.T) {
 		assert.Equal(t, tt.principal, w.session(name).Status.Principal)
 	}
 	assert.NoError(t, w.put("Agent", "coder", agent))
-	assert.ErrorContains(t, w.put("Agent", "coder", agent+", image: other"), "ask for use on trusttiers.sandbox.omnia/standard")
+	assert.ErrorContains(t, w.put("Agent", "coder", agent+", image: other"), "ask for the verb use on trusttiers.sandbox.omnia/standard")
 }
 
 func TestBadInput_NamesItsField(t *testing.T) {
@@ -214,7 +214,7 @@ func TestBadInput_NamesItsField(t *testing.T) {
 		}
 	}
 	assert.ErrorContains(t, w.start("a.b", ""), "metadata.name")
-	assert.ErrorContains(t, w.put("SovereigntyPolicy", "other", ""), "only the policy default is obeyed")
+	assert.ErrorContains(t, w.put("SovereigntyPolicy", "other", ""), "only the SovereigntyPolicy with that name is applied")
 }
 
 func TestUpdate_OnlySuspendChanges(t *testing.T) {
@@ -225,7 +225,7 @@ func TestUpdate_OnlySuspendChanges(t *testing.T) {
 	assert.Equal(t, []string{v1alpha1.FinalizerSession}, w.session("a").Finalizers)
 	assert.ErrorContains(t, w.start("a", ""), "is immutable, except for suspend")
 	_, _, err := w.Status.Update(w.request("agents", "status"), "a", rest.DefaultUpdatedObjectInfo(w.session("a")), nil, nil, false, &metav1.UpdateOptions{})
-	assert.ErrorContains(t, err, "the server alone writes")
+	assert.ErrorContains(t, err, "only the server can write")
 	require.NoError(t, w.put("AgentRevocation", "a", "action: Terminate, match: {user: eve}"))
 	assert.ErrorContains(t, w.put("AgentRevocation", "a", "action: Block, match: {user: eve}"), "is immutable")
 }
@@ -286,5 +286,5 @@ func TestCreate_ANamespaceHasLimits(t *testing.T) {
 	for i := 0; err == nil && i < 1000; i++ { // the watch cache may lag behind
 		err = w.put("Agent", fmt.Sprint("agent-", i), agent)
 	}
-	assert.ErrorContains(t, err, "a namespace may have 200 Agents")
+	assert.ErrorContains(t, err, "a namespace may have at most 200 Agents")
 }

@@ -65,8 +65,8 @@ func (s *space) take(ctx context.Context, session *sandbox.AgentSession) error {
 		}
 	}
 	if t.count >= s.maxCount || t.bytes >= s.maxBytes {
-		return apierrors.NewForbidden(resource, session.Name, fmt.Errorf("a namespace may have %d sessions of %d MiB in all: delete those that have ended, "+
-			"by kubectl delete ags --field-selector=status.phase=Completed (and Failed)", s.maxCount, s.maxBytes>>20))
+		return apierrors.NewForbidden(resource, session.Name, fmt.Errorf("a namespace may have at most %d sessions, of %d MiB in total: "+
+			"delete those that have ended with kubectl delete ags --field-selector=status.phase=Completed (and Failed)", s.maxCount, s.maxBytes>>20))
 	}
 	t.add(session, 0)
 	return nil

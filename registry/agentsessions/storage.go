@@ -176,5 +176,6 @@ func (r *REST) bindPrincipal(ctx context.Context, s *v1alpha1.AgentSession) erro
 	s.Status.Principal = &v1alpha1.Principal{User: spec.User, VerifiedBy: v1alpha1.VerifiedByTrustedCreators}
 	users := sandbox.Resource("users")
 	return review.Require(ctx, "impersonate", users, spec.User,
-		fmt.Sprintf("you may not start a session for %s: ask for impersonate on %s/%s in namespace %s, or set userAssertionRef", spec.User, users, spec.User, s.Namespace))
+		fmt.Sprintf("you may not start a session for %s: "+
+			"ask for the verb impersonate on %s/%s in namespace %s, or set userAssertionRef", spec.User, users, spec.User, s.Namespace))
 }

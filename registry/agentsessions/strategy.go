@@ -140,7 +140,8 @@ func (statusStrategy) ValidateUpdate(_ context.Context, obj, old runtime.Object)
 // beginStatusUpdate refuses all others, because tokens are minted from the status.
 func beginStatusUpdate(ctx context.Context, obj, _ runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 	if !access.IsByServer(ctx) {
-		return nil, apierrors.NewForbidden(resource, obj.(*sandbox.AgentSession).Name, errors.New("the server alone writes a session's status: use the subresources activity and result"))
+		return nil, apierrors.NewForbidden(resource, obj.(*sandbox.AgentSession).Name, errors.New(
+			"only the server can write a session's status: use the subresources activity and result"))
 	}
 	return func(context.Context, bool) {}, nil
 }

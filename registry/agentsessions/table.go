@@ -17,7 +17,7 @@ type tableConvertor struct{}
 var columns = []metav1.TableColumnDefinition{
 	printing.NameColumn,
 	{Name: "Agent", Type: "string", Description: "The Agent that it runs."},
-	{Name: "User", Type: "string", Description: "For whom it runs."},
+	{Name: "User", Type: "string", Description: "The user that it runs for."},
 	{Name: "Phase", Type: "string", Description: "Pending, Provisioning, Running, Suspended, Completed or Failed."},
 	{Name: "Outcome", Type: "string", Description: "Its result, once it has ended."},
 	{Name: "Ready-In", Type: "string", Description: "How long it took from its admission until its agent ran."},

@@ -18,7 +18,7 @@ var agents = kind[*sandbox.Agent]{
 	columns: []metav1.TableColumnDefinition{
 		{Name: "Image", Type: "string", Description: "What runs."},
 		{Name: "Tier", Type: "string", Description: "Its TrustTier."},
-		{Name: "Scopes", Type: "string", Description: "What its sessions may ask for, as far as the tier allows."},
+		{Name: "Scopes", Type: "string", Description: "The scopes that its sessions may request, if the tier allows them."},
 	},
 	cells: func(a *sandbox.Agent) []any {
 		return []any{a.Spec.Image, a.Spec.TrustTierRef.Name, printing.Some(a.Spec.Scopes)}
@@ -31,8 +31,8 @@ var tiers = kind[*sandbox.TrustTier]{
 	columns: []metav1.TableColumnDefinition{
 		{Name: "Mode", Type: "string", Description: "Direct or Claim."},
 		{Name: "RuntimeClass", Type: "string", Description: "What isolates its pods."},
-		{Name: "Attestation", Type: "boolean", Description: "Whether a pod must prove what it is."},
-		{Name: "Scopes", Type: "string", Description: "What an Agent may hand out."},
+		{Name: "Attestation", Type: "boolean", Description: "Whether its pods must pass attestation."},
+		{Name: "Scopes", Type: "string", Description: "The scopes that an Agent may grant."},
 	},
 	cells: func(t *sandbox.TrustTier) []any {
 		return []any{string(t.Spec.Mode), ptr.Deref(t.Spec.RuntimeClassName, "<default>"), t.Spec.Attestation, allowed(t.Spec.Scopes)}

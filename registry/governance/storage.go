@@ -57,7 +57,8 @@ func (s *Storage) beginCreateAgent(ctx context.Context, obj runtime.Object, _ *m
 		return nil, err
 	}
 	if len(others.(*sandbox.AgentList).Items) >= maxAgents {
-		return nil, apierrors.NewForbidden(s.Agents.DefaultQualifiedResource, metaOf(obj).Name, fmt.Errorf("a namespace may have %d Agents: delete those that are not needed", maxAgents))
+		return nil, apierrors.NewForbidden(s.Agents.DefaultQualifiedResource, metaOf(obj).Name, fmt.Errorf(
+			"a namespace may have at most %d Agents: delete those that are not needed", maxAgents))
 	}
 	return func(context.Context, bool) {}, s.requireUse(ctx, obj.(*sandbox.Agent))
 }
@@ -76,7 +77,7 @@ func (s *Storage) requireUse(ctx context.Context, agent *sandbox.Agent) error {
 		return nil
 	}
 	return access.Review{Authorizer: s.authorizer, Resource: s.Agents.DefaultQualifiedResource, Name: agent.Name}.Require(ctx, "use", resource, tier,
-		fmt.Sprintf("you may not use TrustTier %s: ask for use on %s/%s in namespace %s", tier, resource, tier, request.NamespaceValue(ctx)))
+		fmt.Sprintf("you may not use TrustTier %s: ask for the verb use on %s/%s in namespace %s", tier, resource, tier, request.NamespaceValue(ctx)))
 }
 
 // Read reads what governs the sessions of an Agent in the namespace of ctx, as txn.Reader does.

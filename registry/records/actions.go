@@ -29,7 +29,8 @@ func (v *Versions) Retry() *PromoteREST {
 	return v.actionOn(func(version *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
 		if !lifecycle.Retriable(version) || version.DeletionTimestamp != nil {
 			return v1alpha1.ProjectVersionSpec{}, refuse(v1alpha1.StatusReasonNotRetriable, version.Name,
-				"%s: name a promotion of a sandbox's work that Failed, was Refused or is PartlyPromoted; a preview or an undo is simply asked for again", standing(version))
+				"%s: name a promotion of a sandbox's work that Failed, "+
+					"was Refused or is PartlyPromoted; to repeat a preview or an undo, request it again", standing(version))
 		}
 		spec := following(version, v1alpha1.CauseRetry)
 		spec.Directory, spec.ClaimRef, spec.RequestedBy = version.Spec.Directory, version.Spec.ClaimRef, version.Spec.RequestedBy
@@ -55,7 +56,7 @@ func (v *Versions) actionOn(describe func(*v1alpha1.ProjectVersion) (v1alpha1.Pr
 			return Source{}, err
 		}
 		if uid != "" && uid != hub.UID {
-			return Source{}, apierrors.NewConflict(v.DefaultQualifiedResource, name, errors.New("its UID is not spec.uid: read it again"))
+			return Source{}, apierrors.NewConflict(v.DefaultQualifiedResource, name, errors.New("its UID does not match spec.uid: read it again"))
 		}
 		version := &v1alpha1.ProjectVersion{}
 		if err := v1alpha1.Convert_sandbox_ProjectVersion_To_v1alpha1_ProjectVersion(hub, version, nil); err != nil {

@@ -32,7 +32,7 @@ var directoryKind = kind[*sandbox.WorkspaceDirectory]{
 		return &d.ObjectMeta, &d.Spec, &d.Status
 	},
 	validateUpdate: validation.ValidateWorkspaceDirectoryUpdate,
-	instead:        "declare a mount by sandboxclaims/-/acquire",
+	instead:        "declare a mount through sandboxclaims/-/acquire",
 	selectable: func(d *sandbox.WorkspaceDirectory) fields.Set {
 		return fields.Set{"spec.agentRuntimeRef.name": d.Spec.AgentRuntimeRef.Name, "spec.sessionID": d.Spec.SessionID}
 	},
@@ -132,8 +132,8 @@ func (d *Directories) checkRoom(ctx context.Context, claim *sandbox.SandboxClaim
 	if err != nil || apimeta.LenList(all) < d.limit {
 		return err
 	}
-	return refusal.New(v1alpha1.StatusReasonMaxDirectories, claim.Name, "namespace %s may have %d WorkspaceDirectories: "+
-		"delete those of sessions whose files nobody needs, or raise the server's --max-workspace-directories", claim.Namespace, d.limit)
+	return refusal.New(v1alpha1.StatusReasonMaxDirectories, claim.Name, "namespace %s may have at most %d WorkspaceDirectories: "+
+		"delete those of sessions whose files are no longer needed, or raise the server's --max-workspace-directories", claim.Namespace, d.limit)
 }
 
 // Revert takes back what Write recorded for a claim whose mount is refused. Otherwise a mistyped id would have the handle ask for it for ever.

@@ -159,7 +159,7 @@ func (v *Versions) listIfRoom(ctx context.Context) ([]v1alpha1.ProjectVersion, e
 		}
 	}
 	if inLine >= maxInLine || len(all.Items) >= maxVersions {
-		return nil, refuse(v1alpha1.StatusReasonMaxPromotions, "", "the namespace has %d ProjectVersions (at most %d), of which %d wait (at most %d): "+
+		return nil, refuse(v1alpha1.StatusReasonMaxPromotions, "", "the namespace has %d ProjectVersions (at most %d), of which %d are waiting (at most %d): "+
 			"try again later; kubectl get pver says what they wait for, and which can be deleted", len(all.Items), maxVersions, inLine, maxInLine)
 	}
 	return all.Items, nil

@@ -139,7 +139,7 @@ func TestPromote_TooManyVersions_IsRefused(t *testing.T) {
 	for says, tt := range map[string]struct {
 		count int
 		phase sandbox.PromotionPhase
-	}{"50 wait (at most 50): try again later": {maxInLine, "Waiting"}, "2000 ProjectVersions (at most 2000)": {maxVersions, "Completed"}} {
+	}{"50 are waiting (at most 50): try again later": {maxInLine, "Waiting"}, "2000 ProjectVersions (at most 2000)": {maxVersions, "Completed"}} {
 		r := alone(t)
 		var wg sync.WaitGroup
 		for i := range tt.count - 1 {
@@ -193,7 +193,7 @@ func TestRetryAndUndo_FollowTheirVersion(t *testing.T) {
 	_, err := call(r.admin(), r.versions.Undo(), first.Name, asked{Version: undo.Name}, 0)
 	requireRefused(t, err, 404, "NotFound", undo.Name)
 	_, err = call(r.admin(), r.versions.Undo(), retry.Name, asked{UID: first.UID}, 0)
-	requireRefused(t, err, 409, "Conflict", "its UID is not spec.uid: read it again")
+	requireRefused(t, err, 409, "Conflict", "its UID does not match spec.uid: read it again")
 }
 
 func TestRetryAndUndo_OfOtherVersions_AreRefused(t *testing.T) {

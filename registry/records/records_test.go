@@ -99,8 +99,8 @@ func TestRecords_OthersThanTheServer_WriteOnlyMetadata(t *testing.T) {
 		obj  runtime.Object
 		says string
 	}{
-		directories: {&directory{ObjectMeta: meta}, "the server alone writes workspacedirectories: declare a mount by"},
-		versions:    {&version{ObjectMeta: meta}, "the server alone writes projectversions: promote by"},
+		directories: {&directory{ObjectMeta: meta}, "only the server can write workspacedirectories: declare a mount through"},
+		versions:    {&version{ObjectMeta: meta}, "only the server can write projectversions: promote through"},
 	} {
 		_, err := in.Create(ctx, tt.obj.DeepCopyObject(), rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
 		requireRefused(t, err, 403, "Forbidden", tt.says)
@@ -115,7 +115,7 @@ func TestRecords_OthersThanTheServer_WriteOnlyMetadata(t *testing.T) {
 		change(ctx, versions, "a", func(v *version) { v.Spec.Directory = "sessions/another" }),
 		change(ctx, versions, "a", func(v *version) { v.Status.Phase = sandbox.PromotionCompleted }),
 	} {
-		requireRefused(t, err, 403, "Forbidden", "the server alone writes")
+		requireRefused(t, err, 403, "Forbidden", "only the server can write")
 	}
 }
 

@@ -30,7 +30,7 @@ var sessionKind = kind[*sandbox.ConnectionSession]{
 	newList:        func() runtime.Object { return &sandbox.ConnectionSessionList{} },
 	parts:          func(s *sandbox.ConnectionSession) (*metav1.ObjectMeta, any, any) { return &s.ObjectMeta, &s.Spec, nil },
 	validateUpdate: validation.ValidateConnectionSessionUpdate,
-	instead:        "sign in by kubectl sandbox enrol",
+	instead:        "sign in with kubectl sandbox enrol",
 	selectable: func(s *sandbox.ConnectionSession) fields.Set {
 		return fields.Set{"spec.connection": s.Spec.Connection, "spec.subject": s.Spec.Subject}
 	},
@@ -39,7 +39,7 @@ var sessionKind = kind[*sandbox.ConnectionSession]{
 		{Name: "Connection", Type: "string", Description: "The Connection that it signs in to."},
 		{Name: "Subject", Type: "string", Description: "The user whose sandboxes get it; <shared> if all do."},
 		{Name: "Stored-By", Type: "string", Description: "The pseudonym of the person who signed in."},
-		{Name: "Stored", Type: "string", Description: "When that was."},
+		{Name: "Stored", Type: "string", Description: "When the person signed in."},
 		{Name: "Expires", Type: "string", Description: "The day on which its last cookie expires. The site may end it sooner."},
 	},
 	cells: func(s *sandbox.ConnectionSession, _ string) []any {
@@ -94,7 +94,7 @@ func (s *Sessions) checkRoom(ctx context.Context, obj, old runtime.Object) error
 		return nil
 	}
 	return apierrors.NewForbidden(s.DefaultQualifiedResource, next.Name,
-		fmt.Errorf("the browser sessions of a namespace may have %d MiB in all: delete those that nobody needs", maxSessionBytes>>20))
+		fmt.Errorf("the browser sessions of a namespace may use at most %d MiB in total: delete those that are not needed", maxSessionBytes>>20))
 }
 
 // Find reads a session of the namespace of ctx, as txn.Reader does; nil if there is none.

@@ -31,11 +31,11 @@ func TestSessions_OnlyTheServerWritesThem_UpToTheNamespacesLimit(t *testing.T) {
 		}, rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
 		return err
 	}
-	require.ErrorContains(t, create(person), "the server alone writes connectionsessions")
+	require.ErrorContains(t, create(person), "only the server can write connectionsessions")
 	for err == nil && count < 200 {
 		err = create(sessions.own(person))
 	}
-	require.ErrorContains(t, err, "may have 32 MiB in all")
+	require.ErrorContains(t, err, "may use at most 32 MiB in total")
 	assert.Greater(t, count, 64)
 
 	stored, err := sessions.Get(person, "s2", &metav1.GetOptions{})
@@ -45,6 +45,6 @@ func TestSessions_OnlyTheServerWritesThem_UpToTheNamespacesLimit(t *testing.T) {
 		_, _, err := sessions.Update(ctx, "s2", rest.DefaultUpdatedObjectInfo(stored), nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 		return err
 	}
-	require.ErrorContains(t, replace(person), "the server alone writes")
+	require.ErrorContains(t, replace(person), "only the server can write")
 	require.NoError(t, replace(sessions.own(person)), "one that is no larger replaces another")
 }

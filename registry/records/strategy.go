@@ -132,7 +132,7 @@ func (s strategy[T]) beginUpdate(ctx context.Context, obj, old runtime.Object, _
 
 func (s strategy[T]) allowIf(allowed bool, obj runtime.Object) (genericregistry.FinishFunc, error) {
 	if !allowed {
-		return nil, apierrors.NewForbidden(sandbox.Resource(s.plural), s.meta(obj).Name, fmt.Errorf("the server alone writes %s: %s", s.plural, s.instead))
+		return nil, apierrors.NewForbidden(sandbox.Resource(s.plural), s.meta(obj).Name, fmt.Errorf("only the server can write %s: %s", s.plural, s.instead))
 	}
 	return func(context.Context, bool) {}, nil
 }

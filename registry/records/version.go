@@ -24,19 +24,19 @@ var versionKind = kind[*sandbox.ProjectVersion]{
 		return &v.ObjectMeta, &v.Spec, &v.Status
 	},
 	validateUpdate: validation.ValidateProjectVersionUpdate,
-	instead:        "promote by sandboxclaims/{name}/sync, or by the undo or retry of a version",
+	instead:        "promote through sandboxclaims/{name}/sync, or undo or retry a version",
 	selectable: func(v *sandbox.ProjectVersion) fields.Set {
 		return fields.Set{"spec.project": v.Spec.Project, "spec.claimRef.name": claimOf(v).Name, "status.phase": string(v.Status.Phase)}
 	},
 	columns: []metav1.TableColumnDefinition{
 		printing.NameColumn,
 		{Name: "Project", Type: "string", Description: "The project's directory."},
-		{Name: "Cause", Type: "string", Description: "Asked, Idle, Released, Final, Undo or Retry; Preview if it only tells what would change."},
+		{Name: "Cause", Type: "string", Description: "Asked, Idle, Released, Final, Undo or Retry; Preview if it only reports what would change."},
 		{Name: "Phase", Type: "string", Description: "Waiting, Running, Completed, Refused or Failed."},
 		{Name: "Reason", Type: "string", Description: "What it waits for, or how it ended."},
 		{Name: "Added", Type: "integer", Description: "How many files are new."},
 		{Name: "Changed", Type: "integer", Description: "How many files are replaced."},
-		{Name: "Removed", Type: "integer", Description: "How many files are taken away."},
+		{Name: "Removed", Type: "integer", Description: "How many files are removed."},
 		{Name: "Conflicts", Type: "integer", Description: "How many files were changed on both sides."},
 		printing.AgeColumn,
 		{Name: "Claim", Type: "string", Priority: 1, Description: "The claim whose work it promotes."},

@@ -233,7 +233,7 @@ func (r *AcquireREST) servable(ctx context.Context, registry *omniav1alpha1.Tool
 		invalid = errs.ToAggregate()
 	}
 	if invalid != nil {
-		return refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "sandbox %q of ToolRegistry %s/%s cannot be made: %v: fix it there",
+		return refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "sandbox %q of ToolRegistry %s/%s is invalid: %v: fix it in the ToolRegistry",
 			declared.Name, registry.Namespace, registry.Name, invalid)
 	}
 	return nil

@@ -55,7 +55,7 @@ func (b *backlog) admit(namespace, name string, runtime *omniav1alpha1.AgentRunt
 	if b.waiting[types.NamespacedName{Namespace: namespace, Name: name}].Len() < limit {
 		return nil
 	}
-	err := refusal.New(v1alpha1.StatusReasonMaxWaiting, "", "%d claims of AgentRuntime %s/%s wait for a sandbox, and more may not: "+
+	err := refusal.New(v1alpha1.StatusReasonMaxWaiting, "", "%d claims of AgentRuntime %s/%s are already waiting for a sandbox, which is the limit: "+
 		"try again later, release sandboxes, or raise its spec.sandbox.maxConcurrent", limit, namespace, name)
 	err.ErrStatus.Details.RetryAfterSeconds = retryUnfixedAfterSeconds
 	return err

@@ -117,7 +117,8 @@ func (c *callers) mayProxy(ctx context.Context, name string) error {
 		return err
 	}
 	return apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), name, fmt.Errorf(
-		"%q needs the verb create on sandboxclaims/proxy, for every method: ask for the ClusterRole omnia-sandboxes:operator in this namespace, or to sign in for omnia-sandboxes:sign-in", caller.GetName()))
+		"%q needs the verb create on sandboxclaims/proxy, for every method: ask for the ClusterRole omnia-sandboxes:operator in this namespace, "+
+			"or for omnia-sandboxes:sign-in if you only need to sign in", caller.GetName()))
 }
 
 func (c *callers) allowed(ctx context.Context, caller user.Info, verb, group, resource, namespace, name string) (bool, error) {

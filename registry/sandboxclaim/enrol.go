@@ -155,7 +155,8 @@ func (e *enrolment) step(ctx context.Context) (*sandbox.SandboxClaim, error) {
 	case err != nil:
 		return nil, err
 	case claim.Spec.Enrolment == nil:
-		return nil, refusal.New(v1alpha1.StatusReasonEnrolmentInProgress, e.name, "claim %s has the name of this enrolment, and is none: delete it", e.name)
+		return nil, refusal.New(v1alpha1.StatusReasonEnrolmentInProgress, e.name,
+			"claim %s has the name that this enrolment needs, but is not an enrolment: delete it", e.name)
 	case claim.DeletionTimestamp != nil:
 		return nil, refusal.New(v1alpha1.StatusReasonEnrolmentInProgress, e.name, "the last enrolment, claim %s, is being deleted: try again when it has gone", e.name)
 	}
@@ -164,7 +165,8 @@ func (e *enrolment) step(ctx context.Context) (*sandbox.SandboxClaim, error) {
 	case own && !e.spec.Cancel:
 		return claim, nil
 	case !own && !ended:
-		return nil, refusal.New(v1alpha1.StatusReasonEnrolmentInProgress, e.name, "the person with the pseudonym %s signs in to Connection %s now, until %s at the latest: try again then",
+		return nil, refusal.New(v1alpha1.StatusReasonEnrolmentInProgress, e.name,
+			"the person with the pseudonym %s is currently signing in to Connection %s, until %s at the latest: try again then",
 			claim.Spec.RequestedBy.Subject, e.connection.Name, lifecycle.EnrolmentDeadline(versionedClaim(claim)).UTC().Format(time.RFC3339))
 	case !own && e.named:
 		return nil, apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), e.name)

@@ -93,7 +93,7 @@ func TestEnrol_ASharedSession_HasOneEnrolmentAtATime(t *testing.T) {
 	assert.Equal(t, []sandbox.ConnectionBinding{{Role: "site", Connection: "shared"}}, claim.Spec.Connections)
 	for _, spec := range []sandbox.SandboxEnrolSpec{toShared, cancelShared} {
 		_, err = w.enrol(w.person("bob"), anyClaim, spec)
-		refused{409, "EnrolmentInProgress", delegation.Pseudonym("ann") + " signs in to Connection shared now, until 2026-01-02T03:26:05Z"}.require(t, err)
+		refused{409, "EnrolmentInProgress", delegation.Pseudonym("ann") + " is currently signing in to Connection shared, until 2026-01-02T03:26:05Z"}.require(t, err)
 	}
 
 	w.becomes(claim.Name, sandbox.PhaseCompleted, v1alpha1.ReasonSessionStored, "")
@@ -133,8 +133,8 @@ func TestEnrol_WaitsUntilItsViewAnswers_WhichOnlyItsPersonSees(t *testing.T) {
 	w.allowed["get sandboxclaims"], w.allowed["acquire agentruntimes"] = true, true
 	require.NoError(t, view(w.person("ann"), "mcp"))
 	refused{404, "UnknownPort", "has the ports"}.require(t, view(w.person("ann"), "other"))
-	refused{403, "Forbidden", "only by the person who signs in"}.require(t, view(w.person("bob"), "mcp"))
-	refused{403, "UserNotVerified", "no person"}.require(t, view(w.agent(), "mcp"))
+	refused{403, "Forbidden", "only the person who is signing in"}.require(t, view(w.person("bob"), "mcp"))
+	refused{403, "UserNotVerified", "not a person"}.require(t, view(w.agent(), "mcp"))
 	_, err = w.touch(w.person("ann"), name, "")
 	refused{403, "Forbidden", "no such claim"}.require(t, err)
 }

@@ -64,7 +64,7 @@ func (g *grants) link(ctx context.Context, claim *sandbox.SandboxClaim, asked sa
 		return nil, err
 	}
 	if own, _ := s.Spec.Class.ToolPort(); own.Port == asked.Port {
-		return nil, apierrors.NewBadRequest("spec.link.port is the tool server's, which no preview may show: let your program listen on another port")
+		return nil, apierrors.NewBadRequest("spec.link.port is the tool server's port, which cannot be previewed: make your program listen on another port")
 	}
 	holder := callertoken.Holder{Key: access.CallerOf(ctx).Key}
 	if user, known := request.UserFrom(ctx); known && holder.Key == nil {
@@ -78,7 +78,7 @@ func (g *grants) link(ctx context.Context, claim *sandbox.SandboxClaim, asked sa
 }
 
 var errBeyondGrant = apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), "",
-	errors.New("a sandbox's token only opens its processes, files and ports: use your own token or key for this"))
+	errors.New("a sandbox's token only gives access to its processes, files and ports: use your own token or key for this"))
 
 // refuseGrant refuses a call with a sandbox's token.
 func refuseGrant(ctx context.Context) error {

@@ -65,7 +65,7 @@ func (b byHand) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.C
 	claim := obj.(*sandbox.SandboxClaim)
 	if name := acquireOnly(&claim.Spec); name != "" {
 		return nil, apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), claim.Name,
-			fmt.Errorf("%s is written by the server alone: drop it, or acquire the sandbox by sandboxclaims/-/acquire", name))
+			fmt.Errorf("%s can be set only by the server: drop it, or acquire the sandbox through sandboxclaims/-/acquire", name))
 	}
 	name := runtimeOf(claim)
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {

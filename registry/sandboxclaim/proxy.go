@@ -123,7 +123,8 @@ func (r *ProxyREST) connectView(ctx context.Context, claim *sandbox.SandboxClaim
 		return nil, err
 	}
 	if !isOf(claim, user) {
-		return nil, apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), claim.Name, errors.New("an enrolment is seen only by the person who signs in: enrol yourself"))
+		return nil, apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), claim.Name, errors.New(
+			"only the person who is signing in can view an enrolment: start your own enrolment"))
 	}
 	if ready := v1alpha1.ReadyCondition(claim.Status.Conditions); claim.Status.Phase != sandbox.PhaseBound {
 		return nil, refusal.New(v1alpha1.StatusReasonNotBound, claim.Name, "enrolment %s has no view now (%s): %s", claim.Name, ready.Reason, ready.Message)

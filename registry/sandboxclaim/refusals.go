@@ -38,7 +38,7 @@ func (a *acquisition) refusal(ctx context.Context, why lifecycle.AcquireStep, cl
 	case lifecycle.RefuseFailed:
 		return sandboxFailed(claim)
 	case lifecycle.RefuseNoClaim:
-		return ended(a.req.name, "there is no claim of this handle")
+		return ended(a.req.name, "there is no claim for this handle")
 	default:
 		return nil
 	}
@@ -82,7 +82,7 @@ func stillBeingDeleted(name string, claim *sandbox.SandboxClaim) error {
 	err := apierrors.NewServerTimeout(sandbox.Resource("sandboxclaims"), acquireOperation, retryAfterSeconds)
 	if claim == nil {
 		err.ErrStatus.Message = fmt.Sprintf("WorkspaceDirectory %s and its files are still being deleted: ask again; "+
-			"if this lasts, see whether kubectl get pver shows work of it that was not promoted", name)
+			"if this lasts, check with kubectl get pver whether it has work that was not promoted", name)
 		return err
 	}
 	err.ErrStatus.Message = fmt.Sprintf("the earlier claim %s is still being deleted: ask again", claim.Name)

@@ -94,5 +94,5 @@ func TestAcquire_UsedAt_KeepsTheClaimInUse_AndChangesNothingElse(t *testing.T) {
 	body := acquireOf("s", "shell/a", 0)
 	body.Spec.UsedAt = &metav1.MicroTime{Time: began}
 	_, err = w.acquire(w.agent(), anyClaim, body)
-	assert.ErrorContains(t, err, "spec.usedAt: Forbidden: it reports the use of a sandbox that exists: set mustExist too")
+	assert.ErrorContains(t, err, "spec.usedAt: Forbidden: applies only to an existing sandbox: set mustExist too")
 }

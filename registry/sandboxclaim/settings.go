@@ -42,7 +42,7 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 	}
 	if settings.RequireNoEgress && lifecycle.HasEgress(want) {
 		return refusal.New(v1alpha1.StatusReasonEgressNotExcluded, fresh.Name,
-			"a sandbox of class %s has Connections or egress, which one sandbox cannot switch off: use a class without them", name)
+			"a sandbox of class %s has Connections or egress, which cannot be turned off for a single sandbox: use a class without them", name)
 	}
 	for _, reserved := range hostobjects.ReservedVariables(want) {
 		if _, set := settings.Variables[reserved]; set {
@@ -77,7 +77,7 @@ func (a *acquisition) adoptSettings(claim *sandbox.SandboxClaim) error {
 	for _, setting := range slices.Sorted(maps.Keys(differs)) {
 		if differs[setting] {
 			return refusal.New(v1alpha1.StatusReasonDeclarationMismatch, claim.Name,
-				"sandbox %s exists with other settings.%s, which are fixed when it is created: leave them out, or use a new session", claim.Name, setting)
+				"sandbox %s already exists with different settings.%s, which cannot be changed after creation: leave them out, or use a new session", claim.Name, setting)
 		}
 	}
 	a.terms.settings = sandbox.SandboxSettings{

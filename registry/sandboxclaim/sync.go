@@ -60,11 +60,11 @@ func notPromoted(claim *v1alpha1.SandboxClaim, box *v1alpha1.Sandbox) error {
 	case box != nil && box.Spec.Workspace == nil, ready.Reason == v1alpha1.ReasonWorkspaceNotSupported:
 		return refuse(v1alpha1.StatusReasonNoWorkspace, "has no workspace: name a class with a filesystem.workspace in the ToolRegistry, in place of %s", claim.Spec.ClassRef.Name)
 	case v1alpha1.IsConfiguredRole(mount.Role):
-		return refuse(v1alpha1.StatusReasonEditedInPlace, "edits %s in place: its changes are there already, and need no sync", mounts.Describe(mount))
+		return refuse(v1alpha1.StatusReasonEditedInPlace, "edits %s in place: its changes are already applied, so there is nothing to sync", mounts.Describe(mount))
 	case claim.Spec.TargetPath == "":
-		return refuse(v1alpha1.StatusReasonNoTargetPath, "has no targetPath: give its sandbox one in the ToolRegistry, which holds for new claims")
+		return refuse(v1alpha1.StatusReasonNoTargetPath, "has no targetPath: set one for its sandbox in the ToolRegistry; it applies only to new claims")
 	case !v1alpha1.WrittenByAcquire(claim.Status.Conditions):
-		return refuse(v1alpha1.StatusReasonTargetPathNotGranted, "was not written by acquire, so its targetPath is not trusted: delete it, and acquire the sandbox")
+		return refuse(v1alpha1.StatusReasonTargetPathNotGranted, "was not created by acquire, so its targetPath is not trusted: delete it, and acquire the sandbox")
 	case claim.Status.Phase == v1alpha1.PhaseBound:
 		return refuse(v1alpha1.StatusReasonSandboxNotReady, "or its Sandbox is being deleted: acquire it again")
 	}

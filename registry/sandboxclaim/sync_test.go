@@ -76,11 +76,11 @@ func TestSync_Refusals(t *testing.T) {
 	}{
 		"no claim's name": {func(*world) string { return anyClaim }, refused{400, "BadRequest", "put its name"}},
 		"no targetPath": {func(w *world) string { return w.runs(w.declares("s", "session").Name) },
-			refused{409, "NoTargetPath", "has no targetPath: give its sandbox one in the ToolRegistry"}},
+			refused{409, "NoTargetPath", "has no targetPath: set one for its sandbox in the ToolRegistry"}},
 		"a class without a workspace": {func(w *world) string { return w.runs(projectClaim, func(s *sandbox.SandboxSpec) { s.Workspace = nil }) },
 			refused{409, "NoWorkspace", "has no workspace: name a class with a filesystem.workspace"}},
 		"a declared project": {func(w *world) string { return w.runs(w.declares("s", "project a").Name) },
-			refused{409, "EditedInPlace", "edits project a in place: its changes are there already"}},
+			refused{409, "EditedInPlace", "edits project a in place: its changes are already applied"}},
 		"no sandbox yet": {func(*world) string { return projectClaim },
 			refused{409, "SandboxNotReady", "is not Bound (it has no sandbox yet): acquire it and wait"}},
 		"Pending again": {func(w *world) string {

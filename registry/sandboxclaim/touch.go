@@ -124,7 +124,7 @@ func (r *TouchREST) findPod(ctx context.Context, claim *sandbox.SandboxClaim, sh
 		return nil, nil, err
 	}
 	if !r.finding.Take(share) {
-		return nil, nil, apierrors.NewTooManyRequests("too many touches of this namespace ask for a pod: try again", retryAfterSeconds)
+		return nil, nil, apierrors.NewTooManyRequests("too many touch requests in this namespace are looking up a pod: try again", retryAfterSeconds)
 	}
 	defer r.finding.Return(share)
 	if err := r.variables.deliver(ctx, claim); err != nil {
@@ -197,7 +197,7 @@ func usable(claim *sandbox.SandboxClaim) error {
 // awake is usable, and also refuses a suspended sandbox, whose caller would otherwise go on dialling an address where nothing answers.
 func awake(claim *sandbox.SandboxClaim) error {
 	if isSuspended(claim) {
-		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, errors.New("the sandbox is suspended: acquire again, which wakes it"))
+		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, errors.New("the sandbox is suspended: acquire again to resume it"))
 	}
 	return usable(claim)
 }

@@ -33,7 +33,7 @@ func (c *callers) signedIn(ctx context.Context, runtimeName, session string) (de
 	case errors.Is(err, delegation.ErrKeysUnavailable):
 		return user, apierrors.NewServiceUnavailable(err.Error())
 	case err != nil:
-		return user, refusal.New(v1alpha1.StatusReasonUserNotVerified, "", "a browser session of one user needs a verified user: %v", err)
+		return user, refusal.New(v1alpha1.StatusReasonUserNotVerified, "", "a per-user browser session needs a verified user: %v", err)
 	}
 	audit.AddAuditAnnotation(ctx, auditSignedIn, user.Pseudonym)
 	return user, nil

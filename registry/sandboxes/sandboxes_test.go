@@ -129,17 +129,17 @@ func TestWrites_ByAnybodyElse_AreForbiddenAndSayWhatToDo(t *testing.T) {
 		write func(w *world) error
 		says  string
 	}{
-		"create": {func(w *world) error { _, err := w.create(w.byPerson, free("mine")); return err }, "acquire one by sandboxclaims/-/acquire"},
+		"create": {func(w *world) error { _, err := w.create(w.byPerson, free("mine")); return err }, "acquire one through sandboxclaims/-/acquire"},
 		"create by a server-side apply": {func(w *world) error {
 			info := rest.DefaultUpdatedObjectInfo(free("mine"))
 			_, _, err := w.Sandboxes.Update(w.byPerson, "mine", info, rest.ValidateAllObjectFunc, rest.ValidateAllObjectUpdateFunc, true, &metav1.UpdateOptions{})
 			return err
-		}, "acquire one by sandboxclaims/-/acquire"},
+		}, "acquire one through sandboxclaims/-/acquire"},
 		"update of the spec": {func(w *world) error { _, err := w.update(w.byPerson, bind); return err }, "delete the Sandbox, and its claim gets a new one"},
 		"update of the status": {func(w *world) error {
 			_, err := w.updateStatus(w.byPerson, func(box *sandbox.Sandbox) { box.Status.Phase = sandbox.SandboxReady })
 			return err
-		}, "the server alone writes a Sandbox's status"},
+		}, "only the server can write a Sandbox's status"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			w := newWorld(t)

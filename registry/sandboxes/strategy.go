@@ -111,7 +111,7 @@ func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
 
 func beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
 	if !access.IsByServer(ctx) {
-		return nil, onlyByServer(obj.(*sandbox.Sandbox).Name, "the server alone creates Sandboxes: acquire one by sandboxclaims/-/acquire")
+		return nil, onlyByServer(obj.(*sandbox.Sandbox).Name, "only the server can create Sandboxes: acquire one through sandboxclaims/-/acquire")
 	}
 	return func(context.Context, bool) {}, nil
 }
@@ -120,7 +120,7 @@ func beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOption
 func beginUpdate(ctx context.Context, obj, old runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 	box, before := obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox)
 	if !access.IsByServer(ctx) && !apiequality.Semantic.DeepEqual(box.Spec, before.Spec) {
-		return nil, onlyByServer(box.Name, "the server alone writes a Sandbox's spec: change its class, then delete the Sandbox, and its claim gets a new one")
+		return nil, onlyByServer(box.Name, "only the server can write a Sandbox's spec: change its class, then delete the Sandbox, and its claim gets a new one")
 	}
 	return func(context.Context, bool) {}, nil
 }
@@ -128,7 +128,7 @@ func beginUpdate(ctx context.Context, obj, old runtime.Object, _ *metav1.UpdateO
 func beginStatusUpdate(ctx context.Context, obj, old runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 	box, before := obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox)
 	if !access.IsByServer(ctx) && !apiequality.Semantic.DeepEqual(box.Status, before.Status) {
-		return nil, onlyByServer(box.Name, "the server alone writes a Sandbox's status")
+		return nil, onlyByServer(box.Name, "only the server can write a Sandbox's status")
 	}
 	return func(context.Context, bool) {}, nil
 }

@@ -82,7 +82,7 @@ func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.Cr
 	}
 	name, runtimes := key.Spec.AgentRuntimeRef.Name, omniav1alpha1.Resource("agentruntimes")
 	review := access.Review{Authorizer: r.config.Authorizer, Resource: r.DefaultQualifiedResource, Name: key.Name}
-	missing := fmt.Sprintf("a key opens all sandboxes of AgentRuntime %s: ask for the verb acquire on it", name)
+	missing := fmt.Sprintf("a key gives access to all sandboxes of AgentRuntime %s: ask for the verb acquire on it", name)
 	if err := review.Require(ctx, "acquire", runtimes, name, missing); err != nil {
 		return nil, err
 	}
@@ -106,7 +106,8 @@ func (r *REST) checkLimit(ctx context.Context, name string) error {
 	if err != nil || len(existing.(*sandbox.SandboxKeyList).Items) < maxKeys {
 		return err
 	}
-	return apierrors.NewForbidden(r.DefaultQualifiedResource, name, fmt.Errorf("a namespace may have %d SandboxKeys: revoke those that are not needed", maxKeys))
+	return apierrors.NewForbidden(r.DefaultQualifiedResource, name, fmt.Errorf(
+		"a namespace may have at most %d SandboxKeys: revoke those that are not needed", maxKeys))
 }
 
 type tableConvertor struct{}

@@ -126,6 +126,6 @@ func TestCreate_TooManyInANamespace_IsRefused(t *testing.T) {
 		require.NoError(t, w.create("many", fmt.Sprint("p", i)))
 	}
 	require.Eventually(t, func() bool { return w.Pools.ExistsFor(w.request("many", ""), "my-agent", "p199") }, time.Minute, time.Millisecond)
-	require.ErrorContains(t, w.create("many", "more"), "a namespace may have 200 SandboxPools")
+	require.ErrorContains(t, w.create("many", "more"), "a namespace may have at most 200 SandboxPools")
 	require.NoError(t, w.create("agents", "more"))
 }

@@ -90,7 +90,8 @@ func (s scaled) UpdatedObject(ctx context.Context, old runtime.Object) (runtime.
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send an autoscaling/v1 Scale", obj))
 	}
 	if scale.UID != "" && scale.UID != pool.UID {
-		return nil, apierrors.NewConflict(sandbox.Resource("sandboxpools/scale"), pool.Name, errors.New("the pool was replaced by another of its name: read its scale again"))
+		return nil, apierrors.NewConflict(sandbox.Resource("sandboxpools/scale"), pool.Name, errors.New(
+			"the pool was replaced by another with the same name: read its scale again"))
 	}
 	pool.Spec.Replicas, pool.ResourceVersion = ptr.To(scale.Spec.Replicas), scale.ResourceVersion
 	if pool.ManagedFields, err = handler.ToParent(scale.ManagedFields); err != nil {

@@ -52,7 +52,7 @@ func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.Cr
 	}
 	if len(pools.(*sandbox.SandboxPoolList).Items) >= maxPools {
 		return nil, apierrors.NewForbidden(r.DefaultQualifiedResource, obj.(*sandbox.SandboxPool).Name,
-			fmt.Errorf("a namespace may have %d SandboxPools: delete those that are not needed", maxPools))
+			fmt.Errorf("a namespace may have at most %d SandboxPools: delete those that are not needed", maxPools))
 	}
 	return func(context.Context, bool) {}, nil
 }

@@ -120,7 +120,7 @@ func (w browserWorld) losesItsBrowser() {
 	bridge, err := framework.ProcessOf(pods.Items[0].UID, framework.BrowserProgram)
 	require.NoError(t, err)
 	require.NoError(t, bridge.Kill())
-	assert.Contains(t, rest(), "(EnrolmentFailed): container sandbox exited with code 137 (Error); it left no message of its own")
+	assert.Contains(t, rest(), "(EnrolmentFailed): container sandbox exited with code 137 (Error); it left no termination message")
 	ann.Sees("The browser cannot be reached")
 	ann.Looks("lost")
 	assert.Contains(t, w.kubectl("logs -n "+w.namespace+" -c sandbox "+pods.Items[0].Name), "the view waits")

@@ -136,7 +136,7 @@ func TestAcquire_NamespaceThatTheClassDoesNotSelect_FailsUntilItHasTheLabel(t *t
 	w.valid("tools", omniav1alpha1.ReasonClassNotFound) // the controllers know the selector
 	_, err := w.helper().Acquire(t.Context(), spec("s"))
 	require.True(t, v1alpha1.IsSandboxFailed(err), "got %v", err)
-	assert.Contains(t, err.Error(), "let its namespaceSelector match the namespace")
+	assert.Contains(t, err.Error(), "make its namespaceSelector match the namespace")
 	assert.Equal(t, v1alpha1.ReasonClassNotFound, framework.Reason(w.Claim(t, w.namespace, onlyClaim(t, w), framework.Failed)))
 
 	w.kubectl(t, "label", "namespace", w.namespace, "shell=allowed")

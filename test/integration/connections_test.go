@@ -61,7 +61,7 @@ func TestConnection_WhoeverWritesItsSpec_MustBeAllowedToGetItsSecrets(t *testing
 	refused := func(err error, secret string) {
 		t.Helper()
 		require.True(t, apierrors.IsForbidden(err), "%v", err)
-		assert.ErrorContains(t, err, "you may not get Secret "+w.namespace+"/"+secret+": ask for get on it, or leave credentials out")
+		assert.ErrorContains(t, err, "you may not get Secret "+w.namespace+"/"+secret+": ask for permission to get it, or omit credentials")
 	}
 	const elsewhere, stolen = `{"spec":{"hosts":["thief.example.com"]}}`, `"credentials":[{"type":"Bearer","secretRef":{"name":"theirs","key":"k"}}]`
 

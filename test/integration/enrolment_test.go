@@ -156,8 +156,8 @@ func TestEnrolment_TheLeaderIsKilledMidway_ItCompletes_AndStoresOnlyOnce(t *test
 	ctx := t.Context()
 	status, pod := w.enrols("ann")
 	err := w.asPerson("bob").SandboxV1alpha1().RESTClient().Get().AbsPath(status.ViewPath).Do(ctx).Error()
-	require.ErrorContains(t, err, "only by the person who signs in")
-	require.ErrorContains(t, w.Sandbox.SandboxV1alpha1().RESTClient().Get().AbsPath(status.ViewPath).Do(ctx).Error(), "only by the person", "not by cluster-admin either")
+	require.ErrorContains(t, err, "only the person who is signing in")
+	require.ErrorContains(t, w.Sandbox.SandboxV1alpha1().RESTClient().Get().AbsPath(status.ViewPath).Do(ctx).Error(), "only the person", "not by cluster-admin either")
 
 	browser := w.asPod(pod)
 	leader, other := w.leader()

@@ -104,5 +104,5 @@ func TestAcquire_WithABodyOfMoreThan64KiB_IsRefused(t *testing.T) {
 	body.Annotations = map[string]string{"long": strings.Repeat("a", 64<<10)}
 	_, err := w.agent.SandboxV1alpha1().SandboxClaims(w.namespace).Acquire(t.Context(), v1alpha1.AnyClaim, body, metav1.CreateOptions{})
 	require.True(t, apierrors.IsRequestEntityTooLargeError(err), "%v", err)
-	assert.Contains(t, err.Error(), "drop metadata that nobody needs")
+	assert.Contains(t, err.Error(), "remove unneeded metadata")
 }

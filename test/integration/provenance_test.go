@@ -71,8 +71,8 @@ func TestWhatOnlyAcquireWrites_WrittenByAnyoneElse_ForbiddenByEveryVerb(t *testi
 					tt.set(&claim.Spec)
 					_, err := createBy(t.Context(), verb, claims, claim)
 					require.True(t, apierrors.IsForbidden(err), "%s: got %v", tt.field, err)
-					assert.Contains(t, err.Error(), tt.field+" is written by the server alone")
-					assert.Contains(t, err.Error(), "acquire the sandbox by sandboxclaims/-/acquire", "the remedy")
+					assert.Contains(t, err.Error(), tt.field+" can be set only by the server")
+					assert.Contains(t, err.Error(), "acquire the sandbox through sandboxclaims/-/acquire", "the remedy")
 				}
 			})
 		}

@@ -181,7 +181,7 @@ func TestRecords_WrittenByClusterAdmin_Forbidden(t *testing.T) {
 		"a version's spec":     patch(version, `{"spec":{"project":"projects/theirs"}}`),
 		"a version's status":   patch(version, `{"status":{"phase":"Completed"}}`),
 	} {
-		require.ErrorContains(t, err, "the server alone writes", what)
+		require.ErrorContains(t, err, "only the server can write", what)
 		assert.True(t, apierrors.IsForbidden(err), "%s: %v", what, err)
 	}
 	for _, record := range []client.Object{directory, version} {

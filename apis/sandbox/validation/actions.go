@@ -31,10 +31,10 @@ func ValidateSandboxAcquire(acquire *sandbox.SandboxAcquire) field.ErrorList {
 		errs = append(errs, validateDeclaration(spec, at.Child("declaration"))...)
 	}
 	if spec.UsedAt != nil && !spec.MustExist {
-		errs = append(errs, field.Forbidden(at.Child("usedAt"), "it reports the use of a sandbox that exists: set mustExist too, or leave it out"))
+		errs = append(errs, field.Forbidden(at.Child("usedAt"), "applies only to an existing sandbox: set mustExist too, or omit this field"))
 	}
 	if spec.UID != "" && !spec.MustExist {
-		errs = append(errs, field.Forbidden(at.Child("uid"), "it names a claim that exists: set mustExist too, or leave it out"))
+		errs = append(errs, field.Forbidden(at.Child("uid"), "applies only to an existing claim: set mustExist too, or omit this field"))
 	}
 	errs = append(errs, validateSettings(spec.Settings, at.Child("settings"))...)
 	errs = append(errs, validateLifetime(spec.KeepUntil, spec.EndAt, at)...)
@@ -59,7 +59,7 @@ func validateWait(seconds *int32, at *field.Path) field.ErrorList {
 	if seconds == nil || *seconds >= 0 {
 		return nil
 	}
-	return field.ErrorList{field.Invalid(at, *seconds, "must not be negative: set 0 not to wait, or leave it out to wait as long as a call may")}
+	return field.ErrorList{field.Invalid(at, *seconds, "must not be negative: set 0 to return immediately, or omit it to wait for the maximum time")}
 }
 
 func validateDeclaration(spec *sandbox.SandboxAcquireSpec, at *field.Path) field.ErrorList {
@@ -79,7 +79,7 @@ func validateDeclaration(spec *sandbox.SandboxAcquireSpec, at *field.Path) field
 	if replaced := spec.Declaration.ReplacesSession; replaced != "" {
 		errs = append(errs, validateLabelValue(replaced, at.Child("replacesSession"))...)
 		if replaced == spec.SessionID {
-			errs = append(errs, field.Invalid(at.Child("replacesSession"), replaced, "must be another session than sessionID: drop it"))
+			errs = append(errs, field.Invalid(at.Child("replacesSession"), replaced, "must differ from sessionID: drop it"))
 		}
 	}
 	return errs
@@ -98,12 +98,12 @@ func ValidateSandboxRelease(release *sandbox.SandboxRelease, anyClaim bool) fiel
 			errs = append(errs, validateAskedHandle(spec.Handle, at.Child("handle"))...)
 		}
 		if spec.UID != "" {
-			errs = append(errs, field.Forbidden(at.Child("uid"), "is for the release of one claim: put the claim's name in the URL instead of -"))
+			errs = append(errs, field.Forbidden(at.Child("uid"), "applies only when releasing a single claim: put the claim's name in the URL instead of -"))
 		}
 		return errs
 	}
 	var errs field.ErrorList
-	const session = "is for the release of a session's claims: put - in the URL instead of the claim's name"
+	const session = "applies only when releasing a session's claims: put - in the URL instead of the claim's name"
 	if spec.AgentRuntime != "" {
 		errs = append(errs, field.Forbidden(at.Child("agentRuntime"), session))
 	}

@@ -97,10 +97,10 @@ func TestValidateSandboxRelease(t *testing.T) {
 func TestActionRefusalsSayWhatToDo(t *testing.T) {
 	for words, change := range map[string]func(*asked){
 		"spec.handle: Required value: name the sandbox and its instance, for example shell/default": func(s *asked) { s.Handle = "" },
-		"set 0 not to wait": waiting(-1),
+		"set 0 to return immediately":                                    waiting(-1),
 		"spec.declaration.mounts: Too many: 2: must have at most 1 item": declares(sandbox.DeclaredMount{}, sandbox.DeclaredMount{}),
 		"name the mount's role: scratch, session or a configured one":    declares(sandbox.DeclaredMount{}),
-		"must be another session than sessionID":                         replacing("session-7"),
+		"must differ from sessionID":                                     replacing("session-7"),
 	} {
 		t.Run(words, func(t *testing.T) {
 			acquire := goodAcquire()

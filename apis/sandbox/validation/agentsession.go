@@ -29,12 +29,12 @@ func ValidateAgentSession(s *sandbox.AgentSession) field.ErrorList {
 		validateKeyReference(spec.UserAssertionRef, at.Child("userAssertionRef")), validateScopes(spec.Scopes, "", at.Child("scopes")),
 		validateTTL(spec.TTL, at.Child("ttl")), validateInput(&spec.Input, at.Child("input")))
 	if spec.User != strings.TrimSpace(spec.User) || strings.ContainsFunc(spec.User, unicode.IsControl) {
-		errs = append(errs, field.Invalid(at.Child("user"), spec.User, "may have no control characters, and no white space at its ends: drop them"))
+		errs = append(errs, field.Invalid(at.Child("user"), spec.User, "must not contain control characters, or begin or end with white space: drop them"))
 	}
 	switch source := at.Child("fork", "sessionName"); {
 	case spec.Fork == nil:
 	case spec.Fork.SessionName == s.Name:
-		errs = append(errs, field.Invalid(source, s.Name, "is this session's own name: give the fork another"))
+		errs = append(errs, field.Invalid(source, s.Name, "is this session's own name: give the fork a different name"))
 	default:
 		errs = append(errs, validateLabel(spec.Fork.SessionName, "name the session whose files are copied", source)...)
 	}
@@ -56,10 +56,10 @@ func ValidateAgentSessionStatusUpdate(s, old *sandbox.AgentSession) field.ErrorL
 	at := field.NewPath("status")
 	errs := uncovered(metav1validation.ValidateConditions(s.Status.Conditions, at.Child("conditions")))
 	if before := old.Status.Outcome; before != nil && (s.Status.Outcome == nil || s.Status.Outcome.Result != before.Result) {
-		errs = append(errs, field.Forbidden(at.Child("outcome", "result"), "is set once"))
+		errs = append(errs, field.Forbidden(at.Child("outcome", "result"), "cannot be changed once it is set"))
 	}
 	if before := old.Status.ExpiresAt; before != nil && !before.Equal(s.Status.ExpiresAt) {
-		errs = append(errs, field.Forbidden(at.Child("expiresAt"), "is set once"))
+		errs = append(errs, field.Forbidden(at.Child("expiresAt"), "cannot be changed once it is set"))
 	}
 	return errs
 }
@@ -96,7 +96,8 @@ func validateInput(input *sandbox.SessionInput, at *field.Path) field.ErrorList 
 		errs = append(errs, field.Forbidden(task, "must be text: drop its NUL characters"))
 	}
 	if i := slices.IndexFunc(input.Env, func(e sandbox.EnvVar) bool { return e.Name == "ATTEST_EVIDENCE_URL" }); i >= 0 {
-		errs = append(errs, field.Forbidden(at.Child("env").Index(i).Child("name"), "only the Agent may name the source of a pod's evidence: set it there"))
+		errs = append(errs, field.Forbidden(at.Child("env").Index(i).Child("name"),
+			"only the Agent may name the source of a pod's attestation evidence: set it there"))
 	}
 	if len(encoded(input.Env)) > v1alpha1.MaxTaskBytes {
 		errs = append(errs, field.TooLong(at.Child("env"), "", v1alpha1.MaxTaskBytes))
@@ -109,7 +110,7 @@ func validateAgentEnv(env []sandbox.EnvVar, at *field.Path) field.ErrorList {
 	for i, e := range env {
 		switch name := at.Index(i).Child("name"); {
 		case strings.HasPrefix(e.Name, "OMNIA_"):
-			errs = append(errs, field.Forbidden(name, "names that begin with OMNIA_ are the server's: choose another"))
+			errs = append(errs, field.Forbidden(name, "names that begin with OMNIA_ are reserved for the server: choose another"))
 		case seen.Has(e.Name):
 			errs = append(errs, field.Duplicate(name, e.Name))
 		case strings.ContainsRune(e.Value, 0):
@@ -152,7 +153,7 @@ func validateScopes(scopes []string, wildcard string, at *field.Path) field.Erro
 	var errs field.ErrorList
 	for i, one := range scopes {
 		if !scope.MatchString(strings.TrimSuffix(one, wildcard)) && (one == "" || one != wildcard) {
-			errs = append(errs, field.Invalid(at.Index(i), one, scopeFormat+", as in tools:git. Only a tier's may end with *"))
+			errs = append(errs, field.Invalid(at.Index(i), one, scopeFormat+", as in tools:git. Only a TrustTier's scopes may end with *"))
 		}
 	}
 	return errs

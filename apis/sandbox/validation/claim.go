@@ -97,7 +97,7 @@ func invalid(at *field.Path, value any, msgs []string) field.ErrorList {
 
 func validateClassName(name string, at *field.Path) field.ErrorList {
 	if name == "" {
-		return field.ErrorList{field.Required(at, "name the class that says what to build")}
+		return field.ErrorList{field.Required(at, "name the class to create the sandbox from")}
 	}
 	return invalid(at, name, apivalidation.NameIsDNSSubdomain(name, false))
 }
@@ -159,7 +159,7 @@ func validateSessionID(id string, at *field.Path) field.ErrorList {
 
 func validateLabelValue(value string, at *field.Path) field.ErrorList {
 	if msgs := utilvalidation.IsValidLabelValue(value); len(msgs) > 0 {
-		return field.ErrorList{field.Invalid(at, value, "becomes a label: "+strings.Join(msgs, "; "))}
+		return field.ErrorList{field.Invalid(at, value, "must be a valid label value: "+strings.Join(msgs, "; "))}
 	}
 	return nil
 }
@@ -260,7 +260,7 @@ func validateEnrolment(spec *sandbox.SandboxClaimSpec, at *field.Path) field.Err
 		return append(errs, field.Required(at.Child("enrolment", "connection"), "name the Connection"))
 	}
 	if n := len(spec.Connections); n != 1 {
-		errs = append(errs, field.Invalid(at.Child("connections"), n, "an enrolment binds exactly the one Connection that enrolment.connection names"))
+		errs = append(errs, field.Invalid(at.Child("connections"), n, "an enrolment must bind exactly one Connection, the one named in enrolment.connection"))
 	} else if bound := spec.Connections[0].Connection; bound != "" && bound != e.Connection {
 		errs = append(errs, field.Invalid(at.Child("connections").Index(0).Child("connection"), bound, "must be the Connection that enrolment.connection names"))
 	}

@@ -228,7 +228,7 @@ func TestClaimRefusalsSayWhatToDo(t *testing.T) {
 		"metadata.name: Invalid value: \"" + characters(56) + "\": must be no more than 55": named(characters(56)),
 		"spec.agentRuntimeRef: Required value: name the AgentRuntime":                       func(c *claim) { c.Spec.AgentRuntimeRef = nil },
 		"spec.classRef.name: Required value: name the class":                                ofClass(""),
-		"spec.sessionID: Invalid value: \"a/b\": becomes a label":                           ofSession("a/b"),
+		"spec.sessionID: Invalid value: \"a/b\": must be a valid label value":               ofSession("a/b"),
 		"for example shell/default":                                                         ofHandle("codegen"),
 		"supported values: \"ClusterSandboxClass\", \"SandboxClass\"":                       func(c *claim) { c.Spec.ClassRef.Kind = "Class" },
 		"spec.mounts: Too many: 2: must have at most 1 item":                                mounts(mount{}, mount{}),

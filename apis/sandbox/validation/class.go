@@ -97,7 +97,7 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	}
 	errs = append(errs, validateToolsVolume(spec, at)...)
 	if spec.SuspendIdle && !hasWorkspace(spec) {
-		errs = append(errs, field.Forbidden(at.Child("suspendIdle"), "only the files of a workspace outlive a suspension: add filesystem.workspace or drop suspendIdle"))
+		errs = append(errs, field.Forbidden(at.Child("suspendIdle"), "only files in a workspace survive a suspension: add filesystem.workspace or drop suspendIdle"))
 	}
 	if spec.View != nil {
 		errs = append(errs, validatePortName(spec, spec.View.Port, at.Child("view", "port"))...)
@@ -225,7 +225,7 @@ func validateClassMounts(spec *sandbox.SandboxClassSpec, at *field.Path) field.E
 	var errs field.ErrorList
 	for i, m := range spec.Mounts {
 		if m.Role == sandbox.MountRoleSession {
-			errs = append(errs, field.Invalid(at.Index(i).Child("role"), m.Role, "needs no entry, because a class that allows scratch allows it too: drop it"))
+			errs = append(errs, field.Invalid(at.Index(i).Child("role"), m.Role, "must not be listed, because a class that allows scratch also allows session: drop it"))
 		}
 	}
 	return errs
@@ -253,10 +253,11 @@ func validateClassEnrolment(spec *sandbox.SandboxClassSpec, at *field.Path) fiel
 		errs = append(errs, field.Required(at.Child("view"), "an enrolment needs the sandbox's live view: name the port that serves it, or drop enrolment"))
 	}
 	if !slices.ContainsFunc(spec.Connections, func(c sandbox.ClassConnection) bool { return c.Session != nil }) {
-		errs = append(errs, field.Required(at.Child("connections"), "an enrolment binds a role with a session (session: {} will do): add one, or drop enrolment"))
+		errs = append(errs, field.Required(at.Child("connections"),
+			"an enrolment needs a Connection role that has session set (session: {} is enough): add one, or drop enrolment"))
 	}
 	if hasWorkspace(spec) {
-		errs = append(errs, field.Forbidden(at.Child("filesystem", "workspace"), "an enrolment has no workspace: give enrolments a class of their own"))
+		errs = append(errs, field.Forbidden(at.Child("filesystem", "workspace"), "an enrolment has no workspace: use a separate class for enrolments"))
 	}
 	return append(errs, validateTemplates(spec.Enrolment.Args, enrolmentFields, at.Child("enrolment", "args"))...)
 }

@@ -21,11 +21,11 @@ const maxPodLabelBytes = 4 << 10
 
 func validatePodMetadata(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
 	if len(encoded(spec.PodLabels)) > maxPodLabelBytes {
-		return field.ErrorList{field.Forbidden(at.Child("podLabels"), "may have 4 KiB: shorten them")}
+		return field.ErrorList{field.Forbidden(at.Child("podLabels"), "must be at most 4 KiB: shorten them")}
 	}
 	annotations := at.Child("podAnnotations")
 	if len(encoded(spec.PodAnnotations)) > maxPodExtraBytes {
-		return field.ErrorList{field.Forbidden(annotations, "may have 8 KiB: shorten them")}
+		return field.ErrorList{field.Forbidden(annotations, "must be at most 8 KiB: shorten them")}
 	}
 	errs := metav1validation.ValidateLabels(spec.PodLabels, at.Child("podLabels"))
 	return sorted(append(errs, apivalidation.ValidateAnnotations(spec.PodAnnotations, annotations)...))

@@ -34,7 +34,7 @@ func validateNodeAffinity(affinity *corev1.NodeAffinity, at *field.Path) field.E
 		return nil
 	}
 	if affinity.Size() > maxPodExtraBytes {
-		return field.ErrorList{field.Forbidden(at, "may have 8 KiB: give the nodes a label, and select that")}
+		return field.ErrorList{field.Forbidden(at, "must be at most 8 KiB: give the nodes a label, and select that")}
 	}
 	var errs field.ErrorList
 	if required := affinity.RequiredDuringSchedulingIgnoredDuringExecution; required != nil {

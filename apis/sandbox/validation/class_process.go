@@ -33,11 +33,11 @@ func validateUser(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLis
 	var err *field.Error
 	switch {
 	case name != "" && !userName.MatchString(name):
-		err = field.Invalid(at.Child("name"), name, "must be lower-case letters, digits, '_' and '-', and begin with a letter or '_', as agent does")
+		err = field.Invalid(at.Child("name"), name, "must be lower-case letters, digits, '_' and '-', and begin with a letter or '_', for example agent")
 	case uid < 0 || uid > maxUID:
 		err = field.Invalid(at.Child("uid"), uid, "must be between 0 and 65535")
 	case name != "" && (name == v1alpha1.RootUser) != (uid == 0):
-		err = field.Invalid(at.Child("uid"), uid, "must be 0 for the name root, and for no other name: drop the name or the uid")
+		err = field.Invalid(at.Child("uid"), uid, "must be 0 if the name is root, and must not be 0 for any other name: drop the name or the uid")
 	case uid != v1alpha1.DefaultUID && hasWorkspace(spec):
 		err = field.Invalid(at.Child("uid"), uid, "must be 65532 with filesystem.workspace, because that user promotes and removes its files: "+
 			"set only a name other than root, or use a class without a workspace")
@@ -52,7 +52,8 @@ func validateUser(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLis
 func validateUserNamespace(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
 	class := &v1alpha1.SandboxClassSpec{User: (*v1alpha1.ClassUser)(spec.User)}
 	if class.RunsAsRoot() && v1alpha1.UserNamespaceMode(spec.UserNamespace) == v1alpha1.UserNamespaceNever {
-		return field.ErrorList{field.Invalid(at, spec.UserNamespace, "root runs only in a user namespace: drop userNamespace, or the class's user")}
+		return field.ErrorList{field.Invalid(at, spec.UserNamespace,
+			"a class that runs as root needs a user namespace: remove either userNamespace or user from the class")}
 	}
 	return nil
 }
@@ -73,7 +74,7 @@ func ValidateWorkingDir(dir string, at *field.Path) field.ErrorList {
 func validateToolServer(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	if len(spec.Args) > 0 {
-		errs = append(errs, field.Forbidden(at.Child("args"), "are for the image's own program, which does not run with toolServer: drop one of the two"))
+		errs = append(errs, field.Forbidden(at.Child("args"), "cannot be set with toolServer, which runs instead of the image's own program: drop one of the two"))
 	}
 	tools, at := spec.ToolServer, at.Child("toolServer")
 	if tools.Port != "" {

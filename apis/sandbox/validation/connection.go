@@ -48,7 +48,7 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 	errs := validateCABundle(spec.CABundle, at.Child("caBundle"))
 	spec.CABundle = ""
 	if text, err := json.Marshal(spec); err != nil || len(text) > maxConnectionSpec {
-		return append(errs, field.Forbidden(at, "may have 32 KiB without its caBundle: split the Connection, or use patterns for hosts and paths"))
+		return append(errs, field.Forbidden(at, "must be at most 32 KiB, not counting its caBundle: split the Connection, or use patterns for hosts and paths"))
 	}
 	if spec.AllPublicHosts {
 		if conflicts := validateAllPublicHosts(&spec, at); len(conflicts) > 0 {
@@ -57,7 +57,7 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 	} else if len(spec.Hosts) == 0 {
 		errs = append(errs, field.Required(at.Child("hosts"), "name at least one host, such as api.example.com, or set allPublicHosts"))
 	}
-	const unread = "cannot be set with tls: Passthrough, where the proxy reads no request: drop one of the two"
+	const unread = "cannot be set with tls: Passthrough, because the proxy then cannot read requests: drop one of the two"
 	if spec.TLS == sandbox.TLSPassthrough && len(spec.Requests) > 0 {
 		errs = append(errs, field.Forbidden(at.Child("requests"), unread))
 	}
@@ -96,7 +96,8 @@ func validateAllPublicHosts(spec *sandbox.ConnectionSpec, at *field.Path) field.
 			"cannot be set with allPublicHosts, because the session could be sent to any host: name the site's hosts"))
 	} else if spec.TLS == sandbox.TLSPassthrough { // the default with a browser session
 		errs = append(errs, field.Forbidden(at.Child("tls"),
-			"cannot be Passthrough with allPublicHosts, because any name could then lead to a host that another Connection limits: name the hosts that need it"))
+			"cannot be Passthrough with allPublicHosts, because any name could then be used to reach a host that another Connection restricts: "+
+				"name the hosts that need it"))
 	}
 	return errs
 }
@@ -110,9 +111,9 @@ func validateHosts(hosts []string, at *field.Path) field.ErrorList {
 			errs = append(errs, field.Invalid(at.Index(i), host,
 				"must be a DNS name in lower case, such as api.example.com or *.example.com: write no address, scheme, port or path"))
 		case patterns.IsClusterName(name):
-			errs = append(errs, field.Invalid(at.Index(i), host, "is a name within the cluster: allow a Service by the class's egress.allowedServices"))
+			errs = append(errs, field.Invalid(at.Index(i), host, "is a name within the cluster: to allow a Service, use the class's egress.allowedServices"))
 		case wildcard && anybodyRegistersBelow(name):
-			errs = append(errs, field.Invalid(at.Index(i), host, "anybody can register a name below this one: name the hosts themselves"))
+			errs = append(errs, field.Invalid(at.Index(i), host, "anybody can register a name under this domain: list the individual hosts instead of a wildcard"))
 		case slices.Index(hosts, host) < i:
 			errs = append(errs, field.Duplicate(at.Index(i), host))
 		}
@@ -132,7 +133,7 @@ func validateRequests(requests []sandbox.RequestRule, at *field.Path) field.Erro
 			errs = append(errs, field.Required(at.Index(i), "name methods or paths: an empty entry would allow everything"))
 		}
 		if rule.WebSocket && len(rule.Methods) > 0 && !slices.Contains(rule.Methods, "GET") {
-			errs = append(errs, field.Invalid(at.Index(i).Child("methods"), rule.Methods, "must include GET, with which a WebSocket is opened"))
+			errs = append(errs, field.Invalid(at.Index(i).Child("methods"), rule.Methods, "must include GET, because a WebSocket is opened with a GET request"))
 		}
 		for j, method := range rule.Methods {
 			if !patterns.IsMethod(method) {
@@ -142,7 +143,7 @@ func validateRequests(requests []sandbox.RequestRule, at *field.Path) field.Erro
 		for j, pattern := range rule.Paths {
 			err := patterns.CheckPath(pattern)
 			if strings.ContainsAny(strings.TrimSuffix(pattern, "/*"), "*?#") {
-				err = errors.New("may have no query, and * only as its last segment")
+				err = errors.New("must not contain a query, and may contain * only as its last segment")
 			}
 			if err != nil {
 				errs = append(errs, field.Invalid(at.Index(i).Child("paths").Index(j), pattern, err.Error()+": write a path such as /v1/me or /v1/issues/*"))
@@ -165,7 +166,7 @@ func validateCredentials(spec *sandbox.ConnectionSpec, at *field.Path) field.Err
 		}
 		hosts, header := patterns.CredentialHosts(c.Hosts, spec.Hosts), http.CanonicalHeaderKey(cmp.Or(c.Header, "Authorization"))
 		if len(hosts) == 0 && len(spec.Hosts) > 0 {
-			errs = append(errs, field.Required(hostsAt, "hosts that begin with *. get a credential only if it names them: name those that should"))
+			errs = append(errs, field.Required(hostsAt, "a credential is sent to wildcard hosts (*.) only if it lists them: list the hosts that should receive it"))
 		}
 		if both := patterns.Common(taken[header], hosts); len(both) > 0 {
 			errs = append(errs, field.Forbidden(at.Index(i), fmt.Sprintf("an earlier credential sets %s for %s too: give them different hosts", header, both[0])))
@@ -180,13 +181,13 @@ func validateCredential(c sandbox.Credential, at *field.Path) field.ErrorList {
 	errs = append(errs, invalid(at.Child("secretRef", "key"), c.SecretRef.Key, utilvalidation.IsConfigMapKey(c.SecretRef.Key))...)
 	switch username := at.Child("username"); {
 	case c.Type != sandbox.CredentialBasic && c.Username != "":
-		errs = append(errs, field.Forbidden(username, "is for the type Basic: drop it"))
+		errs = append(errs, field.Forbidden(username, "applies only to the type Basic: drop it"))
 	case c.Type == sandbox.CredentialBasic && (c.Username == "" || strings.Contains(c.Username, ":")):
 		errs = append(errs, field.Invalid(username, c.Username, "the type Basic needs a user: name one, without a colon"))
 	}
 	switch header := at.Child("header"); {
 	case c.Type != sandbox.CredentialHeader && c.Header != "":
-		errs = append(errs, field.Forbidden(header, "is for the type Header: drop it"))
+		errs = append(errs, field.Forbidden(header, "applies only to the type Header: drop it"))
 	case c.Type == sandbox.CredentialHeader && (!httpguts.ValidHeaderFieldName(c.Header) || slices.Contains(framingHeaders, http.CanonicalHeaderKey(c.Header))):
 		errs = append(errs, field.Invalid(header, c.Header, "the type Header needs a header that HTTP does not use itself: name one such as X-Api-Key"))
 	}
@@ -198,5 +199,6 @@ func validateCABundle(bundle string, at *field.Path) field.ErrorList {
 	if bundle == "" || x509.NewCertPool().AppendCertsFromPEM([]byte(bundle)) && !strings.Contains(bundle, "PRIVATE KEY") {
 		return nil
 	}
-	return field.ErrorList{field.Invalid(at, field.OmitValueType{}, "must be PEM certificates, and no key: paste the text from -----BEGIN CERTIFICATE----- on, not in base64")}
+	return field.ErrorList{field.Invalid(at, field.OmitValueType{},
+		"must be PEM certificates without a private key: paste the text starting at -----BEGIN CERTIFICATE-----, not in base64")}
 }

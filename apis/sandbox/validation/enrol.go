@@ -60,7 +60,8 @@ func validateBrowserSession(spec *sandbox.ConnectionSpec, at *field.Path) field.
 	for i, page := range session.SignedOutURLs {
 		pageAt := sessionAt.Child("signedOutURLs").Index(i)
 		if errs = append(errs, validatePage(spec, page, pageAt)...); strings.Contains(page, ",") {
-			errs = append(errs, field.Invalid(pageAt, page, "may have no comma, which separates these URLs in a sandbox's arguments: end it before the comma"))
+			errs = append(errs, field.Invalid(pageAt, page,
+				"must not contain a comma, because commas separate these URLs in a sandbox's arguments: end it before the comma"))
 		}
 	}
 	return errs

@@ -34,7 +34,7 @@ func ValidateGoverningMeta(meta, old *metav1.ObjectMeta, namespaced bool, spec a
 func ValidateAgent(agent *sandbox.Agent) field.ErrorList {
 	spec, at := &agent.Spec, field.NewPath("spec")
 	if len(encoded(spec)) > MaxAgentSpec {
-		return field.ErrorList{field.Forbidden(at, "may have 32 KiB: put long texts into the image, or into a session's input")}
+		return field.ErrorList{field.Forbidden(at, "must be at most 32 KiB: put long texts into the image, or into a session's input")}
 	}
 	class := &sandbox.SandboxClassSpec{
 		Image: spec.Image, ImagePullPolicy: spec.ImagePullPolicy, ImagePullSecrets: spec.ImagePullSecrets, Resources: spec.Resources, Trusted: true,
@@ -47,10 +47,10 @@ func ValidateAgent(agent *sandbox.Agent) field.ErrorList {
 		errs = append(errs, field.Required(at.Child("resources", "limits"), "limit both cpu and memory"))
 	}
 	if idle := spec.IdleTimeout; idle != nil && idle.Duration != 0 && idle.Duration < minIdleTimeout {
-		errs = append(errs, field.Invalid(at.Child("idleTimeout"), idle.Duration.String(), "must be at least 10s, or 0s for never"))
+		errs = append(errs, field.Invalid(at.Child("idleTimeout"), idle.Duration.String(), "must be at least 10s, or 0s to disable it"))
 	}
 	if v1alpha1.AgentBootstrap(spec.Bootstrap) == v1alpha1.BootstrapWrapper && len(spec.Command) == 0 {
-		errs = append(errs, field.Required(at.Child("command"), "the wrapper cannot know the image's entrypoint: say what it starts"))
+		errs = append(errs, field.Required(at.Child("command"), "the wrapper cannot know the image's entrypoint: set the command that it should start"))
 	}
 	return errs
 }
@@ -98,7 +98,8 @@ func ValidateTrustTier(tier *sandbox.TrustTier) field.ErrorList {
 func ValidateSovereigntyPolicy(policy *sandbox.SovereigntyPolicy) field.ErrorList {
 	var errs field.ErrorList
 	if policy.Name != v1alpha1.SovereigntyPolicyName {
-		errs = append(errs, field.Invalid(field.NewPath("metadata", "name"), policy.Name, "only the policy default is obeyed: name it so"))
+		errs = append(errs, field.Invalid(field.NewPath("metadata", "name"), policy.Name,
+			"must be default, because only the SovereigntyPolicy with that name is applied"))
 	}
 	each := func(name string, list []string, remedy string, valid func(string) bool) {
 		for i, one := range list {

@@ -21,7 +21,7 @@ func validateMetaSize(meta, old *metav1.ObjectMeta, spec any) field.ErrorList {
 	if size := meta.Size(); size <= max(maxTenantMeta, old.Size()) || size <= maxTenantMeta+len(encoded(spec)) {
 		return nil
 	}
-	return field.ErrorList{field.Forbidden(field.NewPath("metadata"), "may have 16 KiB in all: drop annotations and labels that nobody needs")}
+	return field.ErrorList{field.Forbidden(field.NewPath("metadata"), "must be at most 16 KiB in total: remove unneeded annotations and labels")}
 }
 
 func ValidateSandboxPool(pool *sandbox.SandboxPool) field.ErrorList {
@@ -32,7 +32,7 @@ func ValidateSandboxPool(pool *sandbox.SandboxPool) field.ErrorList {
 		errs = slices.Concat(errs, validateRuntimeName(spec.AgentRuntimeRef.Name, at.Child("agentRuntimeRef", "name")),
 			validateLabel(spec.Sandbox, "name a sandbox of the runtime's ToolRegistry", at.Child("sandbox")))
 	case spec.AgentRuntimeRef.Name != "" || spec.Sandbox != "":
-		errs = append(errs, field.Forbidden(at.Child("agentRef"), "stands in place of agentRuntimeRef and sandbox: drop it, or those two"))
+		errs = append(errs, field.Forbidden(at.Child("agentRef"), "cannot be combined with agentRuntimeRef and sandbox: remove either this field or those two"))
 	default:
 		errs = append(errs, validateLabel(spec.AgentRef.Name, "name an Agent of this namespace", at.Child("agentRef", "name"))...)
 	}

@@ -67,7 +67,7 @@ func validateMapSize(entries map[string]string, maxEntries, maxSize int, at *fie
 	}
 	if size > maxSize {
 		return field.ErrorList{field.Invalid(at, field.OmitValueType{},
-			fmt.Sprintf("has %d bytes, and may have %d KiB in all: write larger values to a file in the sandbox", size, maxSize>>10))}
+			fmt.Sprintf("has %d bytes, but the limit is %d KiB in total: write larger values to a file in the sandbox", size, maxSize>>10))}
 	}
 	return nil
 }

@@ -75,12 +75,12 @@ func (c templateChecker) check(node parse.Node, inWith bool) string {
 		}
 		return c.check(n.List, true)
 	case *parse.RangeNode:
-		return "may not range: every field is a string"
+		return "may not use range: every field is a string"
 	case *parse.TemplateNode:
 		return "may not call templates: write the argument out"
 	case *parse.FieldNode:
 		if inWith {
-			return fmt.Sprintf("%s is looked up in the value of the surrounding with: write $%s", n, n)
+			return fmt.Sprintf("%s is evaluated against the value of the enclosing with action: write $%s", n, n)
 		}
 		return c.known(n.Ident)
 	case *parse.VariableNode:
@@ -109,5 +109,5 @@ func (c templateChecker) known(name []string) string {
 	if len(name) == 1 && slices.Contains(c.fields, name[0]) {
 		return ""
 	}
-	return fmt.Sprintf("does not know .%s: the fields are .%s", strings.Join(name, "."), strings.Join(c.fields, ", ."))
+	return fmt.Sprintf("uses the unknown field .%s: the fields are .%s", strings.Join(name, "."), strings.Join(c.fields, ", ."))
 }

@@ -28,7 +28,7 @@ func ValidateSandboxSync(sync *sandbox.SandboxSync) field.ErrorList {
 		errs = append(errs, field.Invalid(at.Child("expect"), spec.Expect, "must be the status.digest of a preview"))
 	}
 	if spec.Preview && spec.Expect != "" {
-		errs = append(errs, field.Forbidden(at.Child("expect"), "is for the promotion that follows a preview: drop it, or drop preview"))
+		errs = append(errs, field.Forbidden(at.Child("expect"), "applies only to the promotion that follows a preview: drop it, or drop preview"))
 	}
 	if spec.Diff && !spec.Preview {
 		errs = append(errs, field.Forbidden(at.Child("diff"), "only a preview has a diff: set preview, or drop diff"))
@@ -70,7 +70,7 @@ func ValidateWorkspaceDirectoryUpdate(record, old *sandbox.WorkspaceDirectory) f
 		next.SessionPath = ""
 	}
 	if next != old.Spec {
-		errs = append(errs, field.Forbidden(field.NewPath("spec"), "is immutable but for mount and declaredBy, and sessionPath is set once"))
+		errs = append(errs, field.Forbidden(field.NewPath("spec"), "is immutable, except for mount and declaredBy; sessionPath can be set once"))
 	}
 	return errs
 }

@@ -41,7 +41,7 @@ func TestValidateSandboxSync(t *testing.T) {
 		"a preview with a digest":       {func(s *spec) { s.Preview, s.Expect = true, "9f" }, "drop it, or drop preview"},
 		"an unknown policy":             {func(s *spec) { s.Conflicts = "Overwrite" }, `supported values: "Refuse", "KeepBoth"`},
 		"a version that is no name":     {func(s *spec) { s.Version = "../a" }, "spec.version"},
-		"a negative wait":               {func(s *spec) { s.WaitSeconds = ptr.To[int32](-1) }, "set 0 not to wait"},
+		"a negative wait":               {func(s *spec) { s.WaitSeconds = ptr.To[int32](-1) }, "set 0 to return immediately"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			body := &sandbox.SandboxSync{}
@@ -70,9 +70,9 @@ func TestValidateWorkspaceDirectoryUpdate(t *testing.T) {
 	}{
 		"another mount and user: good": {spec{}, spec{Mount: sandbox.SandboxMount{Role: "session"}, DeclaredBy: "ann"}, ""},
 		"the first sessionPath: good":  {spec{}, spec{SessionPath: "sessions/a"}, ""},
-		"another sessionPath":          {spec{SessionPath: "sessions/a"}, spec{SessionPath: "sessions/b"}, "sessionPath is set once"},
-		"the sessionPath is dropped":   {spec{SessionPath: "sessions/a"}, spec{}, "sessionPath is set once"},
-		"another session":              {spec{SessionID: "s"}, spec{SessionID: "t"}, "is immutable but for mount"},
+		"another sessionPath":          {spec{SessionPath: "sessions/a"}, spec{SessionPath: "sessions/b"}, "sessionPath can be set once"},
+		"the sessionPath is dropped":   {spec{SessionPath: "sessions/a"}, spec{}, "sessionPath can be set once"},
+		"another session":              {spec{SessionID: "s"}, spec{SessionID: "t"}, "is immutable, except for mount"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			with := func(s spec) *sandbox.WorkspaceDirectory {

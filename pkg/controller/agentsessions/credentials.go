@@ -24,7 +24,7 @@ import (
 
 const nonceBytes = 32
 
-var errBusy = errors.New("too many calls wait for an answer")
+var errBusy = errors.New("too many calls are waiting for a response")
 
 // calls limits how many workers wait for a service outside the server.
 type calls chan struct{}

@@ -49,10 +49,10 @@ func (p *pass) tell(revocation agentsession.Revocation) {
 		if was.Token == nil {
 			reason = reasonTokenMinted
 		}
-		p.event(corev1.EventTypeNormal, reason, "a token for "+token.SpiffeID)
+		p.event(corev1.EventTypeNormal, reason, "minted a token for "+token.SpiffeID)
 	}
 	if was.SandboxName != is.SandboxName {
-		p.event(corev1.EventTypeNormal, reasonSandboxCreated, "it has Sandbox "+is.SandboxName)
+		p.event(corev1.EventTypeNormal, reasonSandboxCreated, "the session uses Sandbox "+is.SandboxName)
 	}
 	mentions := func(c metav1.Condition) bool { return strings.HasPrefix(c.Message, revocation.String()) }
 	if revocation.Exists() && !slices.ContainsFunc(was.Conditions, mentions) && slices.ContainsFunc(is.Conditions, mentions) && is.Outcome == nil {
@@ -67,7 +67,7 @@ func (r *Reconciler) tellReady(before, after *v1alpha1.AgentSession) {
 	if is := &after.Status; before.Status.ReadyAt == nil && is.ReadyAt != nil {
 		readySeconds.WithLabelValues(is.Run.TrustTier, string(is.Run.Mode)).Observe(is.ReadyIn.Seconds())
 		r.Events.Tell(setup.Event{Regarding: setup.Ref(after), Type: corev1.EventTypeNormal, Reason: v1alpha1.ReasonRunning, Action: setup.ActionReconcile,
-			Note: fmt.Sprintf("the agent ran %s after its admission", is.ReadyIn.Round(time.Millisecond))})
+			Note: fmt.Sprintf("the agent started %s after the session was admitted", is.ReadyIn.Round(time.Millisecond))})
 	}
 }
 

@@ -136,7 +136,7 @@ func TestStart_Obstacles(t *testing.T) {
 		"Provisioning AssertionPending: Secret id does not exist": {arrange: assertion("")},
 		"Provisioning AssertionPending: Secret id has no key":     {arrange: assertion("", "")},
 		"Failed PrincipalUnverified: the cluster does not accept": {arrange: assertion("", "forged")},
-		"Failed PrincipalUnverified: .* of eve, not of ann":       {arrange: assertion("ann", "eve")},
+		"Failed PrincipalUnverified: .* to eve, not to ann":       {arrange: assertion("ann", "eve")},
 		"Provisioning InputPending: ConfigMap task does not":      {arrange: configMap("other", "task", "")},
 		"Provisioning InputPending: ConfigMap task has no key":    {arrange: configMap("task", "other", "")},
 		"Failed InputInvalid: .* text":                            {arrange: configMap("task", "task", "\xff")},

@@ -77,7 +77,7 @@ func TestSleepingClaim_EndsOnlyByItsReleaseOrTheRetention(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := sleepingWorld(t)
 			assert.Empty(t, w.status().Addresses)
-			assert.Regexp(t, "^Normal Suspended .*the next acquire wakes it", w.Told()[0])
+			assert.Regexp(t, "^Normal Suspended .*the next acquire resumes it", w.Told()[0])
 			tt.change(w)
 			require.Equal(t, tt.after, w.Settle(w.r, "a").RequeueAfter)
 			w.Now.Step(tt.after - time.Second)

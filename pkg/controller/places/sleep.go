@@ -35,7 +35,8 @@ func (r *Reconciler) wake(ctx context.Context, p *pass, before *v1alpha1.Sandbox
 func (r *Reconciler) recordSurplusAsleep(p *pass, claim *v1alpha1.SandboxClaim) {
 	r.Events.Tell(setup.Event{
 		Regarding: setup.RuntimeRef(p.runtime), Related: setup.Ref(claim), Type: corev1.EventTypeWarning, Reason: reasonTooManySuspended, Action: setup.ActionDelete,
-		Note: fmt.Sprintf("claim %s was deleted, because more than %d are suspended and it was unused for longest: release sandboxes when their conversations end",
+		Note: fmt.Sprintf(
+			"claim %s was deleted, because more than %d claims are suspended and it was the least recently used: release sandboxes when their conversations end",
 			claim.Name, lifecycle.MaxAsleep),
 	})
 }

@@ -45,7 +45,7 @@ func (d *DNS) refresh(ctx context.Context) error {
 	}
 	var failure string
 	if answer.Finding != canary.Resolved {
-		failure = fmt.Sprintf("names do not resolve in a pod that may reach only the server's --dns-peer (%s): "+
+		failure = fmt.Sprintf("DNS lookups fail in a pod that may reach only the server's --dns-peer (%s): "+
 			"if the cluster's DNS works for other pods, add its pods or its address to that flag", answer.Message)
 		err = errors.Join(err, errors.New(failure))
 	}

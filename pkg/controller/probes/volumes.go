@@ -121,7 +121,7 @@ func (v *ImageVolumes) refresh(ctx context.Context, probe volumeProbe) error {
 		return ctx.Err()
 	}
 	if failure != "" {
-		err = errors.New("an init container copies the tools, because they do not run from an image volume: " + failure)
+		err = errors.New("an init container copies the tools, because they cannot be run from an image volume: " + failure)
 	}
 	v.mu.Lock()
 	if err == nil {

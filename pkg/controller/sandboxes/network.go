@@ -77,7 +77,7 @@ func (r *Reconciler) reportAddresses(ctx context.Context, w *work, pod *corev1.P
 	address, err := r.proxies.Address(ctx, s)
 	if s.Status.EgressAddress = cmp.Or(s.Status.EgressAddress, address); address != "" && address != s.Status.EgressAddress {
 		w.egress.faults = append(w.egress.faults, lifecycle.EgressFault{Reason: v1alpha1.ReasonEgressProxyMoved, Message: fmt.Sprintf(
-			"Service %s was deleted and has another address now, so the sandbox cannot use its Connections: delete pod %s", s.ProxyName(), pod.Name)})
+			"Service %s was deleted and has a different address now, so the sandbox cannot use its Connections: delete pod %s", s.ProxyName(), pod.Name)})
 	}
 	return err
 }

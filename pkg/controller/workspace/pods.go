@@ -53,7 +53,7 @@ func (p *pass) tend(ctx context.Context, w work) error {
 	switch answer, ended := hostobjects.AnswerOf(pod); {
 	case pod.DeletionTimestamp != nil:
 		if p.overdue(pod.DeletionTimestamp.Time) {
-			return w.report(ctx, hostobjects.WorksFor(pod), fmt.Sprintf("pod %s is being deleted, and does not go: check its node, %s", pod.Name, pod.Spec.NodeName))
+			return w.report(ctx, hostobjects.WorksFor(pod), fmt.Sprintf("pod %s is stuck terminating: check its node, %s", pod.Name, pod.Spec.NodeName))
 		}
 		return nil
 	case ended:
@@ -215,7 +215,7 @@ func (p *pass) details(ctx context.Context, pod *corev1.Pod) (task.Details, bool
 // whyUnfinished quotes a pod that has not done all of its task.
 func whyUnfinished(pod *corev1.Pod, answer *task.Answer) string {
 	if answer == nil {
-		return fmt.Sprintf("pod %s gave no answer: %s", pod.Name, hostobjects.ObservePod(pod).LastExit)
+		return fmt.Sprintf("pod %s reported no result: %s", pod.Name, hostobjects.ObservePod(pod).LastExit)
 	}
 	return answer.Message
 }

@@ -77,7 +77,7 @@ func TestPod_DoesNotGo_TheVersionSaysSo(t *testing.T) {
 	w.Delete(promotePod, &corev1.Pod{})
 	w.Now.Step(w.Settle(w.r, setuptest.Namespace).RequeueAfter)
 	w.Settle(w.r, setuptest.Namespace)
-	assert.Contains(t, w.version(name).Status.Message, "does not go: check its node")
+	assert.Contains(t, w.version(name).Status.Message, "is stuck terminating: check its node")
 }
 
 func TestPod_TheClusterHasItsMost_WaitsButNotForEver(t *testing.T) {

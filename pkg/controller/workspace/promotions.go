@@ -75,7 +75,8 @@ func (p promotions) report(ctx context.Context, objects []types.UID, obstacle st
 	progress := lifecycle.Progress{Phase: v1alpha1.PromotionWaiting, Reason: v1alpha1.ReasonCannotStart, Message: obstacle}
 	if obstacle == "" {
 		progress = lifecycle.Progress{
-			Phase: v1alpha1.PromotionRunning, Reason: v1alpha1.ReasonPromoting, Message: fmt.Sprintf("pod %s works on it", hostobjects.WorkspacePodName(p.command())),
+			Phase: v1alpha1.PromotionRunning, Reason: v1alpha1.ReasonPromoting, Message: fmt.Sprintf(
+				"pod %s is running the promotion", hostobjects.WorkspacePodName(p.command())),
 		}
 	}
 	return p.setProgress(ctx, p.unended(objects), progress)
@@ -109,7 +110,7 @@ func (p promotions) ended(ctx context.Context, pod *corev1.Pod, answer *task.Ans
 	}
 	p.setBack(p.command(), version.UID)
 	return p.setProgress(ctx, version, lifecycle.Progress{
-		Phase: v1alpha1.PromotionWaiting, Reason: v1alpha1.ReasonInterrupted, Message: whyUnfinished(pod, answer) + "; another pod goes on after a pause",
+		Phase: v1alpha1.PromotionWaiting, Reason: v1alpha1.ReasonInterrupted, Message: whyUnfinished(pod, answer) + "; a new pod will continue after a delay",
 	})
 }
 

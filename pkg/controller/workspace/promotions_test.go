@@ -74,7 +74,7 @@ func TestPromotion_RefusedBeforeAnEnd_TheWorkStaysUntilARetryCompletes(t *testin
 	keepBoth := func(spec *v1alpha1.ProjectVersionSpec) { spec.Conflicts = v1alpha1.ConflictsKeepBoth }
 	w.ends(w.sync(w.following(name, v1alpha1.CauseRetry), keepBoth), promoted)
 	assert.Equal(t, tree{"main.go": "a person's", "main.go.conflict-2": "newer", "added": "y"}, w.tree(project))
-	assert.Contains(t, w.events, "look for *.conflict-2")
+	assert.Contains(t, w.events, "look for the *.conflict-2")
 	assert.Empty(t, w.claim().SyncError)
 	w.goes("a", &v1alpha1.Sandbox{})
 }
@@ -94,7 +94,7 @@ func TestPromotion_CannotFinish_HoldsUpItsOwnProjectOnly(t *testing.T) {
 	}
 	w.ends(other, task.ReasonFilesGone)
 	w.runFor(7 * time.Minute)
-	assert.Equal(t, "no space left; another pod goes on after a pause", w.version(first).Status.Message)
+	assert.Equal(t, "no space left; a new pod will continue after a delay", w.version(first).Status.Message)
 	assert.Equal(t, v1alpha1.ReasonInLine, w.version(second).Status.Reason)
 	assert.Equal(t, 2, w.gauge(overdueDesc, task.CommandPromote))
 
@@ -157,7 +157,7 @@ func TestPromotion_ItsPodsAreKilled_IsGivenUpUnlessItHasChangedTheProject(t *tes
 			}
 			w.ends(w.sync(), reason)
 			assert.Equal(t, want, w.tree(project))
-			assert.Contains(t, w.events, "gave no answer: its container ended with exit code 137 (OOMKilled)")
+			assert.Contains(t, w.events, "reported no result: its container ended with exit code 137 (OOMKilled)")
 		})
 	}
 }

@@ -142,9 +142,9 @@ func TestReconcile_AFactIsUncertain_NothingIsWritten(t *testing.T) {
 
 func TestRemoval_Fails_TheOwnerStays_AndItIsTriedAgain(t *testing.T) {
 	for says, fault := range map[string]func(*world){
-		"gave no answer":    func(w *world) { w.node = killing },
-		"cannot be created": func(w *world) { w.Fails[createPod] = assert.AnError },
-		"all failed":        func(w *world) { w.node = w.answering(task.Answer{Reason: task.ReasonFileError, Message: "all failed"}) },
+		"reported no result": func(w *world) { w.node = killing },
+		"cannot be created":  func(w *world) { w.Fails[createPod] = assert.AnError },
+		"all failed":         func(w *world) { w.node = w.answering(task.Answer{Reason: task.ReasonFileError, Message: "all failed"}) },
 		"one failed": func(w *world) {
 			w.node = w.answering(task.Answer{Reason: task.ReasonFileError, Message: "one failed", Faulty: []int{0}})
 		},

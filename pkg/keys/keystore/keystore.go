@@ -108,11 +108,11 @@ func (s *Store) load(secret *corev1.Secret) (*content, error) {
 		return seal, len(value) == keys.SealSize
 	})
 	if bad != "" {
-		return nil, fmt.Errorf("%s is no key: name it %s<number> and give it %d random bytes, or remove it", bad, sealPrefix, keys.SealSize)
+		return nil, fmt.Errorf("%s is not a valid key: name it %s<number> and give it %d random bytes, or remove it", bad, sealPrefix, keys.SealSize)
 	}
 	signers, numbers, bad := numbered(secret, signPrefix, keys.ParseSigner)
 	if bad != "" {
-		return nil, fmt.Errorf("%s is no signing key that the server wrote: remove it", bad)
+		return nil, fmt.Errorf("%s is not a signing key that the server wrote: remove it", bad)
 	}
 	found := &content{ring: ring, signers: signers, numbers: numbers}
 	if len(ring) > 0 && len(signers) > 0 {

@@ -34,7 +34,7 @@ func TestKeys_WrittenOnce_AddedDamagedAndLost(t *testing.T) {
 	}
 	ninth, tenth := keys.Seal{9}, keys.Seal{10}
 	require.NoError(t, errors.Join(add("seal-10", tenth[:]), add("seal-9", ninth[:]), add("another", nil)))
-	require.ErrorContains(t, add("seal-11", []byte("short")), "seal-11 is no key: name it seal-<number> and give it 32 random bytes")
+	require.ErrorContains(t, add("seal-11", []byte("short")), "seal-11 is not a valid key: name it seal-<number> and give it 32 random bytes")
 	assert.Equal(t, keys.Ring{tenth, ninth, first}, store.Ring())
 
 	require.NoError(t, errors.Join(secrets.Delete(ctx, SecretName, metav1.DeleteOptions{}), store.read(ctx)))
@@ -108,6 +108,6 @@ func TestOpen_CannotWrite_FailsOnlyWithoutAUsableKey(t *testing.T) {
 	require.NoError(t, open(overdue))
 	require.ErrorIs(t, open(nil), assert.AnError)
 	for _, damaged := range [][]byte{overdue[:100], bytes.Replace(overdue, []byte("1970"), nil, 1)} {
-		require.ErrorContains(t, open(damaged), "sign-1 is no signing key that the server wrote: remove it")
+		require.ErrorContains(t, open(damaged), "sign-1 is not a signing key that the server wrote: remove it")
 	}
 }
