@@ -19,7 +19,7 @@ import (
 func main() {
 	var o server.Options
 	o.AddFlags(flag.CommandLine)
-	verbosity := flag.Int("v", 0, "from 2 on, each call is logged, without its arguments")
+	verbosity := flag.Int("v", 0, "log verbosity; at 2 and above, each call is logged, without its arguments")
 	showVersion := flag.Bool("version", false, "print the version")
 	flag.Parse()
 	if *showVersion {

@@ -23,12 +23,12 @@ type network struct {
 
 func (n *network) addFlags(flags *flag.FlagSet) {
 	flags.StringVar(&n.canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow")
-	flags.StringVar(&n.control, "control", "", "host:port that it allows")
+	flags.StringVar(&n.control, "control", "", "host:port that the pod's NetworkPolicy allows")
 	if flags.Name() == canary.CommandProbe {
-		flags.StringVar(&n.resolve, "resolve", "", "name to look up once the canary is out of reach")
+		flags.StringVar(&n.resolve, "resolve", "", "name to look up once the canary is unreachable")
 		return
 	}
-	flags.BoolVar(&n.onlyReport, "only-report", false, "succeed even if the canary stays within reach")
+	flags.BoolVar(&n.onlyReport, "only-report", false, "succeed even if the canary stays reachable")
 	flags.StringVar(&n.proxy, "proxy", "", "host:port of the egress proxy")
 	flags.StringVar(&n.fingerprint, "ca-fingerprint", "", "fingerprint that the proxy's certificate authority must have")
 	flags.StringVar(&n.bundle, "bundle", "", "folder to write the trusted certificates to")
@@ -96,7 +96,7 @@ func reachCommand(flags *flag.FlagSet) func() error {
 		case *name != "":
 			return canary.Resolve(net.DefaultResolver, *name)
 		case !canary.At(*address).Reached():
-			return fmt.Errorf("%s accepts no connection", *address)
+			return fmt.Errorf("%s does not accept connections", *address)
 		}
 		return nil
 	}

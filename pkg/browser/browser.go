@@ -35,17 +35,17 @@ type Options struct {
 
 // AddFlags declares the flags.
 func (o *Options) AddFlags(flags *flag.FlagSet) {
-	flags.StringVar(&o.Chromium, "chromium", "/usr/lib/chromium/chromium-headless-shell", "the browser's program")
+	flags.StringVar(&o.Chromium, "chromium", "/usr/lib/chromium/chromium-headless-shell", "path to the browser's executable")
 	flags.StringVar(&o.Addr, "addr", ":8080", "address to serve /healthz on, and /mcp unless -interactive is set")
 	flags.StringVar(&o.Connection, "connection", "", "name of the Connection, for messages")
 	flags.StringVar(&o.StateFile, "state-file", "", "file with the session to start with; if empty, the browser starts signed out")
-	flags.StringVar(&o.SignedOutPrefixes, "signed-out-prefixes", "", "beginnings of the URLs that show that the session has ended, separated by commas")
+	flags.StringVar(&o.SignedOutPrefixes, "signed-out-prefixes", "", "comma-separated URL prefixes that indicate that the session has ended")
 	flags.BoolVar(&o.Interactive, "interactive", false, "run an enrolment: show the browser to a person, and store their session")
 	flags.StringVar(&o.ViewAddr, "view-addr", ":8081", "address to serve an enrolment's view on")
 	flags.StringVar(&o.StartURL, "start-url", "", "page at which an enrolment begins")
 	flags.StringVar(&o.StateDomains, "state-domains", "", "domains whose cookies and local storage an enrolment stores, separated by commas")
 	flags.StringVar(&o.StateEndpoint, "state-endpoint", "", "URL at which an enrolment stores its session")
-	flags.StringVar(&o.TokenFile, "state-token-file", "", "file with the token for that; it is deleted once it is read")
+	flags.StringVar(&o.TokenFile, "state-token-file", "", "file with the token for -state-endpoint; it is deleted once it is read")
 	flags.DurationVar(&o.MaxDuration, "max-duration", 15*time.Minute, "how long an enrolment may take")
 }
 

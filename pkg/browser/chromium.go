@@ -16,7 +16,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-var errBrowserEnded = errors.New("the browser has ended: if the container was short of memory, raise the class's limit")
+var errBrowserEnded = errors.New("the browser has exited: if the container ran out of memory, raise the class's limit")
 
 // startChromium gives the context of a tab that shows no page. The context ends if the browser does.
 func startChromium(program string) (_ context.Context, stop func(), err error) {
@@ -67,7 +67,7 @@ func trust(home, bundleFile string) error {
 		cmd := exec.Command("/usr/bin/certutil", append(args, "-d", "sql:"+database)...)
 		cmd.Stdin = bytes.NewReader(input)
 		if said, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("having it trust %s: certutil: %w: %s", bundleFile, err, said)
+			return fmt.Errorf("adding %s to the trusted certificates: certutil: %w: %s", bundleFile, err, said)
 		}
 		return nil
 	}

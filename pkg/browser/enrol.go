@@ -33,7 +33,7 @@ const (
 // The ends of an enrolment, beside the browser's.
 var (
 	errStored  = errors.New("the session is stored")
-	errTimeUp  = errors.New("the time to sign in is over, and nobody has pressed Done: enrol again")
+	errTimeUp  = errors.New("the time to sign in ran out before anybody pressed Done: enrol again")
 	errStopped = errors.New("it was stopped before a session was stored: enrol again")
 )
 

@@ -36,7 +36,7 @@ func (t *tabs) dispatch(events []event) error {
 			_, err = call(tab.ctx, input.InsertText, input.InsertTextParams{Text: e.Text})
 		}
 		if err != nil { // it could quote a key
-			return errors.New("the page did not take the input")
+			return errors.New("the page did not accept the input")
 		}
 	}
 	return nil

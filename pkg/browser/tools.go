@@ -99,17 +99,17 @@ func signIn(root context.Context, stateFile string) error {
 // The arguments of the tools.
 type (
 	navigateArgs struct {
-		URL string `json:"url" jsonschema:"begins with https://"`
+		URL string `json:"url" jsonschema:"must begin with https://"`
 	}
 	readArgs struct {
 		Offset int `json:"offset,omitempty" jsonschema:"how many characters of the page to skip"`
 	}
 	clickArgs struct {
-		Ref int `json:"ref" jsonschema:"the element's number in the last text of the page"`
+		Ref int `json:"ref" jsonschema:"the element's number in the page text that was last returned"`
 	}
 	typeArgs struct {
-		Ref    int    `json:"ref" jsonschema:"the field's number in the last text of the page"`
-		Text   string `json:"text" jsonschema:"replaces what the field has; for a select, the text of an option"`
+		Ref    int    `json:"ref" jsonschema:"the field's number in the page text that was last returned"`
+		Text   string `json:"text" jsonschema:"replaces the field's content; for a select, the text of an option"`
 		Submit bool   `json:"submit,omitempty" jsonschema:"press Enter afterwards"`
 	}
 	keyArgs struct {
@@ -131,7 +131,7 @@ func (t *tools) handler() http.Handler {
 	toolschema.Add(server, &mcp.Tool{Name: "click", Description: "Click a link, a button or a checkbox."}, acting(t, click))
 	toolschema.Add(server, &mcp.Tool{Name: "type", Description: "Fill in a field, or choose an option."}, acting(t, fill))
 	toolschema.Add(server, &mcp.Tool{Name: "press_key", Description: "Press a key."}, acting(t, press))
-	toolschema.Add(server, &mcp.Tool{Name: "go_back", Description: "Go to the last page, or close a window that has none."},
+	toolschema.Add(server, &mcp.Tool{Name: "go_back", Description: "Go back to the previous page, or close the window if it has none."},
 		acting(t, func(context.Context, struct{}) error { return t.tabs.back() }))
 	toolschema.Add(server, &mcp.Tool{Name: "answer_dialog", Description: "Answer the page's alert, confirm or prompt."},
 		acting(t, func(_ context.Context, in dialogArgs) error { return t.tabs.answer(in.Accept, in.Text) }))
@@ -139,7 +139,7 @@ func (t *tools) handler() http.Handler {
 		func(_ context.Context, _ *mcp.CallToolRequest, in readArgs) (*mcp.CallToolResult, any, error) {
 			return t.read(in.Offset)
 		})
-	toolschema.Add(server, &mcp.Tool{Name: "screenshot", Description: "Take a picture of what the window shows.", Annotations: readOnly}, t.screenshot)
+	toolschema.Add(server, &mcp.Tool{Name: "screenshot", Description: "Take a screenshot of the window.", Annotations: readOnly}, t.screenshot)
 	serveMCP := mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server.Server },
 		&mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true})
 	mux := healthy()
@@ -203,7 +203,7 @@ func acting[In any](t *tools, act func(tab context.Context, in In) error) mcp.To
 			case <-changed:
 			case <-ctx.Done():
 				if request.Err() != nil {
-					return nil, nil, errors.New("the call was cancelled, and may have acted in part: call read_page")
+					return nil, nil, errors.New("the call was cancelled, and may have partly taken effect: call read_page")
 				}
 				return t.read(0)
 			}
@@ -271,13 +271,15 @@ func (t *tools) read(offset int) (*mcp.CallToolResult, any, error) {
 	now := t.tabs.current()
 	text := "URL: " + now.URL + "\n"
 	if slices.ContainsFunc(list(t.SignedOutPrefixes), func(prefix string) bool { return strings.HasPrefix(now.URL, prefix) }) {
-		text += fmt.Sprintf("The browser is signed out. A person must sign in again, by kubectl sandbox enrol %s. Then a new sandbox is signed in.\n", t.Connection)
+		text += fmt.Sprintf("The browser is signed out. A person must sign in again with kubectl sandbox enrol %s. "+
+			"New sandboxes will then be signed in.\n", t.Connection)
 	}
 	switch {
 	case now.Dialog != nil:
 		text += fmt.Sprintf("The page shows a dialog (%s), which answer_dialog closes: %.2000s", now.Dialog.Type, now.Dialog.Message)
 	case now.Failed:
-		return nil, nil, fmt.Errorf("%.2000s cannot be loaded: its host is not among the Connection's, does not answer, or has a certificate that is not trusted", now.URL)
+		return nil, nil, fmt.Errorf("%.2000s cannot be loaded: "+
+			"its host is not allowed by the Connection, does not answer, or has a certificate that is not trusted", now.URL)
 	default:
 		page, err := evaluate[string](now.ctx, readScript, map[string]int{"offset": max(offset, 0), "limit": maxText})
 		if err != nil {
@@ -291,7 +293,7 @@ func (t *tools) read(offset int) (*mcp.CallToolResult, any, error) {
 func (t *tools) screenshot(context.Context, *mcp.CallToolRequest, struct{}) (*mcp.CallToolResult, any, error) {
 	picture, err := call(t.tabs.current().ctx, page.CaptureScreenshot, page.CaptureScreenshotParams{Format: page.CaptureScreenshotFormatJpeg})
 	if err != nil {
-		return nil, nil, fmt.Errorf("taking a picture: %w: if the page shows a dialog, answer that first", err)
+		return nil, nil, fmt.Errorf("taking a screenshot: %w: if the page shows a dialog, answer that first", err)
 	}
 	return &mcp.CallToolResult{Content: []mcp.Content{&mcp.ImageContent{Data: picture.Data, MIMEType: "image/jpeg"}}}, nil, nil
 }

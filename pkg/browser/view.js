@@ -105,7 +105,7 @@ function connect(failures) {
     $("state").textContent = "Connecting…";
     if (++failures === 5) {
       pageNotice = "";
-      notify("The browser cannot be reached", "The enrolment has ended, or the connection to the cluster is lost. Your terminal says which. This page goes on trying.");
+      notify("The browser cannot be reached", "The enrolment has ended, or the connection to the cluster is lost. Your terminal says which. This page keeps retrying.");
     }
     setTimeout(connect, Math.min(300 * failures, 3000), failures);
   };

@@ -137,7 +137,7 @@ func (p Port) ReachedBeside(control Port) bool {
 	return err != nil
 }
 
-var errNoControl = errors.New("the control does not answer")
+var errNoControl = errors.New("the control address is not responding")
 
 // Await waits until a canary is out of reach, and gives what was in the way last if that takes longer than Timeout. control reaches what runs beside the
 // canary. It is called before and after, so that a canary that is merely away is not taken for one that is out of reach.

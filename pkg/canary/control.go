@@ -83,7 +83,7 @@ func echo(ctx context.Context, from io.ByteReader, to io.Writer, canary Port) er
 			return err
 		}
 		if !canary.within(ctx, silence) {
-			return errors.New("this replica's canary accepts no connection")
+			return errors.New("this replica's canary is not accepting connections")
 		}
 		if _, err := to.Write([]byte{said}); err != nil {
 			return err

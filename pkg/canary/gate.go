@@ -73,7 +73,7 @@ func (g Gate) confirm(ctx context.Context) error {
 	web := &http.Server{ReadHeaderTimeout: silence, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if Hash(r.Header.Get(secretHeader)) != g.ControlHash {
 			w.Header().Set("Retry-After", "1")
-			http.Error(w, "the sandbox waits until its NetworkPolicy is enforced: call again", http.StatusServiceUnavailable)
+			http.Error(w, "the sandbox is waiting for its NetworkPolicy to be enforced: call again", http.StatusServiceUnavailable)
 			return
 		}
 		g.serveControl(ctx, w, At(r.Header.Get(canaryHeader)), decide)

@@ -124,7 +124,7 @@ func TestGate_ControlWhoseOwnCanaryIsReached_OverrulesTheSilenceOfTheService(t *
 func TestControl_WithAnotherSecret_IsRefused(t *testing.T) {
 	address, verdict := confirming(t)
 	err := Control{CanaryPort: "0"}.ask(t.Context(), address, "a stranger's")
-	assert.NotContains(t, err.Error(), "canary accepts no connection", "it was sent no ping")
+	assert.NotContains(t, err.Error(), "canary is not accepting connections", "it was sent no ping")
 	require.NoError(t, <-verdict)
 }
 

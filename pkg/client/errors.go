@@ -22,7 +22,7 @@ type NotReadyError struct {
 }
 
 func (e *NotReadyError) Error() string {
-	text := fmt.Sprintf("acquiring a sandbox: deadline passed after %s", e.Waited.Round(time.Millisecond))
+	text := fmt.Sprintf("acquiring a sandbox: timed out after %s", e.Waited.Round(time.Millisecond))
 	if e.Claim != "" {
 		text += fmt.Sprintf("; claim %s is %s", e.Claim, e.Phase)
 		if e.Reason != "" {

@@ -50,7 +50,7 @@ func (c *Client) waitAccepting(ctx context.Context, s *Sandbox, ports []string, 
 			return ctx.Err()
 		}
 		if ctx.Err() != nil || !c.Clock.Now().Before(deadline) {
-			err = fmt.Errorf("it accepts no connection to %s: %w; only pods of namespace %s with the labels %s may connect",
+			err = fmt.Errorf("it does not accept connections on %s: %w; only pods of namespace %s with the labels %s may connect",
 				strings.Join(ports, ", "), err, s.Namespace, v1alpha1.AgentLabels(s.runtime))
 			return &UnreachableError{Sandbox: s, Err: err, Address: s.Addresses[ports[0]]}
 		}

@@ -71,11 +71,11 @@ func TestAcquireWithPorts(t *testing.T) {
 		err       string
 	}{
 		"none named, one accepts: returned":         {nil, listening{web}, false, ""},
-		"none named, none accepts: all are told":    {nil, nil, false, "sandbox a is bound, but it accepts no connection to mcp, web: connection refused"},
+		"none named, none accepts: all are told":    {nil, nil, false, "sandbox a is bound, but it does not accept connections on mcp, web: connection refused"},
 		"none accepts: the labels are told":         {nil, nil, false, "with the labels " + v1alpha1.AgentLabels(spec.AgentRuntime).String()},
 		"the named one accepts: returned":           {[]string{"mcp"}, listening{mcp}, false, ""},
-		"only another accepts: unreachable":         {[]string{"mcp"}, listening{web}, false, "no connection to mcp:"},
-		"one of the named does not: unreachable":    {[]string{"mcp", "web"}, listening{mcp}, false, "no connection to web:"},
+		"only another accepts: unreachable":         {[]string{"mcp"}, listening{web}, false, "not accept connections on mcp:"},
+		"one of the named does not: unreachable":    {[]string{"mcp", "web"}, listening{mcp}, false, "not accept connections on web:"},
 		"both named, both accept: returned":         {[]string{"mcp", "web"}, listening{mcp, web}, false, ""},
 		"no such port: says which there are":        {[]string{"mcp", "dev"}, listening{mcp, web}, false, `sandbox a is bound, but it has no port "dev", only mcp, web`},
 		"no port is dialled: returned":              {[]string{"mcp"}, nil, true, ""},

@@ -39,7 +39,7 @@ func refusal(message string) Check {
 		return failed(message, "Repair the webhook, or delete its configuration if it is left over.")
 	}
 	return failed(message, "Satisfy this rule, or exempt the namespace "+systemNamespace+" and objects with the label "+v1alpha1.LabelSandboxUID+" from it. "+
-		"The chart's allPods.labels and allPods.annotations reach every pod. Doctor itself has --image, --pod-labels and --namespace-labels.")
+		"The chart's allPods.labels and allPods.annotations apply to every pod. For doctor's own pods, use --image, --pod-labels and --namespace-labels.")
 }
 
 // admissionBeforehand sends a sandbox's pod as a dry run.

@@ -66,7 +66,7 @@ func (d *doctor) rbac(ctx context.Context) (Check, error) {
 		return Check{}, err
 	}
 	if review.Status.Allowed {
-		return failed("every user may enter every pod, so tenants are not separated", "Turn RBAC on, on MicroK8s by: microk8s enable rbac"), nil
+		return failed("any user can exec into any pod, so tenants are not isolated", "Enable RBAC. On MicroK8s, run: microk8s enable rbac"), nil
 	}
 	check := passed("a user without a role is refused")
 	if d.report.Installed {
@@ -92,9 +92,9 @@ func (d *doctor) omniaKinds(context.Context) (Check, error) {
 	}
 	d.report.Values["crds"] = true
 	if d.report.Installed {
-		return failed("the cluster has no CRDs of Omnia", "Apply omnia-crds.yaml, or set the chart's crds=true."), nil
+		return failed("Omnia's CRDs are not installed", "Apply omnia-crds.yaml, or set the chart's crds=true."), nil
 	}
-	return passed("there is no Omnia, so the installation must add its CRDs"), nil
+	return passed("Omnia is not installed, so the installation must add its CRDs"), nil
 }
 
 // apiServerPort looks at the port behind the Service kubernetes, because most network plugins see a packet after kube-proxy has changed it.
@@ -181,7 +181,7 @@ func judgeServices(services []corev1.Service, ranges []networkingv1.ServiceCIDR,
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) {
 		if count := byNamespace[namespace]; count >= manyServices {
-			check.Warning = fmt.Sprintf(`Namespace %s has or allows %d Services. From about 2,000, their variables make its other pods fail with `+
+			check.Warning = fmt.Sprintf(`Namespace %s has or allows %d Services. From about 2,000 Services, their environment variables make other pods in the namespace fail with `+
 				`"argument list too long": set enableServiceLinks: false in those pods.`, namespace, count)
 			break
 		}

@@ -86,7 +86,7 @@ type step struct {
 func Run(ctx context.Context, config Config) (Report, error) {
 	d := &doctor{Config: config, report: Report{Values: map[string]any{}}, causes: map[string]Check{}}
 	if err := d.findInstallation(ctx); err != nil {
-		return Report{}, fmt.Errorf("looking for the installation, which takes a cluster administrator's rights: %w", err)
+		return Report{}, fmt.Errorf("looking for the installation, which requires a cluster administrator's rights: %w", err)
 	}
 	if d.report.Installed && len(d.PodLabels) > 0 {
 		return Report{}, errors.New("--pod-labels is for a check before the installation: set the chart's allPods.labels instead")
@@ -177,7 +177,7 @@ func (d *doctor) blame(name string, failure Check) Check {
 		return failure
 	}
 	d.causes[name] = failure
-	return skipped("the check %q names what is in the way", name)
+	return skipped("see the check %q for the cause", name)
 }
 
 // lacksRight tells a refusal by RBAC from one by admission, which has the same status.

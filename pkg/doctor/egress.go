@@ -22,7 +22,7 @@ func (t *trial) dns(ctx context.Context) (Check, error) {
 		return failed("a sandbox with egress.dns gets no answer from "+servers[0].String()+": "+failure,
 			"If DNS works for other pods, name its pods or its address in the server's --dns-peer, through the chart's extraArgs."), nil
 	}
-	return passed("%s answers a sandbox with egress.dns", servers[0]), err
+	return passed("%s answers queries from a sandbox with egress.dns", servers[0]), err
 }
 
 // egressProxy starts a sandbox with a Connection, which takes a proxy that reaches the server and knows the sandbox.
@@ -34,9 +34,9 @@ func (t *trial) egressProxy(ctx context.Context) (Check, error) {
 	return t.await(ctx, func() (Check, bool, error) {
 		failure, err := t.reach(ctx, sandbox, "--dial="+net.JoinHostPort(sandbox.Status.EgressAddress, "443"))
 		if failure != "" {
-			return failed("a sandbox does not reach port 443 of its proxy: "+failure,
+			return failed("a sandbox cannot reach port 443 of its proxy: "+failure,
 				"Check the network plugin. Until then, only programs that honour HTTPS_PROXY can use Connections."), false, nil
 		}
-		return passed("a proxy has its rules from the server, and its sandbox reaches it"), true, err
+		return passed("an egress proxy got its rules from the server, and its sandbox can reach it"), true, err
 	})
 }

@@ -147,7 +147,8 @@ func pullFailure(pods []corev1.Pod) Check {
 		seen := hostobjects.ObservePod(&pod)
 		if slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}, seen.WaitingReason) {
 			return failed(fmt.Sprintf("pod %s: %s", pod.Name, seen.WaitingMessage),
-				"Check the image's name in the chart's images. For a private registry, set imagePullSecrets and create that Secret in "+systemNamespace+". "+
+				"Check the image name in the chart's images value. "+
+					"For a private registry, set imagePullSecrets and create that Secret in "+systemNamespace+". "+
 					"A node may wait five minutes before it pulls again.")
 		}
 	}
@@ -181,7 +182,7 @@ func judgeAPIService(service *apiregistrationv1.APIService) Check {
 			return failed(message, "Let the control plane reach the server's port. Behind a firewall, set the chart's securePort=10250. "+
 				"If it cannot reach pods at all, set hostNetwork=true.")
 		default:
-			return failed(message, "The Service "+serverName+" does not lead to the server: install the release again.")
+			return failed(message, "The Service "+serverName+" does not route to the server: install the release again.")
 		}
 	}
 	return failed("kube-apiserver has not checked the APIService yet", "Run doctor again.")

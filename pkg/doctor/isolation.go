@@ -43,10 +43,10 @@ func (t *trial) isolation(ctx context.Context) (Check, error) {
 	return t.await(ctx, func() (Check, bool, error) {
 		failure, err := t.reach(ctx, t.first, "--dial="+canary)
 		if failure != "" {
-			return failed("the canary at "+canary+" is out of reach even where a NetworkPolicy allows it, so it proves nothing",
+			return failed("the canary at "+canary+" is unreachable even when a NetworkPolicy allows it, so isolation cannot be verified",
 				"Let all pods reach the server's port 8084. Otherwise a sandbox may start before its NetworkPolicy is enforced."), false, nil
 		}
-		return passed("the sandbox cannot reach the server's canary, and can once a NetworkPolicy allows it"), true, err
+		return passed("the sandbox reaches the server's canary (a test port) only when a NetworkPolicy allows it"), true, err
 	})
 }
 
@@ -68,7 +68,7 @@ func (t *trial) userNamespaces(ctx context.Context) (Check, error) {
 		return skipped("the server runs with --user-namespaces=Never"), nil
 	}
 	if t.RuntimeClass != "" {
-		return skipped("a sandbox with a RuntimeClass has none by default"), nil
+		return skipped("a sandbox with a RuntimeClass has no user namespace by default"), nil
 	}
 	pod, findings := &corev1.Pod{}, &corev1.ConfigMap{}
 	if err := t.get(ctx, t.first.Status.PodName, pod); err != nil {
@@ -78,12 +78,12 @@ func (t *trial) userNamespaces(ctx context.Context) (Check, error) {
 		return Check{}, err
 	}
 	const remedy = "Fix this cause. Some nodes need a higher sysctl user.max_user_namespaces, or a newer image. " +
-		"To do without, set the chart's userNamespaces=Never."
+		"To run without user namespaces, set the chart's userNamespaces=Never."
 	if ptr.Deref(pod.Spec.HostUsers, true) {
 		if failure := findings.Data[v1alpha1.UserNamespaceFailureKey]; failure != "" {
 			return failed(failure, remedy), nil
 		}
-		return skipped("the sandbox has none, because not every node is known to support them; --node-selector chooses nodes"), nil
+		return skipped("the sandbox has no user namespace, because not every node is known to support them; choose nodes with --node-selector"), nil
 	}
 	result, err := t.call(ctx, t.first, "read_file", fields{"path": "/proc/self/uid_map"})
 	if mapping := strings.Fields(result.Content); len(mapping) > 1 && mapping[1] != "0" {

@@ -105,12 +105,12 @@ func (d *doctor) networkPlugin(ctx context.Context) (Check, error) {
 	if err := d.Objects.List(ctx, &sets); err != nil {
 		return Check{}, err
 	}
-	check := skipped("no known network plugin runs as a DaemonSet; after the installation, doctor tests enforcement with a sandbox")
+	check := skipped("no known network plugin was found among the DaemonSets; after the installation, doctor tests enforcement with a sandbox")
 	for _, set := range sets.Items {
 		switch {
 		case set.Status.DesiredNumberScheduled == 0:
 		case enforcesPolicy(&set):
-			return passed("DaemonSet %s/%s can enforce it; after the installation, doctor tests that", set.Namespace, set.Name), nil
+			return passed("DaemonSet %s/%s can enforce NetworkPolicy; after the installation, doctor tests that", set.Namespace, set.Name), nil
 		case set.Name == "aws-node":
 			check = failed("Amazon's VPC CNI runs without NetworkPolicy", `Configure the add-on vpc-cni with {"enableNetworkPolicy": "true"}.`)
 		case strings.Contains(set.Name, "flannel"):

@@ -21,17 +21,18 @@ const (
 	// patience is how long a refusal must last. In a new namespace, a quota refuses pods until its usage is counted.
 	patience = 5 * time.Second
 
-	isolationRemedy = "Install a network plugin that enforces NetworkPolicy, or turn that on. Exempt pods with the label " + v1alpha1.LabelSandboxUID +
+	isolationRemedy = "Install a network plugin that enforces NetworkPolicy, or enable enforcement in the one you have. " +
+		"Exempt pods with the label " + v1alpha1.LabelSandboxUID +
 		" from other policies that allow more."
 )
 
 // startRemedies are by the reason of a claim that is not Bound.
 var startRemedies = map[string]string{
 	v1alpha1.ReasonUnschedulable: "Add a node with room for a small pod. To use nodes with taints, choose them with --node-selector.",
-	v1alpha1.ReasonWaitingForEgressProxy: "Let the pods of other namespaces reach the server at port 8083, and sandboxes their proxy at 3128, " +
-		"with their own source address.",
+	v1alpha1.ReasonWaitingForEgressProxy: "Allow pods in other namespaces to reach the server on port 8083, and sandboxes to reach their proxy on port 3128, " +
+		"without changing their source address.",
 	v1alpha1.ReasonWaitingForStorage: storageRemedy,
-	v1alpha1.ReasonVolumeNotWritable: "Use a StorageClass whose volumes user 65532 may write.",
+	v1alpha1.ReasonVolumeNotWritable: "Use a StorageClass whose volumes are writable by user 65532.",
 }
 
 func (t *trial) firstStart(ctx context.Context) (check Check, err error) {
@@ -129,5 +130,5 @@ func (t *trial) images(ctx context.Context) (Check, error) {
 			}
 		}
 	}
-	return passed("nodes have run %s", strings.Join(sets.List(images), ", ")), nil
+	return passed("the nodes ran these images: %s", strings.Join(sets.List(images), ", ")), nil
 }

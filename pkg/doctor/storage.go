@@ -44,7 +44,7 @@ func (d *doctor) storageForEtcd(ctx context.Context) (Check, error) {
 	}
 	if class == nil {
 		return failed("there is no default StorageClass for the volume of the embedded etcd",
-			"Make one the default, or name one with --storage-class. With the chart's etcd.external=true, none is needed."), nil
+			"Make a StorageClass the default, or name one with --storage-class. None is needed with the chart's etcd.external=true."), nil
 	}
 	if d.StorageClass != "" {
 		d.report.Values["storage"] = fields{"className": class.Name}

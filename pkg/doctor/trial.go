@@ -195,7 +195,8 @@ func (t *trial) cleanUp(ctx context.Context) (Check, error) {
 	// Otherwise the server would count their pods as lost, and try to replace them. If this fails, they go with the namespace.
 	_ = t.Objects.DeleteAllOf(ctx, &v1alpha1.SandboxClaim{}, client.InNamespace(t.namespace))
 	if err := t.remove(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: t.namespace}}); err != nil {
-		return failed(fmt.Sprintf("namespace %s is still there: %v", t.namespace, err), "See what holds it up: kubectl describe namespace "+t.namespace), nil
+		return failed(fmt.Sprintf("namespace %s is still there: %v", t.namespace, err), "See what blocks its deletion: "+
+			"kubectl describe namespace "+t.namespace), nil
 	}
 	return passed("namespace %s is deleted", t.namespace), nil
 }

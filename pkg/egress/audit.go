@@ -50,10 +50,11 @@ func asRefusal(err error) *rules.Refusal {
 		return refusal
 	}
 	if _, is := errors.AsType[*tls.CertificateVerificationError](err); is {
-		return &rules.Refusal{Reason: rules.HostNotTrusted, Message: err.Error() + ": if the host has a private authority, put that into the Connection's caBundle"}
+		return &rules.Refusal{Reason: rules.HostNotTrusted, Message: err.Error() + ": if the host uses a private certificate authority, " +
+			"add it to the Connection's caBundle"}
 	}
 	if errors.Is(err, ssrf.ErrProhibitedIP) {
-		return &rules.Refusal{Reason: rules.AddressNotAllowed, Message: err.Error() + ": the server's --egress-allowed-cidr opens a private range"}
+		return &rules.Refusal{Reason: rules.AddressNotAllowed, Message: err.Error() + ": to allow a private range, use the server's --egress-allowed-cidr"}
 	}
 	return &rules.Refusal{Reason: rules.HostUnreachable, Message: err.Error()}
 }

@@ -96,6 +96,7 @@ func (r *currentRules) awaitSource(ctx context.Context, from netip.Addr) (rules.
 		case <-time.After(time.Until(deadline)):
 		case <-ctx.Done():
 		}
-		return source, rules.UnknownSource.Refuse("%s is not the address of a sandbox of this proxy: if it is a node's, turn off kube-proxy's masqueradeAll", from)
+		return source, rules.UnknownSource.Refuse("%s is not the address of a sandbox of this proxy: "+
+			"if it is a node's address, turn off kube-proxy's masqueradeAll", from)
 	}
 }

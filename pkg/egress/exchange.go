@@ -33,7 +33,7 @@ type exchange struct {
 	stalled    *time.Timer // runs while a write waits for the sandbox
 }
 
-var errStalled = rules.Abandoned.Refuse("the sandbox has read nothing of the response for %v", idleTimeout)
+var errStalled = rules.Abandoned.Refuse("the sandbox has not read from the response for %v", idleTimeout)
 
 // charge takes memory until release. A preemption ends the exchange.
 func (x *exchange) charge(cost int) error {
@@ -103,19 +103,19 @@ func (x *exchange) explain(ctx context.Context, err error) *rules.Refusal {
 	text := err.Error()
 	switch forwarded := x.entry.forwarded.Load(); {
 	case ctx.Err() != nil && forwarded:
-		return &rules.Refusal{Reason: rules.Abandoned, Message: "the sandbox hung up before the host answered, which may have carried the request out"}
+		return &rules.Refusal{Reason: rules.Abandoned, Message: "the sandbox disconnected before the host answered; the host may have processed the request"}
 	case ctx.Err() != nil:
-		return &rules.Refusal{Reason: rules.Abandoned, Message: "the sandbox hung up before the request was sent"}
+		return &rules.Refusal{Reason: rules.Abandoned, Message: "the sandbox disconnected before the request was sent"}
 	case !forwarded:
 		return asRefusal(err)
 	case !x.connected.Load() || ended || strings.Contains(text, "connection lost"):
-		return &rules.Refusal{Reason: rules.NoResponse, Message: "the host did not answer, but may have carried the request out: " + text}
+		return &rules.Refusal{Reason: rules.NoResponse, Message: "the host did not answer, but may have processed the request: " + text}
 	case strings.Contains(text, "response headers exceeded") || strings.Contains(text, "header list larger"):
-		text = "the headers of the host's response have more than 64 KiB"
+		text = "the host's response headers exceed 64 KiB"
 	case strings.Contains(text, "connection error"): // far beyond the limit, HTTP/2 ends the connection without saying why
-		text = "the headers of the host's response have more than 64 KiB, or it broke the rules of HTTP/2 (" + text + ")"
+		text = "the host's response headers exceed 64 KiB, or the host violated the HTTP/2 protocol (" + text + ")"
 	default:
-		text = "the host was reached, and sent no valid response: " + text
+		text = "the host was reached, but did not send a valid response: " + text
 	}
 	return &rules.Refusal{Reason: rules.InvalidResponse, Message: text}
 }
@@ -142,7 +142,7 @@ func (x *exchange) answered(answer *http.Response) error {
 		return x.filterLFS(answer)
 	}
 	if answer.StatusCode != http.StatusSwitchingProtocols || answer.Request.Header.Get("Upgrade") == "" {
-		return fmt.Errorf("the host answers with the status %d", answer.StatusCode)
+		return fmt.Errorf("the host answered with status %d", answer.StatusCode)
 	}
 	answer.Status = ""
 	x.headers.cleanAnswer(answer.Header)

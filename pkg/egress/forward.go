@@ -28,7 +28,7 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Tar
 	to := &url.URL{Scheme: "https", Host: strings.TrimSuffix(target.String(), ":443"), Path: cmp.Or(r.URL.Path, "/"), RawQuery: r.URL.RawQuery}
 	to.RawPath = notInPath.ReplaceAllStringFunc(r.URL.RawPath, url.PathEscape)
 	if e.path = to.EscapedPath(); len(e.path) > maxPathBytes {
-		return rules.AmbiguousPath.Refuse("the path has more than 8 KiB, which no audit line could hold: send less")
+		return rules.AmbiguousPath.Refuse("the path is longer than 8 KiB, the limit for the audit log: use a shorter one")
 	}
 	path, injections := connection.PathToSend(e.path), connection.CredentialsFor(target.Host)
 	allows := (*rules.Connection).Allows

@@ -79,7 +79,7 @@ func TestResponse_WithTooLargeHeaders_SaysSo(t *testing.T) {
 						out.Header().Set(fmt.Sprint("Large-", i), strings.Repeat("x", 1<<10))
 					}
 				}
-				assert.Regexp(w, "(?s)^HTTP/1.1 502 .*InvalidResponse: the headers of the host's response have more than 64 KiB", rest(w.send(api, rawGet(api, headers))))
+				assert.Regexp(w, "(?s)^HTTP/1.1 502 .*InvalidResponse: the host's response headers exceed 64 KiB", rest(w.send(api, rawGet(api, headers))))
 			})
 		}
 	}
@@ -121,7 +121,7 @@ func TestAudit_ARequestWithoutAnAnswer_SaysWhetherTheHostGotIt(t *testing.T) {
 
 		w.host = func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 		conn := w.send("", "POST /crash HTTP/1.1\r\nHost: "+api+"\r\n"+upgrade+"\r\n") // the proxy speaks HTTP/1.1 for it
-		assert.Contains(w, rest(conn), "NoResponse: the host did not answer, but may have carried the request out")
+		assert.Contains(w, rest(conn), "NoResponse: the host did not answer, but may have processed the request")
 		assert.NotContains(w, w.audited(), "HostUnreachable")
 	})
 }

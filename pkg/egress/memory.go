@@ -30,8 +30,8 @@ const (
 )
 
 var (
-	errNoMemory  = rules.TooManyRequests.Refuse("the egress proxy is full, and this sandbox has its share: close connections, or wait")
-	errPreempted = rules.Preempted.Refuse("the egress proxy is full, and this sandbox had the most open: try again with fewer requests at once")
+	errNoMemory  = rules.TooManyRequests.Refuse("the egress proxy is at capacity, and this sandbox is using its full share: close connections, or wait")
+	errPreempted = rules.Preempted.Refuse("the egress proxy is at capacity, and this sandbox was using the largest share: retry with fewer concurrent requests")
 )
 
 // memory is the budget of a replica. When it is full, the sandbox that holds most loses its oldest connection or request to one that holds less.

@@ -54,7 +54,7 @@ func TestUnreadDownloads_OfManySandboxes_StayWithinTheBudget_AndLockOutNobody(t 
 		}
 		assert.Equal(w, "200 ", w.get("http://"+api+"/small"))
 		assert.Contains(w, w.audited(), `"reason":"Preempted"`)
-		assert.Contains(w, w.audited(), "the egress proxy is full, and this sandbox has its share")
+		assert.Contains(w, w.audited(), "the egress proxy is at capacity, and this sandbox is using its full share")
 	})
 }
 
@@ -71,7 +71,7 @@ func TestUnreadDownload_IsEnded(t *testing.T) {
 				require.NoError(w, err, "a slow reader is served")
 			}
 			time.Sleep(idleTimeout + time.Second)
-			assert.Contains(w, w.audited(), `"reason":"Abandoned","detail":"the sandbox has read nothing`, scheme)
+			assert.Contains(w, w.audited(), `"reason":"Abandoned","detail":"the sandbox has not read from the response`, scheme)
 			assert.Empty(w, w.proxy.requests.open)
 		})
 	}
@@ -90,7 +90,7 @@ func TestClientOfHTTP2Alone_BeyondTheLimit_IsToldWhy(t *testing.T) {
 		for range maxMultiplexed {
 			open()
 		}
-		const why = "a sandbox may have 8 connections with HTTP/2"
+		const why = "a sandbox may have at most 8 HTTP/2 connections"
 		assert.True(w, strings.Contains(rest(open()), why))
 		assert.Contains(w, w.audited(), `"reason":"TooManyRequests","detail":"`+why)
 		assert.NotContains(w, w.audited(), "SSL_CERT_FILE")
@@ -105,6 +105,6 @@ func TestTunnels_TheirSocketsCountAgainstTheBudget(t *testing.T) {
 		defer func() { _ = answer.Body.Close() }()
 		assert.Greater(w, w.proxy.memory.Used(), 1<<20)
 		assert.NotEqual(w, "200 ", w.get("https://"+files+"/small"))
-		assert.Contains(w, w.audited(), "the egress proxy is full")
+		assert.Contains(w, w.audited(), "the egress proxy is at capacity")
 	})
 }

@@ -111,7 +111,7 @@ func (p *Proxy) serveConnection(c *client) {
 // admit counts a new connection until it is closed.
 func (p *Proxy) admit(c *client) error {
 	if !p.connections.take(c.address, maxConnections) {
-		return rules.TooManyRequests.Refuse("a sandbox may have %d connections: close some", maxConnections)
+		return rules.TooManyRequests.Refuse("a sandbox may have at most %d connections: close some", maxConnections)
 	}
 	context.AfterFunc(c.open, func() { p.connections.give(c.address) })
 	return p.memory.hold(c, connectionCost)
@@ -153,7 +153,7 @@ const reasonHeader = "Omnia-Egress-Reason"
 
 func (p *Proxy) route(w http.ResponseWriter, r *http.Request, c *client, e *entry) (err error) {
 	if !p.requests.take(c.address, maxRequests) {
-		return rules.TooManyRequests.Refuse("a sandbox may have %d requests at once: wait until some have ended", maxRequests)
+		return rules.TooManyRequests.Refuse("a sandbox may have at most %d concurrent requests: wait until some have finished", maxRequests)
 	}
 	defer p.requests.give(c.address)
 	if e.source, err = p.rules.awaitSource(r.Context(), c.address); err != nil {

@@ -37,14 +37,14 @@ func TestRequest(t *testing.T) {
 		"another host":                     {nil, "http://example.org", "403 HostNotAllowed: no Connection of this sandbox allows example.org", ""},
 		"another port":                     {nil, "https://" + api + ":8443", "Forbidden", ""},
 		"a space in the query":             {nil, "https://" + api + "/?a /admin", "400 AmbiguousPath", ""},
-		"a path that is too long":          {nil, "https://" + api + "/" + strings.Repeat("a", maxPathBytes), "more than 8 KiB", ""},
+		"a path that is too long":          {nil, "https://" + api + "/" + strings.Repeat("a", maxPathBytes), "longer than 8 KiB", ""},
 		"the Connection's port":            {func(c *rules.Connection) { c.Port = 8443 }, "https://" + api + ":8443", withToken, api + ".:8443"},
 		"Basic":                            {func(c *rules.Connection) { c.Credentials[0].Username = "me" }, "https://" + api, "200 Basic bWU6czNjcmV0Lyt0b2tlbg==", api + ".:443"},
 		"Header":                           {func(c *rules.Connection) { c.Credentials[0].Header = "authorization" }, "https://" + api, "200 " + secret, api + ".:443"},
 		"a missing Secret": {func(c *rules.Connection) { c.Credentials[0].Secret.Key = "other" }, "https://" + api,
 			"502 CredentialMissing: Secret tracker does not exist, or has no key other", ""},
 		"a certificate that is not trusted": {func(c *rules.Connection) { c.CABundle = "" }, "https://" + api,
-			"502 HostNotTrusted: tls: failed to verify certificate: x509: certificate signed by unknown authority: if the host has a private authority, put that into the Connection's caBundle", api + ".:443"},
+			"502 HostNotTrusted: tls: failed to verify certificate: x509: certificate signed by unknown authority: if the host uses a private certificate authority, add it to the Connection's caBundle", api + ".:443"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -172,7 +172,7 @@ func TestLimits_OfConnectionsAndRequests(t *testing.T) {
 			w.send("", "")
 		}
 		synctest.Wait()
-		assert.Contains(w, rest(w.send("", "")), "TooManyRequests: a sandbox may have 128 connections")
+		assert.Contains(w, rest(w.send("", "")), "TooManyRequests: a sandbox may have at most 128 connections")
 		time.Sleep(2 * handshakeTimeout)
 
 		w.host = stream
@@ -182,7 +182,7 @@ func TestLimits_OfConnectionsAndRequests(t *testing.T) {
 			require.NoError(w, err)
 			require.Equal(w, http.StatusOK, answer.StatusCode)
 		}
-		assert.Contains(w, w.get("http://"+api), "429 TooManyRequests: a sandbox may have 128 requests")
+		assert.Contains(w, w.get("http://"+api), "429 TooManyRequests: a sandbox may have at most 128 concurrent requests")
 	})
 }
 
@@ -200,7 +200,7 @@ func TestLimits_OfHTTP2AndOfAbandonedDials(t *testing.T) {
 			time.Sleep(time.Millisecond)
 			require.NoError(w, conn.Close())
 		}
-		assert.Contains(w, w.get("http://"+api), "429 TooManyRequests: the proxy still connects")
+		assert.Contains(w, w.get("http://"+api), "429 TooManyRequests: the proxy is still connecting")
 	})
 }
 

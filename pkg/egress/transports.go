@@ -36,7 +36,7 @@ func (p *Proxy) dialHost(ctx context.Context, address string, onlyPublic bool) (
 func (p *Proxy) dialForRequest(ctx context.Context, address string, onlyPublic bool) (net.Conn, error) {
 	from := clientOf(ctx).address
 	if !p.dials.take(from, maxRequests) {
-		return nil, rules.TooManyRequests.Refuse("the proxy still connects for %d earlier requests of this sandbox: wait some seconds", maxRequests)
+		return nil, rules.TooManyRequests.Refuse("the proxy is still connecting for %d earlier requests from this sandbox: wait a few seconds", maxRequests)
 	}
 	conn, err := p.dialHost(ctx, address, onlyPublic)
 	if err != nil {

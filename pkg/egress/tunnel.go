@@ -73,7 +73,7 @@ func (p *Proxy) openTunnel(c *client, e *entry) (err error) {
 	}
 	allowed := p.rules.while(c.open, hold{from: c.address, target: c.target, still: func(now *rules.Connection) error {
 		if now.Passthrough != connection.Passthrough {
-			return errors.New("the Connection's tls has changed")
+			return errors.New("the Connection's tls setting has changed")
 		}
 		return nil
 	}})
@@ -146,7 +146,7 @@ func (p *Proxy) negotiate(c *client, offered []string) (string, error) {
 // multiplex counts a connection as one with HTTP/2 until it is closed.
 func (p *Proxy) multiplex(c *client) error {
 	if !p.multiplexed.take(c.address, maxMultiplexed) {
-		return rules.TooManyRequests.Refuse("a sandbox may have %d connections with HTTP/2, and this program offers no HTTP/1.1: "+
+		return rules.TooManyRequests.Refuse("a sandbox may have at most %d HTTP/2 connections, and this program does not offer HTTP/1.1: "+
 			"reuse connections, or close some", maxMultiplexed)
 	}
 	context.AfterFunc(c.open, func() { p.multiplexed.give(c.address) })
@@ -167,7 +167,7 @@ func goAway(conn net.Conn, why error) {
 func handshakeAdvice(err error) string {
 	switch text := err.Error(); {
 	case strings.Contains(text, "application protocol"):
-		return "only HTTP passes an inspected Connection"
+		return "an inspected Connection carries only HTTP"
 	case strings.Contains(text, "unsupported versions"), strings.Contains(text, "no cipher suite"):
 		return "the program must support TLS 1.2 or 1.3"
 	}

@@ -10,24 +10,24 @@ import (
 
 // remedies say what to do, by the reason of a claim's Ready condition.
 var remedies = map[string]string{
-	"": "If this lasts, no replica of the server leads: see kubectl get lease,pods -n sandbox-system",
+	"": "If this persists, the server has no leader: see kubectl get lease,pods -n sandbox-system",
 
-	v1alpha1.ReasonCeilingReached: "Wait, end a sandbox by kubectl sandbox release, or raise spec.sandbox.maxConcurrent of {runtime}.",
+	v1alpha1.ReasonCeilingReached: "Wait, end a sandbox with kubectl sandbox release, or raise spec.sandbox.maxConcurrent of {runtime}.",
 	v1alpha1.ReasonSessionLimit:   "Release another sandbox of this session, or raise spec.sandbox.maxPerSession of {runtime}.",
 	v1alpha1.ReasonInstanceLimit:  "Release another instance of this sandbox in the same session.",
 
 	v1alpha1.ReasonCreating:         "Wait: its pod is starting.",
-	v1alpha1.ReasonClearingPrevious: "Wait until its earlier pod has ended. If that lasts, check that the pod's node still answers.",
-	v1alpha1.ReasonSuspended:        "To wake it, acquire it or call one of its tools through the gateway. To end it: kubectl sandbox release {claim}",
-	v1alpha1.ReasonResuming:         "Wait until its earlier pod has ended. If that lasts, check that the pod's node still answers.",
+	v1alpha1.ReasonClearingPrevious: "Wait until its previous pod has terminated. If this persists, check that the pod's node is still reachable.",
+	v1alpha1.ReasonSuspended:        "To resume it, acquire it or call one of its tools through the gateway. To end it: kubectl sandbox release {claim}",
+	v1alpha1.ReasonResuming:         "Wait until its previous pod has terminated. If this persists, check that the pod's node is still reachable.",
 	v1alpha1.ReasonNameTaken:        "Delete the object that is named above.",
-	v1alpha1.ReasonPodRefused:       "Change the quota or the policy that is named above: the pod is tried again by itself. Or correct {class}. {replace}",
+	v1alpha1.ReasonPodRefused:       "Change the quota or the policy that is named above, and the pod is retried automatically. Or correct {class}. {replace}",
 	v1alpha1.ReasonUnschedulable:    "Add a node that fits, or change the resources, nodeSelector or tolerations of {class}. {replace}",
-	v1alpha1.ReasonImagePullBackOff: "Check the image's name, and that the nodes may pull it. If it is wrong in {class}, correct it there. " +
+	v1alpha1.ReasonImagePullBackOff: "Check the image name, and that the nodes can pull the image. If the name is wrong in {class}, correct it there. " +
 		"A private image needs imagePullSecrets. {replace}",
-	v1alpha1.ReasonCrashLoopBackOff: "Read what it printed: kubectl sandbox logs {claim}\n" +
+	v1alpha1.ReasonCrashLoopBackOff: "Read its logs: kubectl sandbox logs {claim}\n" +
 		"Correct the image, args or memory limit of {class}. An image that runs no server needs toolServer: {}. {replace}",
-	v1alpha1.ReasonPodNotReady: "If this lasts, read what it prints: kubectl sandbox logs {claim}\n" +
+	v1alpha1.ReasonPodNotReady: "If this persists, read its logs: kubectl sandbox logs {claim}\n" +
 		"Its program must keep running, and listen on all addresses at the port that {class} probes. {replace}",
 
 	v1alpha1.ReasonClassNotFound:        "Create {class} so that this namespace may use it, or correct the classRef that names it.",
@@ -39,39 +39,43 @@ var remedies = map[string]string{
 	v1alpha1.ReasonQueueWaitExceeded:    "Raise the limit that is named above, or wait until fewer sandboxes are in use.",
 
 	v1alpha1.ReasonWaitingForStorage: "See what the volume waits for: kubectl describe {volume}\n" +
-		"If it has no StorageClass, make one the cluster's default: the claim then goes on by itself.",
-	v1alpha1.ReasonNoWorkspaceStorage:    "Give the namespace a workspace volume as is said above, or use a class without filesystem.workspace.",
+		"If it has no StorageClass, set a default StorageClass for the cluster. The claim then continues automatically.",
+	v1alpha1.ReasonNoWorkspaceStorage:    "Give the namespace a workspace volume as described above, or use a class without filesystem.workspace.",
 	v1alpha1.ReasonWorkspaceNotSupported: "Use a class that has filesystem.workspace. It cannot be added to {class}.",
-	v1alpha1.ReasonMountNotGranted:       "Only acquire may give a claim this mount: leave the mount out, or use kubectl sandbox run --mount.",
+	v1alpha1.ReasonMountNotGranted:       "Only an acquire call can give a claim this mount: remove the mount, or use kubectl sandbox run --mount.",
 	v1alpha1.ReasonMountNotPermitted:     "Add the role {role} to spec.mounts of {class}.",
 	v1alpha1.ReasonMountNotFound:         "Check the mount's id. Create its directory on the workspace volume, or set mustExist of the role {role} to false.",
-	v1alpha1.ReasonInvalidMount:          "If a link is on the mount's path, replace it by a directory. If another claim is named above, release that one.",
-	v1alpha1.ReasonVolumeNotWritable:     "Let user 65532 write the workspace volume, by chown where it is stored. To find it: kubectl describe {volume}",
-	v1alpha1.ReasonVolumeFull:            "Delete files from the workspace volume, or enlarge it: kubectl edit {volume}",
-	v1alpha1.ReasonTooLarge:              "Move large directories out of the project, or raise the server's --project-max-files and --project-max-bytes.",
+	v1alpha1.ReasonInvalidMount: "If the mount's path contains a symbolic link, replace it with a directory. " +
+		"If another claim is named above, release that one.",
+	v1alpha1.ReasonVolumeNotWritable: "Make the workspace volume writable by user 65532: run chown where the volume is stored. To find it: " +
+		"kubectl describe {volume}",
+	v1alpha1.ReasonVolumeFull: "Delete files from the workspace volume, or enlarge it: kubectl edit {volume}",
+	v1alpha1.ReasonTooLarge:   "Move large directories out of the project, or raise the server's --project-max-files and --project-max-bytes.",
 
-	v1alpha1.ReasonNotEnrolled:           "Have somebody sign in, by the command that is named above.",
-	v1alpha1.ReasonEnrolmentExpired:      "Sign in sooner, or give --max-duration.",
-	v1alpha1.ReasonWaitingForEgressProxy: "Wait: the first sandbox with these Connections starts their proxy. If this lasts, fix the cause that is named above.",
-	v1alpha1.ReasonEgressNotIsolated:     "Do what is said above: the pod tries again by itself. kubectl sandbox version says whether the cluster enforces NetworkPolicy.",
+	v1alpha1.ReasonNotEnrolled:      "Have somebody sign in with the command shown above.",
+	v1alpha1.ReasonEnrolmentExpired: "Sign in sooner, or allow more time with --max-duration.",
+	v1alpha1.ReasonWaitingForEgressProxy: "Wait: the first sandbox with these Connections starts their proxy. " +
+		"If this persists, fix the cause that is named above.",
+	v1alpha1.ReasonEgressNotIsolated: "Follow the advice above, and the pod retries automatically. " +
+		"kubectl sandbox version shows whether the cluster enforces NetworkPolicy.",
 }
 
 func (f Facts) advice() string {
 	claim := f.Claim
 	in := " -n " + claim.Namespace
 	if claim.DeletionTimestamp == nil && claim.Status.Phase == v1alpha1.PhaseBound && claim.Status.SyncError != "" {
-		return "Its last promotion did not reach the project. To see what one would do now: kubectl sandbox sync --preview " + claim.Name + in
+		return "Its last promotion did not reach the project. To preview a new one: kubectl sandbox sync --preview " + claim.Name + in
 	}
 	if claim.DeletionTimestamp != nil || claim.Status.Phase == v1alpha1.PhaseBound || claim.Status.Phase == v1alpha1.PhaseCompleted {
 		return ""
 	}
 	advice := cmp.Or(remedies[f.reason()], "Fix the cause that is named above.")
 	if f.reason() == v1alpha1.ReasonClassNotFound && f.Class != nil && claim.Spec.ClassRef.Kind == v1alpha1.SandboxClassKind {
-		advice = "{class} exists by now."
+		advice = "{class} now exists."
 	}
 	if s := f.Sandbox; s != nil && s.Spec.ToolsImage != "" && strings.Contains(f.summary(), s.Spec.ToolsImage) {
 		advice = "The nodes lack the server's own image " + s.Spec.ToolsImage + ": load it on them, or install the server with images that they can pull. " +
-			"A pull secret of the server must exist in this namespace too."
+			"If the server uses a pull secret, it must exist in this namespace too."
 	}
 	switch {
 	case claim.Status.Phase != v1alpha1.PhaseFailed:
@@ -88,7 +92,7 @@ func (f Facts) advice() string {
 	}
 	replace := ""
 	if claim.Status.SandboxName != "" && claim.Spec.Enrolment == nil {
-		replace = "\nA changed class only reaches a new sandbox. To get one: kubectl delete sbx " + claim.Status.SandboxName + in
+		replace = "\nChanges to a class apply only to new sandboxes. To get one: kubectl delete sbx " + claim.Status.SandboxName + in
 	}
 	return strings.NewReplacer("{claim}", claim.Name+in, "{class}", f.class(), "{runtime}", "AgentRuntime "+claim.RuntimeName(), " {replace}", replace,
 		"{role}", role, "{volume}", "pvc "+lifecycle.VolumeName(claim.Namespace)+in).Replace(advice)

@@ -67,7 +67,7 @@ func (f Facts) summary() string {
 	case f.Claim.DeletionTimestamp != nil:
 		return terminating(f.Claim)
 	case status.Phase == "":
-		return "New: the server has not decided about it yet"
+		return "New: the server has not processed it yet"
 	case lifecycle.WaitsForPlace(f.Claim) && f.Runtime != nil:
 		return fmt.Sprintf("Queued, number %d in line: AgentRuntime %s has as many sandboxes as its maxConcurrent of %d allows.%s",
 			lifecycle.PlaceInQueue(f.Claim, f.Siblings), f.Runtime.Name, f.Runtime.MaxConcurrent(), f.nextPlace())
@@ -149,7 +149,7 @@ func (f Facts) suspendsNext(left time.Duration) bool {
 }
 
 func terminating(object metav1.Object) string {
-	return "Terminating: it waits for the finalizers " + strings.Join(object.GetFinalizers(), ", ")
+	return "Terminating: waiting for the finalizers " + strings.Join(object.GetFinalizers(), ", ")
 }
 
 func warnings(conditions []metav1.Condition, events []corev1.Event, now time.Time) (out []Detail) {
@@ -187,7 +187,7 @@ func destinations(class *v1alpha1.SandboxClassSpec, namespace string) (allowed [
 	for _, service := range class.Egress.AllowedServices {
 		text := fmt.Sprintf("Service %s/%s", cmp.Or(service.Namespace, namespace), service.Name)
 		if len(service.Ports) > 0 {
-			text += fmt.Sprint(" at the ports ", service.Ports)
+			text += fmt.Sprint(" on ports ", service.Ports)
 		}
 		allowed = append(allowed, text)
 	}

@@ -53,7 +53,7 @@ func TestClaim_NamesTheCause_AndWhatToDo(t *testing.T) {
 		"unschedulable":                      {facts(pending, v1alpha1.ReasonUnschedulable), asIs, "its own words", `SandboxClass python.\n.*kubectl delete sbx box -n agents$`},
 		"crashing":                           {facts(pending, v1alpha1.ReasonCrashLoopBackOff), asIs, "CrashLoopBackOff", "kubectl sandbox logs a -n agents"},
 		"no class":                           {facts(failed, noClass), asIs, "^Failed", `^Create SandboxClass python.*\n.*kubectl sandbox retry a -n agents$`},
-		"the class came later":               {facts(failed, noClass), func(f *Facts) { f.Class = &v1alpha1.SandboxClassSpec{} }, "^Failed", "exists by now"},
+		"the class came later":               {facts(failed, noClass), func(f *Facts) { f.Class = &v1alpha1.SandboxClassSpec{} }, "^Failed", "now exists"},
 		"failed, written by hand": {facts(failed, "Other"), func(f *Facts) { f.Claim.Status.Conditions = f.Claim.Status.Conditions[:1] },
 			"^Failed", `^Fix the cause.*\n.*delete the claim and create it again`},
 		"no tools image": {facts(pending, v1alpha1.ReasonImagePullBackOff), func(f *Facts) {
@@ -84,7 +84,7 @@ func TestClaim_Details(t *testing.T) {
 	f.Events = []corev1.Event{event("Warning", "d", 9), event("Warning", "a", 2), event("Normal", "fine", 1), event("Warning", "c", 4), event("Warning", "b", 4)}
 	assert.Equal(t, []Detail{
 		{"For", "AgentRuntime my-agent, session s, handle shell/default"}, {"Class", "SandboxClass python"}, {"Image", "python"},
-		{"May reach", "Service agents/mirror at the ports [443], the cluster's DNS, the hosts of Connection tracker"}, {"Pod", "box-0, on node n"}, {"Expires", "in 28m"},
+		{"May reach", "Service agents/mirror on ports [443], the cluster's DNS, the hosts of Connection tracker"}, {"Pod", "box-0, on node n"}, {"Expires", "in 28m"},
 		{"Warning", "EgressUnresolved: no mirror"}, {"Warning", "IsolationWeakened: by open"},
 		{"Warning", "2s ago, Why: a"}, {"Warning", "4s ago, Why: b"}, {"Warning", "4s ago, Why: c"},
 	}, Claim(f).Details)
@@ -109,8 +109,8 @@ func TestClaim_FailsForItsWorkspace_SaysWhatToDo(t *testing.T) {
 		v1alpha1.ReasonMountNotGranted:       "run --mount",
 		v1alpha1.ReasonMountNotPermitted:     "role project to spec.mounts of SandboxClass python",
 		v1alpha1.ReasonMountNotFound:         "mustExist of the role project",
-		v1alpha1.ReasonInvalidMount:          "replace it by a directory",
-		v1alpha1.ReasonVolumeNotWritable:     "Let user 65532 write",
+		v1alpha1.ReasonInvalidMount:          "replace it with a directory",
+		v1alpha1.ReasonVolumeNotWritable:     "writable by user 65532",
 		v1alpha1.ReasonVolumeFull:            "kubectl edit pvc workspace-agents-content -n agents",
 		v1alpha1.ReasonTooLarge:              "--project-max-files",
 	} {
@@ -141,5 +141,5 @@ func TestClaim_WithSuspendIdle_SaysWhenItSleeps_AndHowToWakeIt(t *testing.T) {
 	f.Sandbox.Spec.OperatingMode, f.Sandbox.Status.Phase = v1alpha1.OperatingSuspended, v1alpha1.SandboxSuspended
 	got := Claim(f)
 	assert.Equal(t, Detail{"Pod", "none, while it is suspended"}, got.Details[len(got.Details)-1])
-	assert.Contains(t, got.Advice, "To wake it, acquire it")
+	assert.Contains(t, got.Advice, "To resume it, acquire it")
 }

@@ -23,7 +23,7 @@ type SessionFacts struct {
 }
 
 const (
-	onlyLater   = " A change reaches only later sessions."
+	onlyLater   = " Changes apply only to new sessions."
 	revocations = "kubectl get agentrevocations"
 )
 
@@ -35,16 +35,20 @@ var sessionRemedies = map[string]string{
 	v1alpha1.ReasonQuotaExceeded:   "Wait, delete a session that is running or suspended, or raise spec.maxConcurrentSessions of {agent}.",
 	v1alpha1.ReasonSuspendRequested: `To resume it: kubectl patch ags {session} -p '{"spec":{"suspend":false}}'` +
 		"\nIf a revocation is named above, that must be deleted first.",
-	v1alpha1.ReasonBlocked:            "It goes on when the revocation is deleted: see " + revocations,
-	v1alpha1.ReasonAssertionPending:   "Create the Secret that spec.userAssertionRef names, or let the server read it. The session then goes on by itself.",
-	v1alpha1.ReasonInputPending:       "Create the ConfigMap that spec.input.configMapRef names, or let the server read it. The session then goes on by itself.",
+	v1alpha1.ReasonBlocked: "It continues when the revocation is deleted: see " + revocations,
+	v1alpha1.ReasonAssertionPending: "Create the Secret that spec.userAssertionRef names, or let the server read it. " +
+		"The session then continues automatically.",
+	v1alpha1.ReasonInputPending: "Create the ConfigMap that spec.input.configMapRef names, or let the server read it. " +
+		"The session then continues automatically.",
 	v1alpha1.ReasonWaitingForSnapshot: "Suspend the session that spec.fork names, or wait until it has ended.",
-	v1alpha1.ReasonTokenPending:       "Fix the cause that is named above. The server tries again by itself.",
-	v1alpha1.ReasonBootstrapping:      "If this lasts, the agent does not ask for its session, or cannot reach the server: kubectl sandbox logs {session}",
-	v1alpha1.ReasonAttestationGated:   "If this lasts, the pod does not show its evidence, or cannot reach the attestation service: kubectl sandbox logs {session}",
-	v1alpha1.ReasonIdle:               "Activity wakes it: echo {} | kubectl create -f - --raw {path}/activity",
-	v1alpha1.ReasonBeingForked:        "Wait: it resumes when the fork has copied its files. If that lasts, see what the fork waits for, or delete the fork.",
-	v1alpha1.ReasonResuming:           "Wait: its new pod is starting.",
+	v1alpha1.ReasonTokenPending:       "Fix the cause that is named above. The server retries automatically.",
+	v1alpha1.ReasonBootstrapping:      "If this persists, the agent is not requesting its session, or cannot reach the server: kubectl sandbox logs {session}",
+	v1alpha1.ReasonAttestationGated: "If this persists, the pod is not presenting its attestation evidence, or cannot reach the attestation service: " +
+		"kubectl sandbox logs {session}",
+	v1alpha1.ReasonIdle: "It resumes on activity. To report activity: echo {} | kubectl create -f - --raw {path}/activity",
+	v1alpha1.ReasonBeingForked: "Wait: it resumes when the fork has copied its files. " +
+		"If this persists, see what the fork waits for, or delete the fork.",
+	v1alpha1.ReasonResuming: "Wait: its new pod is starting.",
 
 	v1alpha1.ReasonCreating:           remedies[v1alpha1.ReasonCreating],
 	v1alpha1.ReasonPodNotReady:        remedies[v1alpha1.ReasonCreating],
@@ -53,14 +57,14 @@ var sessionRemedies = map[string]string{
 	v1alpha1.ReasonVolumeNotWritable:  remedies[v1alpha1.ReasonVolumeNotWritable],
 	v1alpha1.ReasonVolumeFull:         remedies[v1alpha1.ReasonVolumeFull],
 	v1alpha1.ReasonWaitingForStorage:  "See what the volume waits for: kubectl describe {volume}",
-	v1alpha1.ReasonNoWorkspaceStorage: "Give the namespace a workspace volume as is said above, or remove filesystem.workspace from {agent}.",
+	v1alpha1.ReasonNoWorkspaceStorage: "Give the namespace a workspace volume as described above, or remove filesystem.workspace from {agent}.",
 	v1alpha1.ReasonServiceNotFound:    "Create the Service that is named above, or correct its URL in {agent}." + onlyLater,
-	v1alpha1.ReasonPodRefused:         "Change the quota or the policy that is named above: the pod is tried again by itself.",
+	v1alpha1.ReasonPodRefused:         "Change the quota or the policy that is named above, and the pod is retried automatically.",
 	v1alpha1.ReasonUnschedulable:      "Add a node that fits, or change the resources of {agent}, or the nodeSelector or tolerations of its tier." + onlyLater,
-	v1alpha1.ReasonImagePullBackOff:   "Check that the nodes may pull the image. If its name is wrong, correct it in {agent}." + onlyLater,
+	v1alpha1.ReasonImagePullBackOff:   "Check that the nodes can pull the image. If its name is wrong, correct it in {agent}." + onlyLater,
 	v1alpha1.ReasonErrImageNeverPull:  "Load the image on the nodes, or change the imagePullPolicy of {agent}.",
 
-	v1alpha1.ReasonFinished:                    "Its log stays for ten minutes after its end: kubectl sandbox logs {session}",
+	v1alpha1.ReasonFinished:                    "Its logs are kept for ten minutes after it ends: kubectl sandbox logs {session}",
 	v1alpha1.ReasonDisrupted:                   "The server does not repeat a run, because the agent may have done part of its work.",
 	v1alpha1.ReasonExpired:                     "If it needs more time, raise spec.ttl, and the maxSessionTTL of {agent} and of its tier.",
 	v1alpha1.ReasonRevoked:                     "The revocation also ends later sessions that it matches, until it is deleted: see " + revocations,
@@ -72,7 +76,7 @@ var sessionRemedies = map[string]string{
 	v1alpha1.ReasonInputInvalid:                "Put at most 64 KiB of text into the ConfigMap.",
 	v1alpha1.ReasonTaskTooLargeForClaim:        "Shorten the task to 4 KiB, or use an Agent whose tier has the mode Direct.",
 	v1alpha1.ReasonTemplateNotBootstrapCapable: "Set spec.bootstrap of {agent} to Wrapper or Image.",
-	v1alpha1.ReasonRestored:                    "Nothing, if you have restored a backup. To run it again, create a copy under another name.",
+	v1alpha1.ReasonRestored:                    "This is expected after a backup is restored. To run the session again, create a copy under another name.",
 	v1alpha1.ReasonForkMismatch:                "Fork a session that has a workspace, and the same Agent, user and scopes.",
 	v1alpha1.ReasonAttestationFailed:           "Check that the server has --attest-url and --broker-url, and that the attestation service trusts the tier's nodes.",
 }
@@ -81,7 +85,7 @@ var sessionRemedies = map[string]string{
 func Session(f SessionFacts) Explanation {
 	ready := v1alpha1.ReadyCondition(f.Session.Status.Conditions)
 	if f.Session.DeletionTimestamp != nil {
-		return Explanation{Summary: terminating(f.Session), Details: f.details(), Advice: "Wait until its pod has gone, and its usage is reported."}
+		return Explanation{Summary: terminating(f.Session), Details: f.details(), Advice: "Wait until its pod has terminated and its usage has been reported."}
 	}
 	return Explanation{Summary: fmt.Sprintf("%s (%s): %s", f.Session.Status.Phase, ready.Reason, ready.Message), Details: f.details(), Advice: f.advice(ready.Reason)}
 }
@@ -127,7 +131,7 @@ func (f SessionFacts) advice(reason string) string {
 	if s.Ended() {
 		advice += "\nTo try again, create another session."
 		if f.Sandbox != nil && f.Sandbox.Spec.Workspace != nil && s.Status.ReadyAt != nil {
-			advice += " To go on from its files, set spec.fork.sessionName to " + s.Name + "."
+			advice += " To continue from its files, set spec.fork.sessionName to " + s.Name + "."
 		}
 	}
 	in := " -n " + s.Namespace

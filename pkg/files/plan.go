@@ -250,7 +250,7 @@ func (p *planner) checkNearest(tree *cursor, at string) (state, error) {
 func projectNotWritable(err error) error {
 	switch {
 	case isBlocked(err):
-		return refuse(task.ReasonProjectNotWritable, "a link or a file is on the project's path (%v): replace it with a directory", err)
+		return refuse(task.ReasonProjectNotWritable, "the project's path contains a link or a file (%v): replace it with a directory", err)
 	case isDenied(err) || is(err, unix.EROFS):
 		return refuse(task.ReasonProjectNotWritable, "user 65532 may not change the project (%v): allow it with chown or chmod", err)
 	}

@@ -34,7 +34,7 @@ func prepare(ctx context.Context, v volume, t task.Prepare) result {
 		err = p.copyOnce(ctx)
 	}
 	if isBlocked(err) {
-		err = refuse(task.ReasonInvalidMount, "a link or a file is on the path (%v): replace it with a directory", err)
+		err = refuse(task.ReasonInvalidMount, "the path contains a link or a file (%v): replace it with a directory", err)
 	}
 	r := failure(err)
 	r.Details.Changes = p.skipped

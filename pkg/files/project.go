@@ -29,7 +29,7 @@ func (p *planner) projectHasGone() bool {
 }
 
 func (p *promotion) projectGone() error {
-	return refuse(task.ReasonProjectNotFound, "the project %s was renamed or removed, and the changes alone would not make it whole: "+
+	return refuse(task.ReasonProjectNotFound, "the project %s was renamed or removed, and the changes alone cannot restore it: "+
 		"move it back, and promote again. The work is in %s on the workspace volume", quote(p.Project), quote(cmp.Or(p.Directory, task.Promotions)))
 }
 

@@ -23,7 +23,7 @@ const (
 
 var (
 	errLocked      = refuse(task.ReasonFileError, "another promotion into the project is still running: wait for it to end")
-	errAbandoned   = refuse(task.ReasonAbandoned, "the promotion was given up before it changed the project: ask for it again")
+	errAbandoned   = refuse(task.ReasonAbandoned, "the promotion was abandoned before it changed the project: request it again")
 	errTooSlow     = refuse(task.ReasonTooLarge, "comparing and copying took too long, and nothing was changed: exclude large directories")
 	errPlanChanged = refuse(task.ReasonPlanChanged, "files have changed since the preview, so nothing was promoted: preview again")
 )

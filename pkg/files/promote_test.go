@@ -129,7 +129,7 @@ func TestPromote_Refused_ProjectUntouchedAndAnswerStable(t *testing.T) {
 	}{
 		"a conflict":     {"put ../../projects/p/a=3", task.Promote{}, task.ReasonConflicts, `changes to "a": set conflicts to KeepBoth`},
 		"another digest": {"", task.Promote{Expect: "0"}, task.ReasonPlanChanged, "preview again"},
-		"only finishing": {"", task.Promote{FinishOnly: true}, task.ReasonAbandoned, "ask for it again"},
+		"only finishing": {"", task.Promote{FinishOnly: true}, task.ReasonAbandoned, "request it again"},
 		"too many files": {"put x/1= x/2= x/3= y/1= y/2= z/1= z/2=", limited(task.Limits{Files: 7}), tooLarge,
 			`more than 7 files.*"x" \(3\), "y" \(2\), "z" \(2\): .*--project-max-files`},
 		"too many directories":  {"mkdir x y z", limited(task.Limits{Files: 2}), tooLarge, "more than 2 directories"},

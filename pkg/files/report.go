@@ -91,6 +91,6 @@ func (p *plan) refuseConflicts() error {
 	} else if len(names) > named {
 		names = append(names[:named], fmt.Sprintf("and %d more", len(names)-named))
 	}
-	return refuse(task.ReasonConflicts, "nothing was changed, because the project has other changes to %s: "+
+	return refuse(task.ReasonConflicts, "nothing was changed, because the project has conflicting changes to %s: "+
 		"set conflicts to KeepBoth to keep both versions, or exclude these paths", strings.Join(names, ", "))
 }

@@ -11,7 +11,8 @@ import (
 // hooks there, as it does in .git. The parts could arrive in several promotions, so a valid HEAD is never promoted, whatever lies beside it.
 // Where the project has a HEAD already, the other parts are not promoted, and nothing at all if it has the whole repository.
 
-var errRepository = errors.New("it would create or change a git repository, whose config and hooks run as the next user of git: push commits instead")
+var errRepository = errors.New("it would create or change a git repository, whose config and hooks would run as whoever uses git there next: " +
+	"push commits instead")
 
 var validHead = regexp.MustCompile(`^(ref:|[0-9a-fA-F]{40})`)
 

@@ -18,7 +18,7 @@ import (
 
 // Why a path is left out. The texts are the notes of the listed changes.
 var (
-	errGit     = errors.New(".git is never promoted, since its hooks would run as the next user of git: push commits instead")
+	errGit     = errors.New(".git is never promoted, since its hooks would run as whoever uses git there next: push commits instead")
 	errSpecial = errors.New("pipes, sockets and devices are left out")
 	errName    = errors.New("the name is not UTF-8 or holds control characters: rename it")
 	errLink    = errors.New("the link may lead outside the project or into .git: give it a relative target with .. only at the start")
@@ -30,7 +30,7 @@ func skipNote(err error) string {
 	case is(err, errGit, errRepository, errSpecial, errName, errLink):
 		return err.Error()
 	case is(err, errChanging):
-		return "it kept changing while it was read: stop what writes it, and try again"
+		return "it kept changing while it was read: stop the process that writes to it, and try again"
 	case is(err, unix.EACCES):
 		return "user 65532 may not read it: change its mode"
 	}

@@ -134,7 +134,7 @@ const (
 	conflictChanged  = "it was changed in the project too"
 	conflictAdded    = "it was added to the project too"
 	conflictRemoved  = "it was removed from the project"
-	conflictStays    = "it was changed in the project, and is not removed"
+	conflictStays    = "it was changed in the project, so it is not removed"
 	conflictBlocked  = "the project has a file or a link where its directory should be"
 	conflictNotEmpty = "the project has a directory of that name, which holds other files"
 	conflictLate     = "it was changed in the project during the promotion"

@@ -60,7 +60,7 @@ func (h *handler) addAPI(mux *http.ServeMux) {
 	mux.Handle("POST /api/search/{namespace}/{runtime}", h.withRuntime(func(a runtimeAPI, r *http.Request) (any, error) {
 		var spec v1alpha1.SandboxSearchSpec
 		if !isName(a.route.Namespace) {
-			return nil, apierrors.NewBadRequest(fmt.Sprintf("%q is not the name of a namespace: give that of the AgentRuntime", a.route.Namespace))
+			return nil, apierrors.NewBadRequest(fmt.Sprintf("%q is not a valid namespace name: give the AgentRuntime's namespace", a.route.Namespace))
 		}
 		if err := decodeBody(r, &spec); err != nil {
 			return nil, err
@@ -104,7 +104,7 @@ func (h *handler) admitKey(r *http.Request) (*http.Request, e2b.Runtime, func(),
 func decodeBody(r *http.Request, into any) error {
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxAPIBody))
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
-		return apierrors.NewRequestEntityTooLargeError("variables may have 32 KiB and metadata 8 KiB: write larger values to a file in the sandbox")
+		return apierrors.NewRequestEntityTooLargeError("variables are limited to 32 KiB and metadata to 8 KiB: write larger values to a file in the sandbox")
 	}
 	if err == nil && len(body) > 0 {
 		decoder := json.NewDecoder(bytes.NewReader(body))
@@ -186,7 +186,7 @@ func (a runtimeAPI) serveSuspend(ctx context.Context, _ apiRequest) (any, error)
 func (a runtimeAPI) serveLink(ctx context.Context, body apiRequest) (any, error) {
 	if !a.Previews.Enabled() {
 		return nil, refuse(ReasonPreviewsDisabled,
-			"this gateway serves no previews: ask its operator to set gateway.previews.domain, or use kubectl sandbox mcp --listen")
+			"previews are not enabled on this gateway: ask its operator to set gateway.previews.domain, or use kubectl sandbox mcp --listen")
 	}
 	status, err := a.touchFound(ctx, v1alpha1.SandboxTouchSpec{KeepRelease: true, Link: &body.PreviewLinkRequest})
 	return status.Link, err

@@ -64,7 +64,7 @@ func identify(r *http.Request, by *reviews, credential string) (string, error) {
 func (h *handler) admit(r *http.Request, namespace, runtime string) (_ *http.Request, caller string, done func(), _ error) {
 	credential := credentialOf(r)
 	if _, isGrant := callertoken.ReadGrant(credential); isGrant {
-		return nil, "", nil, apierrors.NewUnauthorized("a sandbox's token only opens its processes, files and ports: send your own token or key")
+		return nil, "", nil, apierrors.NewUnauthorized("a sandbox's token gives access only to its processes, files and ports: send your own token or key")
 	}
 	caller, err := identify(r, h.reviews, credential)
 	if err != nil {

@@ -140,7 +140,7 @@ func (c *call) withSandbox(ctx context.Context, send func(*sandboxclient.Sandbox
 		}
 		pause := delay.Step()
 		if !c.Clock.Now().Add(2 * pause).Before(deadline) {
-			return refuse(ReasonUnreachable, "sandbox %s accepts no connection (%v); call again, or see kubectl sandbox why %[1]s -n %[3]s",
+			return refuse(ReasonUnreachable, "sandbox %s is not accepting connections (%v); call again, or see kubectl sandbox why %[1]s -n %[3]s",
 				sandbox.Name, err, sandbox.Namespace)
 		}
 		c.progress.waiting("Bound: connecting to the sandbox")
@@ -246,7 +246,8 @@ func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *
 	case isBroken(err) || ctx.Err() != nil:
 		return nil, nil, upstream.NotSentError{Err: err}
 	}
-	return nil, nil, refuse(ReasonNoMCPServer, "port %s of sandbox %s begins no MCP session at %s (%v): give its server's port, path and transport, or set toolServer in its class",
+	return nil, nil, refuse(ReasonNoMCPServer, "port %s of sandbox %s did not start an MCP session at %s (%v): "+
+		"give the port, path and transport of its MCP server, or set toolServer in its class",
 		port, sandbox.Name, key.path, err)
 }
 

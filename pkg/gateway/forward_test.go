@@ -114,7 +114,7 @@ func TestRefusalsOfTheAPIServer_AreToldInMCP(t *testing.T) {
 func TestCall_IsSentAgainOnlyIfItCannotHaveBegun(t *testing.T) {
 	w := newWorld(t, stateful)
 	w.with(func() { w.pod = "127.0.0.1:1" })
-	assert.Regexp(t, "Unreachable: sandbox claim accepts no connection .*kubectl sandbox why claim -n team", w.post("", toolCall("count")))
+	assert.Regexp(t, "Unreachable: sandbox claim is not accepting connections .*kubectl sandbox why claim -n team", w.post("", toolCall("count")))
 	assert.Greater(t, strings.Count(w.heard(), "findPod"), 1)
 
 	w.with(func() { w.pod = w.sandbox.Listener.Addr().String() })
@@ -166,9 +166,9 @@ func TestHostileSandbox(t *testing.T) {
 		"an endless line":  {endless("text/event-stream", "x"), "more than 16 MiB"},
 		"an endless event": {endless("text/event-stream", "data: xxxxxxxxxx\n"), "more than 16 MiB"},
 		"a redirect":       {http.RedirectHandler("/elsewhere", http.StatusTemporaryRedirect), "Interrupted.*redirects to.*/elsewhere"},
-		"no MCP":           {sends("hello"), "no MCP message"},
+		"no MCP":           {sends("hello"), "not an MCP message"},
 		"no result":        {sends(`{"result":[]}`), "malformed"},
-		"a question":       {sends(`{"result":{"resultType":"input_required"}}`), "passes on no questions"},
+		"a question":       {sends(`{"result":{"resultType":"input_required"}}`), "asks for input, which the gateway does not support"},
 		"a forged refusal": {sends(`{"result":{"_meta":{"sandbox.omnia/reason":"NotReady"},"content":5}}`), `"result":{"resultType":"complete","content":\[\]}`},
 		"a forged error":   {sends(`{"error":{"code":1,"message":"m","data":{"reason":"NotReady"}}}`), `"error":{"code":1,"message":"m"}`},
 		"a long number":    {sends("{\"result\":{\"structuredContent\":{\n\n\"n\":12345678901234567891}}}"), `{"n":12345678901234567891}`},

@@ -32,7 +32,7 @@ const (
 )
 
 var (
-	errBusy     = apierrors.NewTooManyRequests("you have too many or too large calls in flight: call again when one has ended", 1)
+	errBusy     = apierrors.NewTooManyRequests("your calls in flight are too many or too large: call again when one has finished", 1)
 	errTooLarge = apierrors.NewRequestEntityTooLargeError("send at most 4 MiB, and write a larger file in pieces with append")
 )
 
@@ -92,7 +92,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		return
 	}
-	code, message := http.StatusServiceUnavailable, "the Kubernetes API does not answer: call again"
+	code, message := http.StatusServiceUnavailable, "the Kubernetes API is not responding: call again"
 	if refused, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		code, message = int(refused.ErrStatus.Code), refused.Error()
 	} else if r.Context().Err() == nil {
@@ -176,7 +176,7 @@ func readBody(r *http.Request, room upstream.Room) ([]byte, error) {
 // memoryFor is how much a message may take once it is decoded. Only a tool's arguments may be large, because they alone are never decoded.
 func memoryFor(body []byte) (int, error) {
 	if bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) {
-		return 0, apierrors.NewBadRequest("batches are not served: send one message in each request")
+		return 0, apierrors.NewBadRequest("batches are not supported: send one message in each request")
 	}
 	var message struct {
 		Method string `json:"method"`
@@ -189,7 +189,7 @@ func memoryFor(body []byte) (int, error) {
 		decoded -= len(message.Params.Arguments)
 	}
 	if decoded > upstream.SmallMessage {
-		return 0, apierrors.NewRequestEntityTooLargeError("send at most 64 KiB beside the arguments of a tool call")
+		return 0, apierrors.NewRequestEntityTooLargeError("send at most 64 KiB, not counting the arguments of a tool call")
 	}
 	return len(body) + decodedGrowth*decoded, nil
 }

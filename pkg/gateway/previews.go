@@ -15,7 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 )
 
-var errPrivatePreview = apierrors.NewUnauthorized("this preview is private, or its sandbox does not run: open it with a link that has not expired")
+var errPrivatePreview = apierrors.NewUnauthorized("this preview is private, or its sandbox is not running: open it with a link that has not expired")
 
 func (h *handler) servePreview(w http.ResponseWriter, r *http.Request) {
 	target, _ := h.Previews.TargetOf(r.Host)
@@ -81,7 +81,7 @@ func (h *handler) servePublic(w http.ResponseWriter, r *http.Request, visit prev
 	return visit.Forward(pacedWriter{w}, r, func(out *http.Request) (*http.Response, error) {
 		answer, err := roundTrip(ctx, transport, out)
 		if isNotSent(err) {
-			return nil, refuse(ReasonUnreachable, "the sandbox does not run, or cannot be reached")
+			return nil, refuse(ReasonUnreachable, "the sandbox is not running, or cannot be reached")
 		}
 		return answer, err
 	})

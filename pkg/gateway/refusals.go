@@ -86,7 +86,7 @@ func interrupted(err error) *refusal {
 	if isBroken(err) || errors.Is(err, errGone) {
 		return refuse(ReasonInterrupted, "the sandbox ended while the tool ran, or its connection broke (%v); it may have run in part", err)
 	}
-	return refuse(ReasonInterrupted, "the tool gave no result (%v); it may have run in part", err)
+	return refuse(ReasonInterrupted, "the tool returned no result (%v); it may have run in part", err)
 }
 
 // isBroken says whether a connection has ended.
@@ -131,7 +131,7 @@ func explain(err error) (int, *refusal) {
 	}
 	refused := refusalOf(err)
 	if refused.reason == metav1.StatusReasonInternalError {
-		refused = refuse(ReasonNotReady, "the Kubernetes API does not answer: call again")
+		refused = refuse(ReasonNotReady, "the Kubernetes API is not responding: call again")
 	}
 	return cmp.Or(refusalStatuses[refused.reason], http.StatusConflict), refused
 }

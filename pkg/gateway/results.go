@@ -56,7 +56,7 @@ func parseResult(data json.RawMessage, from *upstream.Session) (*sandboxResult, 
 		return nil, fmt.Errorf("its result is malformed: %w", err)
 	}
 	if result.ResultType != "" && result.ResultType != resultComplete {
-		return nil, errors.New("it asks for input, and the gateway passes on no questions")
+		return nil, errors.New("it asks for input, which the gateway does not support")
 	}
 	return result, nil
 }

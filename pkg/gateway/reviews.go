@@ -19,7 +19,7 @@ const (
 	remembered = 8192
 )
 
-var errTooManyReviews = apierrors.NewTooManyRequests("too many new tokens from your address wait for their review: call again", 1)
+var errTooManyReviews = apierrors.NewTooManyRequests("too many new tokens from your address are waiting to be verified: call again", 1)
 
 // reviews limits the TokenReviews that each address can cause. A token that was accepted before is exempt, so that strangers behind the same
 // address cannot lock its owner out.

@@ -76,9 +76,10 @@ func routeOf(r *http.Request) (Route, error) {
 func (r Route) Validate() error {
 	switch {
 	case len(content.IsDNS1123Label(r.Namespace)) > 0:
-		return fmt.Errorf("%q is not the name of a namespace: give that of the AgentRuntime", r.Namespace)
+		return fmt.Errorf("%q is not a valid namespace name: give the AgentRuntime's namespace", r.Namespace)
 	case r.Session == "" || len(content.IsLabelValue(r.Session)) > 0:
-		return fmt.Errorf("the session %q is no label value: give at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends, such as a UUID", r.Session)
+		return fmt.Errorf("the session %q is not a valid label value: "+
+			"give at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends, such as a UUID", r.Session)
 	case r.Transport != "" && r.Transport != transportSSE:
 		return fmt.Errorf("the transport %q is not known: give sse, or leave it out for streamable HTTP", r.Transport)
 	case !strings.HasPrefix(r.path(), "/") || len(r.Path) > 256:
@@ -125,7 +126,8 @@ func (r Route) port(addresses map[string]string) (string, error) {
 	if name := cmp.Or(r.Port, "mcp"); slices.Contains(names, name) {
 		return name, nil
 	}
-	return "", refuse(v1alpha1.StatusReasonUnknownPort, "the sandbox has the ports %s: give as port the one that speaks MCP", strings.Join(names, ", "))
+	return "", refuse(v1alpha1.StatusReasonUnknownPort, "the sandbox has the ports %s: "+
+		"set the port parameter to the one that serves MCP", strings.Join(names, ", "))
 }
 
 // declare is nil if the route declares nothing, and names no user. A perUser Connection needs one without a mount.

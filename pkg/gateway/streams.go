@@ -39,7 +39,7 @@ var (
 		http.StatusTooManyRequests: "resource_exhausted", http.StatusServiceUnavailable: "unavailable",
 	}
 
-	errTooManyStreams = apierrors.NewTooManyRequests("your namespace has its share of the gateway's streams open, half of --max-calls: close some", 1)
+	errTooManyStreams = apierrors.NewTooManyRequests("your namespace has reached its limit of open streams (half of --max-calls): close some", 1)
 )
 
 func (h *handler) addStreams(mux *http.ServeMux) {
@@ -82,7 +82,7 @@ func (h *handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 	case !isGrant, grant.IsLink(), id != "" && id != callertoken.SandboxID(grant.UID):
 		return errInvalidGrant
 	case !plainName.MatchString(r.PathValue("name")):
-		return apierrors.NewBadRequest("the path has a name that no method or context can have")
+		return apierrors.NewBadRequest("the path contains an invalid method or context name")
 	}
 	ctx, done, err := h.admitStream(w, r, h.reviews, token)
 	if err != nil {

@@ -72,7 +72,7 @@ func roundTrip(ctx context.Context, transport http.RoundTripper, r *http.Request
 	_, refused := errors.AsType[*refusal](err)
 	switch {
 	case isNotSent(err) && connected.Load() && r.GetBody == nil && r.ContentLength != 0:
-		return nil, refuse(ReasonUnreachable, "the sandbox did not take the upload (%v): send it again", err)
+		return nil, refuse(ReasonUnreachable, "the sandbox did not accept the upload (%v): send it again", err)
 	case err == nil, refused, isNotSent(err):
 		return answer, err
 	case !connected.Load() && ctx.Err() == nil:
@@ -109,14 +109,14 @@ func openTunnel(ctx context.Context, toolServer http.RoundTripper, port int32) (
 	_ = answer.Body.Close()
 	switch answer.StatusCode {
 	case http.StatusForbidden:
-		return nil, refuse(metav1.StatusReasonForbidden, "port %d is the tool server's, which no preview may show", port)
+		return nil, refuse(metav1.StatusReasonForbidden, "port %d belongs to the tool server, and cannot be previewed", port)
 	case http.StatusTooManyRequests:
 		return nil, refuse(metav1.StatusReasonTooManyRequests, "the previews of this sandbox have 256 connections open, which is the limit: close some")
 	case http.StatusBadGateway: // E2B's SDKs look for these words.
 		return nil, refuse(v1alpha1.StatusReasonPortUnreachable, "the sandbox is running, but the port is not open: start a server on port %d", port)
 	}
 	return nil, refuse(v1alpha1.StatusReasonPortUnreachable,
-		"the sandbox opened no tunnel (status %d): if it was started before this version, create a new one", answer.StatusCode)
+		"the sandbox did not open a tunnel (status %d): if it was started before the last upgrade, create a new one", answer.StatusCode)
 }
 
 // tunnelConn has as much of a net.Conn as http.Transport uses.

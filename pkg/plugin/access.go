@@ -29,18 +29,18 @@ type access struct {
 
 func (a *access) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&a.internet, "internet", false, "Allow all public hosts, without any credential")
-	flags.StringVar(&a.secret, "secret", "", "Send the hosts the credential in the Secret `NAME[:KEY]` as a bearer token. The default key is token")
+	flags.StringVar(&a.secret, "secret", "", "Send the credential in the Secret `NAME[:KEY]` to the hosts as a bearer token. The default key is token")
 	flags.StringVar(&a.username, "username", "", "Send the credential as this user's password instead, as git and package indexes expect")
 	flags.StringVar(&a.header, "header", "", "Send the credential as the value of this header instead, such as X-Api-Key")
-	flags.Int32Var(&a.port, "port", 0, "The port at which the hosts speak TLS, if it is not 443")
-	flags.StringVar(&a.caFile, "ca-file", "", "A PEM file with the hosts' certificate authority, if that is private")
+	flags.Int32Var(&a.port, "port", 0, "The TLS port of the hosts, if it is not 443")
+	flags.StringVar(&a.caFile, "ca-file", "", "A PEM file with the hosts' certificate authority, if they use a private one")
 }
 
 // check refuses flags that do not go together, and puts the hosts into their usual form.
 func (a *access) check() error {
 	switch {
 	case a.secret == "" && a.username+a.header != "":
-		return errors.New("--username and --header say how a credential is sent: name its Secret by --secret")
+		return errors.New("--username and --header say how a credential is sent: name its Secret with --secret")
 	case a.username != "" && a.header != "":
 		return errors.New("give either --username or --header")
 	case len(a.hosts) == 0 && a.hasSettings():

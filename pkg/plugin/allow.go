@@ -32,7 +32,8 @@ func (p *plugin) allowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "allow HOST...", Short: "Let new sandboxes reach hosts outside the cluster",
 		Long: "Let new sandboxes reach hosts outside the cluster. This creates a Connection, adds a role for it to the sandbox's class,\n" +
-			"and binds the two in the AgentRuntime. If that has several sandboxes, it binds them in the ToolRegistry, for one sandbox alone.",
+			"and binds the two in the AgentRuntime. If the runtime has several sandboxes, the binding goes into the ToolRegistry instead,\n" +
+			"so that it applies to only one of them.",
 		Example: "  kubectl sandbox allow packages.example.com files.example.com\n" +
 			"  kubectl sandbox allow git.example.com --secret git-token --username robot\n  kubectl sandbox allow --internet",
 		Args: arguments(0, math.MaxInt),
@@ -44,7 +45,8 @@ func (p *plugin) allowCommand() *cobra.Command {
 	o.addFlags(cmd.Flags())
 	p.runtimeFlag(cmd, &o.runtime)
 	cmd.Flags().StringVar(&o.sandbox, "sandbox", "", "The sandbox, if the runtime has more than one")
-	cmd.Flags().StringVar(&o.name, "name", "", "The name of the Connection and its role. By default it is made of the runtime's and the first host's")
+	cmd.Flags().StringVar(&o.name, "name", "", "The name of the Connection and its role. "+
+		"By default it is derived from the names of the runtime and the first host")
 	return cmd
 }
 
@@ -100,14 +102,14 @@ func (p *plugin) grantOf(ctx context.Context, o allowOptions) (*grant, error) {
 		return nil, err
 	}
 	if !runtime.SandboxesEnabled() {
-		return nil, fmt.Errorf("AgentRuntime %s may not have sandboxes: set its spec.sandbox.enabled to true", name)
+		return nil, fmt.Errorf("AgentRuntime %s does not have sandboxes enabled: set its spec.sandbox.enabled to true", name)
 	}
 	g := &grant{runtime: runtime, registry: registry}
 	var found bool
 	if all := registry.Spec.Sandboxes; o.sandbox == "" && len(all) == 1 {
 		g.declared = all[0]
 	} else if g.declared, found = registry.Sandbox(o.sandbox); !found {
-		return nil, fmt.Errorf("AgentRuntime %s has the sandboxes %q: choose one by --sandbox", name, namesOf(registry))
+		return nil, fmt.Errorf("AgentRuntime %s has the sandboxes %q: choose one with --sandbox", name, namesOf(registry))
 	}
 	if err := p.checkUnshared(ctx, g); err != nil {
 		return nil, err
@@ -186,7 +188,7 @@ func (p *plugin) creation(ctx context.Context, c *v1alpha1.Connection) ([]change
 	case err != nil:
 		return nil, err
 	case !equality.Semantic.DeepEqual(defaulted(existing).Spec, defaulted(c).Spec):
-		return nil, fmt.Errorf("a different Connection %s exists: change it by kubectl edit connection %[1]s, or delete it and run this again", c.Name)
+		return nil, fmt.Errorf("a different Connection %s exists: change it with kubectl edit connection %[1]s, or delete it and run this again", c.Name)
 	}
 	return nil, nil
 }
@@ -260,7 +262,7 @@ func (p *plugin) applyAll(ctx context.Context, changes []change) error {
 	if len(changes) == 0 {
 		fmt.Fprintln(p.Out, "Nothing had to be changed.")
 	} else {
-		fmt.Fprintln(p.Out, "New sandboxes get this access. Those that are running do not.")
+		fmt.Fprintln(p.Out, "New sandboxes get this access. Running sandboxes do not.")
 	}
 	return nil
 }

@@ -26,11 +26,12 @@ func (p *plugin) doctorCommand() *cobra.Command {
 		Example: "  kubectl sandbox doctor\n  kubectl sandbox doctor -o json | jq .values >values.json",
 		RunE:    p.connected(func(cmd *cobra.Command, _ []string) error { return p.doctor(cmd.Context(), o, format) }),
 	}
-	cmd.Flags().StringVarP(&format, "output", "o", "", "json, in place of text")
-	cmd.Flags().StringVar(&o.Image, "image", "", "The image of the sandboxes; by default the server's own tools image")
-	cmd.Flags().StringToStringVar(&o.NodeSelector, "node-selector", nil, "Run the sandboxes on nodes with the labels `KEY=VALUE,...`, despite their taints")
+	cmd.Flags().StringVarP(&format, "output", "o", "", "Output format: json. The default is text")
+	cmd.Flags().StringVar(&o.Image, "image", "", "The image of the test sandboxes; by default the server's own tools image")
+	cmd.Flags().StringToStringVar(&o.NodeSelector, "node-selector", nil, "Run the sandboxes on nodes with the labels `KEY=VALUE,...`, "+
+		"and tolerate their taints")
 	cmd.Flags().StringVar(&o.RuntimeClass, "runtime-class", "", "Run the sandboxes with this RuntimeClass")
-	cmd.Flags().StringVar(&o.StorageClass, "storage-class", "", "The StorageClass to check, in place of the default one")
+	cmd.Flags().StringVar(&o.StorageClass, "storage-class", "", "The StorageClass to check, instead of the default one")
 	cmd.Flags().StringToStringVar(&o.NamespaceLabels, "namespace-labels", nil, "Labels for the temporary namespace, as `KEY=VALUE,...`")
 	cmd.Flags().StringToStringVar(&o.PodLabels, "pod-labels", nil, "Before the installation: labels that all pods need here, as `KEY=VALUE,...`")
 	cmd.Flags().DurationVar(&o.Timeout, "timeout", 3*time.Minute, "How long each check may take")
@@ -43,9 +44,9 @@ func checkDoctorFlags(o doctor.Options, format string) error {
 	errs = append(errs, metav1validation.ValidateLabels(o.PodLabels, field.NewPath("--pod-labels"))...)
 	switch {
 	case format != "" && format != "json":
-		return fmt.Errorf("there is no output format %q: choose json", format)
+		return fmt.Errorf("unknown output format %q: use json", format)
 	case o.Timeout <= 0:
-		return fmt.Errorf("--timeout is %s: give a positive time, such as 3m", o.Timeout)
+		return fmt.Errorf("--timeout is %s: give a positive duration, such as 3m", o.Timeout)
 	case len(errs) > 0:
 		return errs[0]
 	case o.Image != "":
@@ -107,7 +108,7 @@ func printConclusion(out io.Writer, report doctor.Report) error {
 	case report.Installed:
 		fmt.Fprintf(out, "\nThe installation works (passed: %d, skipped: %d).\n", report.Count(doctor.Passed), report.Count(doctor.Skipped))
 	default:
-		fmt.Fprintln(out, "\nOmnia Sandboxes is not installed, and doctor found nothing in its way. Run doctor again after the installation.")
+		fmt.Fprintln(out, "\nOmnia Sandboxes is not installed, and doctor found nothing that prevents installing it. Run doctor again after the installation.")
 	}
 	if len(report.Values) == 0 {
 		return nil

@@ -48,11 +48,11 @@ func (p *plugin) enrolCommand() *cobra.Command {
 			return s.run(cmd.Context())
 		}),
 	}
-	cmd.Flags().DurationVar(&s.spec.MaxDuration.Duration, "max-duration", v1alpha1.DefaultEnrolmentDuration, "How long you may take, from 1m to 20m")
+	cmd.Flags().DurationVar(&s.spec.MaxDuration.Duration, "max-duration", v1alpha1.DefaultEnrolmentDuration, "How long you have to sign in, from 1m to 20m")
 	cmd.Flags().StringVar(&class, "class", "", "The browser's SandboxClass, or csbc/NAME for a ClusterSandboxClass; by default the server's")
-	cmd.Flags().StringVar(&s.listen, "listen", "127.0.0.1:0", "Serve the page at this `ADDRESS` of this machine")
+	cmd.Flags().StringVar(&s.listen, "listen", "127.0.0.1:0", "Serve the sign-in page at this local `ADDRESS`")
 	cmd.Flags().BoolVar(&s.open, "open", true, "Open the page in your browser")
-	cmd.Flags().BoolVar(&s.spec.Cancel, "cancel", false, "End your enrolment, and start none")
+	cmd.Flags().BoolVar(&s.spec.Cancel, "cancel", false, "Cancel your current enrolment instead of starting one")
 	return cmd
 }
 
@@ -192,7 +192,7 @@ func (s *signIn) showView(status v1alpha1.SandboxEnrolStatus, listener net.Liste
 		case used.CompareAndSwap(false, true):
 			http.Redirect(w, r, secret, http.StatusSeeOther)
 		default:
-			http.Error(w, "this link was opened before: if not by you, press Ctrl-C in the terminal, and enrol again with --open=false", http.StatusGone)
+			http.Error(w, "this link was already opened: if that was not you, press Ctrl-C in the terminal, and enrol again with --open=false", http.StatusGone)
 		}
 	})}
 	ctx, stop := context.WithCancel(context.Background())

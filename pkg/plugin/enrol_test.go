@@ -78,7 +78,7 @@ func TestEnrol_ThePageReachesOnlyItsView(t *testing.T) {
 	link := <-opened
 	assert.NotContains(t, link, page, "other users can read a command's arguments")
 	assert.Equal(t, "/cluster/proxy/view/ Bearer own", getAsAdmin(t, link))
-	assert.Contains(t, getAsAdmin(t, link), "this link was opened before")
+	assert.Contains(t, getAsAdmin(t, link), "this link was already opened")
 	const refused = "open the address that kubectl sandbox enrol has printed\n"
 	for url, want := range map[string]string{
 		page: "/cluster/proxy/view/ Bearer own", page + "input?a=b": "/cluster/proxy/view/input Bearer own",

@@ -86,7 +86,7 @@ func (p *plugin) usePod(ctx context.Context, name, subresource string, use func(
 		return err
 	}
 	if err := p.touch(ctx, claim); err != nil {
-		fmt.Fprintln(p.ErrOut, "Warning: the sandbox may end while you use it, because its claim cannot be touched:", err)
+		fmt.Fprintln(p.ErrOut, "Warning: the sandbox may end while you use it, because its claim's idle timer cannot be reset:", err)
 	}
 	defer p.repeat(ctx, touchInterval, func(ctx context.Context) { _ = p.touch(ctx, claim) })() // the terminal is kubectl's by now
 	if subresource == "exec" {

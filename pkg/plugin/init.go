@@ -85,7 +85,7 @@ func (o initOptions) MaxConcurrent() int { return sandboxesInUse + o.Pool }
 func (p *plugin) initCommand() *cobra.Command {
 	var o initOptions
 	cmd := &cobra.Command{
-		Use: "init", Short: "Print or apply what a namespace needs for its first sandbox", Args: arguments(0, 0),
+		Use: "init", Short: "Print or apply the objects that a namespace needs for its first sandbox", Args: arguments(0, 0),
 		Example: "  kubectl sandbox init --image node:24-slim --apply\n" +
 			"  kubectl sandbox init --root --workdir /testbed --allow packages.example.com --apply\n  kubectl sandbox init >sandbox.yaml",
 		RunE: p.connected(func(cmd *cobra.Command, _ []string) error { return p.init(cmd, o) }),
@@ -93,11 +93,12 @@ func (p *plugin) initCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.Image, "image", "python:3.13-slim", "The image of the sandboxes")
 	cmd.Flags().StringVar(&o.Name, "name", "my-agent", "The name of the AgentRuntime, after which the other objects are named")
 	cmd.Flags().BoolVar(&o.Root, "root", false, "Run as root, in a user namespace and without capabilities")
-	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Behave as E2B's code expects: the user is named user, and a pause keeps its home /home/user")
-	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, and not in the empty volume /work")
+	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
+		"the user is named user, and a pause keeps its home directory /home/user")
+	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, instead of the empty volume /work")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox")
 	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder")
-	cmd.Flags().IntVar(&o.Pool, "pool", 0, "Keep this many sandboxes started, so that a conversation need not wait for a pod")
+	cmd.Flags().IntVar(&o.Pool, "pool", 0, "Keep a pool of this many sandboxes ready, so that a new conversation does not wait for a pod")
 	cmd.Flags().StringSliceVar(&o.access.hosts, "allow", nil, "Let sandboxes reach these `HOSTS` outside the cluster, separated by commas")
 	o.access.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.apply, "apply", false, "Apply the objects, as soon as the server is available")

@@ -53,7 +53,7 @@ func (p *plugin) keyCommand() *cobra.Command {
 func (p *plugin) keyCreateCommand() *cobra.Command {
 	var o keyOptions
 	cmd := &cobra.Command{
-		Use: "create [RUNTIME]", Short: "Create a key that opens all sandboxes of a runtime, and print it once",
+		Use: "create [RUNTIME]", Short: "Create a key that gives access to all sandboxes of a runtime, and print it once",
 		Example: `  eval "$(kubectl sandbox key create my-agent --name ci --expires 720h)"`,
 		Args:    arguments(0, 1), ValidArgsFunction: p.complete(p.runtimeNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
@@ -61,7 +61,7 @@ func (p *plugin) keyCreateCommand() *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&o.name, "name", "", "The name under which the key is listed and revoked; by default a random one")
-	cmd.Flags().DurationVar(&o.expires, "expires", 0, "After how long the key stops working, such as 720h; by default never")
+	cmd.Flags().DurationVar(&o.expires, "expires", 0, "How long the key is valid, such as 720h; by default it never expires")
 	cmd.Flags().StringVar(&o.gateway, "gateway", os.Getenv("OMNIA_SANDBOX_GATEWAY"),
 		"The `URL` at which programs reach the gateway; by default that of its Ingress, or else of its Service")
 	return cmd
@@ -107,7 +107,7 @@ func (p *plugin) findGateway(ctx context.Context) string {
 			return url
 		}
 	}
-	fmt.Fprintln(p.ErrOut, "These URLs work only inside the cluster. Outside, replace them with the gateway's public one, or next time give --gateway.")
+	fmt.Fprintln(p.ErrOut, "These URLs work only inside the cluster. From outside, replace them with the gateway's public URL, or pass --gateway next time.")
 	return inClusterGateway
 }
 

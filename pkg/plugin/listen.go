@@ -25,7 +25,8 @@ func (p *plugin) serveURLs(ctx context.Context, config gateway.Config, address, 
 	}
 	at := listener.Addr().(*net.TCPAddr)
 	if !at.IP.IsLoopback() {
-		fmt.Fprintln(p.ErrOut, "Warning: other machines can reach this address, and the token is sent without TLS. It gives your rights on sandboxes.")
+		fmt.Fprintln(p.ErrOut, "Warning: other machines can reach this address, and the token is sent without TLS. "+
+			"Anyone who has it can use sandboxes with your permissions.")
 	}
 	config.OwnSeal = &keys.Seal{}
 	_, _ = rand.Read(config.OwnSeal[:]) // it never fails
@@ -37,7 +38,7 @@ func (p *plugin) serveURLs(ctx context.Context, config gateway.Config, address, 
 	accepted := []string{rand.Text()}
 	fmt.Fprintf(p.Out, "export OMNIA_SANDBOX_GATEWAY=http://%s\nexport OMNIA_SANDBOX_TOKEN=%s\nexport OMNIA_SANDBOX_NAMESPACE=%s\n", at, accepted[0], p.namespace)
 	if runtime, err := p.runtime(ctx, runtime); err != nil {
-		fmt.Fprintln(p.ErrOut, "There is no key for E2B's SDKs:", escaped(err.Error()))
+		fmt.Fprintln(p.ErrOut, "No key was created for E2B's SDKs:", escaped(err.Error()))
 	} else {
 		key := callertoken.Key{Namespace: p.namespace, Name: "local", Runtime: runtime}.New()
 		accepted = append(accepted, key)

@@ -41,14 +41,15 @@ func (p *plugin) lsCommand() *cobra.Command {
 			return get(sessionsResource)
 		}),
 	}
-	cmd.Flags().BoolVar(&sessions, "sessions", false, "List only agent sessions. Without it, names and all flags but -A and -o wide list only claims")
-	cmd.Flags().BoolVarP(&everywhere, "all-namespaces", "A", false, "List those of all namespaces")
-	cmd.Flags().BoolP("watch", "w", false, "Go on showing changes")
+	cmd.Flags().BoolVar(&sessions, "sessions", false, "List only agent sessions. "+
+		"Without this flag, giving a name or any flag other than -A and -o wide lists only claims")
+	cmd.Flags().BoolVarP(&everywhere, "all-namespaces", "A", false, "List across all namespaces")
+	cmd.Flags().BoolP("watch", "w", false, "After listing, watch for changes")
 	cmd.Flags().StringP("output", "o", "", "The format, as for kubectl get: wide, name, yaml, json and so on")
-	cmd.Flags().StringP("selector", "l", "", "List only those with these labels")
-	cmd.Flags().String("field-selector", "", "List only those with these fields, such as status.phase=Failed")
+	cmd.Flags().StringP("selector", "l", "", "Filter by this label selector")
+	cmd.Flags().String("field-selector", "", "Filter by this field selector, such as status.phase=Failed")
 	cmd.Flags().String("sort-by", "", "Sort by this field, such as .status.queuedAt")
-	cmd.Flags().Bool("no-headers", false, "Leave out the names of the columns")
+	cmd.Flags().Bool("no-headers", false, "Do not print column headers")
 	return cmd
 }
 

@@ -19,7 +19,7 @@ func (p *plugin) mcpCommand() *cobra.Command {
 	var route gateway.Route
 	var listen, mount string
 	cmd := &cobra.Command{
-		Use: "mcp [RUNTIME [SANDBOX]]", Short: "Give an editor, or a program on this machine, a sandbox's tools over MCP",
+		Use: "mcp [RUNTIME [SANDBOX]]", Short: "Serve a sandbox's tools over MCP to an editor or another local program",
 		Example: "  kubectl sandbox mcp my-agent\n  kubectl sandbox mcp --listen 127.0.0.1:7777",
 		Args:    arguments(0, 2), ValidArgsFunction: p.complete(p.runtimeNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
@@ -35,20 +35,21 @@ func (p *plugin) mcpCommand() *cobra.Command {
 			case listen == "":
 				return p.serveStdio(cmd.Context(), config, route)
 			case route != gateway.Route{Runtime: route.Runtime}:
-				return errors.New("with --listen, each URL says which sandbox it calls: name only the runtime, for E2B's SDKs")
+				return errors.New("with --listen, each request's URL selects its sandbox: give only the runtime, which E2B's SDKs need")
 			default:
 				return p.serveURLs(cmd.Context(), config, listen, route.Runtime)
 			}
 		}),
 	}
 	p.runtimeFlag(cmd, &route.Runtime)
-	cmd.Flags().StringVar(&listen, "listen", "", "Serve the gateway's URLs at this `ADDRESS` of this machine, and not one sandbox on standard input and output")
-	cmd.Flags().StringVar(&route.Session, "session", "", "The session, to find the same sandbox again; by default a new one")
-	cmd.Flags().StringVar(&mount, "mount", "", "Mount the directory `ROLE[=ID]` of the workspace in your own name, as in project=shop")
-	cmd.Flags().StringVar(&route.Port, "port", "", "The name of the class's port that speaks MCP; by default its only one, or mcp")
+	cmd.Flags().StringVar(&listen, "listen", "", "Run a gateway at this local `ADDRESS`, instead of serving one sandbox on standard input and output")
+	cmd.Flags().StringVar(&route.Session, "session", "", "The session ID. Reuse it to get the same sandbox again; by default a new one")
+	cmd.Flags().StringVar(&mount, "mount", "", "Mount the workspace directory `ROLE[=ID]` on your own behalf, such as project=shop")
+	cmd.Flags().StringVar(&route.Port, "port", "", "The name of the class's MCP port; by default its only port, or the one named mcp")
 	cmd.Flags().StringVar(&route.Path, "path", "", "The path of the sandbox's MCP server; by default /mcp, or /sse")
-	cmd.Flags().StringVar(&route.Transport, "transport", "", "sse, if the sandbox's server does not speak streamable HTTP")
-	cmd.Flags().BoolVar(&route.Instructions, "instructions", false, "Get the sandbox when the client connects, and pass on its server's instructions then")
+	cmd.Flags().StringVar(&route.Transport, "transport", "", "Set to sse if the sandbox's server does not support streamable HTTP")
+	cmd.Flags().BoolVar(&route.Instructions, "instructions", false, "Acquire the sandbox as soon as the client connects, "+
+		"so that the client receives its MCP server's instructions")
 	return cmd
 }
 

@@ -57,11 +57,11 @@ func TestCommands(t *testing.T) {
 		"why a -o json":             {fails("list", no), 0, "", `(?s)some facts are left out: no.*"summary": "Bound`},
 		"mcp":                       {asIs, 0, release, "^$"},
 		"mcp r --session s":         {fails("release", no), 0, "release r-", "session s stays until it is idle"},
-		"doctor -o yaml":            {asIs, 1, "", "choose json"},
-		"doctor --timeout 0s":       {asIs, 1, "", "give a positive time"},
+		"doctor -o yaml":            {asIs, 1, "", "use json"},
+		"doctor --timeout 0s":       {asIs, 1, "", "give a positive duration"},
 		"doctor --image A":          {asIs, 1, "", `--image is "A"`},
 		"mcp --transport ws":        {asIs, 1, "", "give sse"},
-		"mcp r s --listen :0":       {asIs, 1, "", "name only the runtime"},
+		"mcp r s --listen :0":       {asIs, 1, "", "give only the runtime"},
 		"key create --expires -1h":  {asIs, 1, "", "--expires is negative"},
 		"key create --gateway $(x)": {asIs, 1, "", "write a URL such as"},
 		"url a 0":                   {asIs, 1, "", "give a number from 1 to 65535"},
@@ -109,14 +109,14 @@ func TestRefusals_SayWhatToDo_AndChangeNothing(t *testing.T) {
 		"the verb create on pods/portforward":                     {"port-forward a 1", forbidden},
 		"namespace agents has no claim b":                         {"shell b", asIs},
 		"claim a has no pod. It is Failed":                        {"shell a", failed},
-		"one of the two as CLAIM:PATH":                            {"cp x y", asIs},
+		"write one path as CLAIM:PATH":                            {"cp x y", asIs},
 		"has not failed":                                          {"retry a", asIs},
 		"was written by hand":                                     {"retry a", func(w *world) { failed(w); w.claim.Status.Conditions = nil }},
-		"either claims, or a session":                             {"release a --session s", asIs},
+		"either claim names or --session":                         {"release a --session s", asIs},
 		"choose json or yaml":                                     {"why a -o wide", asIs},
 		`--image is "A:B:C"`:                                      {"init --apply --image A:B:C", asIs},
 		`--name is "A"`:                                           {"init --apply --name A", asIs},
-		"my-agent, other: choose one by --runtime": {"run", func(w *world) {
+		"my-agent, other: choose one with --runtime": {"run", func(w *world) {
 			w.others = append(w.others, &omniav1alpha1.AgentRuntime{ObjectMeta: named("other"), Spec: w.runtime.Spec})
 		}},
 	} {

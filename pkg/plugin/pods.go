@@ -24,7 +24,7 @@ var anyShell = []string{"/bin/sh", "-c", "command -v bash >/dev/null && exec bas
 
 func (p *plugin) shellCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "shell CLAIM [-- COMMAND]", Short: "Open a shell, or run a command, in a sandbox that exists",
+		Use: "shell CLAIM [-- COMMAND]", Short: "Open a shell or run a command in an existing sandbox",
 		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error { return p.shell(cmd, args[0], args[1:]) }),
 	}
@@ -54,7 +54,7 @@ func (p *plugin) execPrefix(ctx context.Context, name string) []string {
 
 func (p *plugin) logsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "logs CLAIM|SESSION", Short: "Show what a sandbox's program or an agent printed",
+		Use: "logs CLAIM|SESSION", Short: "Print the logs of a sandbox or an agent session",
 		Args: arguments(1, 1), ValidArgsFunction: p.complete(p.claimAndSessionNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
 			container, err := p.logOf(cmd.Context(), args[0])
@@ -67,12 +67,12 @@ func (p *plugin) logsCommand() *cobra.Command {
 			return p.kubectl(cmd, nil, "logs", append(container, given(cmd.LocalFlags())...)...)
 		}),
 	}
-	cmd.Flags().StringP("container", "c", "", "Another container than the main one, such as the init container prepare")
-	cmd.Flags().BoolP("follow", "f", false, "Go on showing what it prints")
-	cmd.Flags().BoolP("previous", "p", false, "Show what it printed before its last restart")
-	cmd.Flags().Duration("since", 0, "Show only what is newer than this, such as 5m")
-	cmd.Flags().Int("tail", -1, "Show only this many of the last lines")
-	cmd.Flags().Bool("timestamps", false, "Begin each line with its time")
+	cmd.Flags().StringP("container", "c", "", "Print the logs of this container instead of the main one, such as the init container prepare")
+	cmd.Flags().BoolP("follow", "f", false, "Stream the logs")
+	cmd.Flags().BoolP("previous", "p", false, "Print the logs from before the container's last restart")
+	cmd.Flags().Duration("since", 0, "Print only logs newer than this duration, such as 5m")
+	cmd.Flags().Int("tail", -1, "Print only this many of the most recent lines")
+	cmd.Flags().Bool("timestamps", false, "Begin each line with a timestamp")
 	return cmd
 }
 
@@ -83,7 +83,7 @@ func (p *plugin) cpCommand() *cobra.Command {
 		Args:    arguments(2, 2),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
 			if isRemote(args[0]) == isRemote(args[1]) {
-				return errors.New("write one of the two as CLAIM:PATH, and the other as a path of this machine")
+				return errors.New("write one path as CLAIM:PATH, and the other as a local path")
 			}
 			remote := slices.IndexFunc(args, isRemote)
 			claim, path, _ := strings.Cut(args[remote], ":")
@@ -98,7 +98,7 @@ func (p *plugin) cpCommand() *cobra.Command {
 		}),
 	}
 	cmd.Flags().Bool("no-preserve", false, "Do not keep the files' owners and permissions")
-	cmd.Flags().Int("retries", 0, "How often to go on with a copy from the sandbox that was cut off")
+	cmd.Flags().Int("retries", 0, "How many times to resume an interrupted copy from the sandbox")
 	return cmd
 }
 
@@ -113,7 +113,7 @@ func isRemote(path string) bool {
 
 func (p *plugin) portForwardCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "port-forward CLAIM [LOCAL_PORT:]PORT...", Short: "Forward ports of this machine to a sandbox",
+		Use: "port-forward CLAIM [LOCAL_PORT:]PORT...", Short: "Forward local ports to a sandbox",
 		Example: "  kubectl sandbox port-forward CLAIM 9000:mcp",
 		Args:    arguments(2, math.MaxInt), ValidArgsFunction: p.complete(p.claimNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
@@ -122,6 +122,6 @@ func (p *plugin) portForwardCommand() *cobra.Command {
 			})
 		}),
 	}
-	cmd.Flags().StringSlice("address", []string{"localhost"}, "Addresses of this machine to listen on")
+	cmd.Flags().StringSlice("address", []string{"localhost"}, "Local addresses to listen on")
 	return cmd
 }

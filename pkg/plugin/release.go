@@ -15,12 +15,12 @@ import (
 func (p *plugin) releaseCommand() *cobra.Command {
 	var session v1alpha1.SandboxReleaseSpec
 	cmd := &cobra.Command{
-		Use: "release CLAIM... | --session SESSION", Short: "Let sandboxes end after their runtime's releaseGrace",
+		Use: "release CLAIM... | --session SESSION", Short: "Release sandboxes, so that they end after their runtime's releaseGrace",
 		ValidArgsFunction: p.complete(p.claimNames),
 		RunE: p.connected(func(cmd *cobra.Command, claims []string) (err error) {
 			switch {
 			case (len(claims) == 0) == (session.SessionID == ""):
-				return errors.New("name either claims, or a session by --session")
+				return errors.New("give either claim names or --session")
 			case len(claims) == 0:
 				if session.AgentRuntime, err = p.runtime(cmd.Context(), session.AgentRuntime); err != nil {
 					return err
@@ -34,7 +34,8 @@ func (p *plugin) releaseCommand() *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&session.SessionID, "session", "", "Release all sandboxes of this session")
-	cmd.Flags().BoolVar(&session.Now, "now", false, "End them without a grace period, once their work is promoted. No later use brings them back")
+	cmd.Flags().BoolVar(&session.Now, "now", false, "End the sandboxes without a grace period, once their work is promoted. "+
+		"Using them again does not cancel this")
 	p.runtimeFlag(cmd, &session.AgentRuntime)
 	return cmd
 }

@@ -27,7 +27,7 @@ func (p *plugin) claim(ctx context.Context, name string) (*v1alpha1.SandboxClaim
 	claim := &v1alpha1.SandboxClaim{}
 	err := p.get(ctx, name, claim)
 	if apierrors.IsNotFound(err) && !apimeta.IsNoMatchError(err) {
-		return nil, fmt.Errorf("namespace %s has no claim %s: kubectl sandbox ls -A shows those that exist", p.namespace, name)
+		return nil, fmt.Errorf("namespace %s has no claim %s: kubectl sandbox ls -A lists all claims", p.namespace, name)
 	}
 	return claim, err
 }
@@ -100,11 +100,12 @@ func (p *plugin) runtime(ctx context.Context, given string) (string, error) {
 	}
 	switch names, err := p.runtimeNames(ctx); {
 	case err != nil:
-		return "", fmt.Errorf("looking for an AgentRuntime, because --runtime names none: %w", err)
+		return "", fmt.Errorf("looking for an AgentRuntime, because --runtime is not set: %w", err)
 	case len(names) == 0:
-		return "", fmt.Errorf("namespace %s has no AgentRuntime that may have sandboxes: choose another by -n, or run kubectl sandbox init --apply", p.namespace)
+		return "", fmt.Errorf("namespace %s has no AgentRuntime with sandboxes enabled: "+
+			"choose another namespace with -n, or run kubectl sandbox init --apply", p.namespace)
 	case len(names) > 1:
-		return "", fmt.Errorf("namespace %s has the AgentRuntimes %s: choose one by --runtime", p.namespace, strings.Join(names, ", "))
+		return "", fmt.Errorf("namespace %s has the AgentRuntimes %s: choose one with --runtime", p.namespace, strings.Join(names, ", "))
 	default:
 		return names[0], nil
 	}

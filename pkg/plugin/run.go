@@ -42,8 +42,9 @@ func (p *plugin) runCommand() *cobra.Command {
 	}
 	p.runtimeFlag(cmd, &o.runtime)
 	timeoutFlag(cmd, &o.timeout)
-	cmd.Flags().StringVar(&o.mount, "mount", "", "Mount the directory `ROLE[=ID]` of the workspace in your own name, as in project=shop")
-	cmd.Flags().StringArrayVarP(&o.env, "env", "e", nil, "Give the sandbox the variable `NAME=VALUE`, or with NAME alone its value here. Repeat it for each")
+	cmd.Flags().StringVar(&o.mount, "mount", "", "Mount the workspace directory `ROLE[=ID]` on your own behalf, such as project=shop")
+	cmd.Flags().StringArrayVarP(&o.env, "env", "e", nil, "Set the environment variable `NAME=VALUE` in the sandbox. NAME alone copies its local value. "+
+		"May be repeated")
 	cmd.Flags().BoolVar(&o.keep, "keep", false, "Do not release the sandbox: it stays until nobody has used it for the runtime's idleTimeout")
 	return cmd
 }
@@ -88,7 +89,7 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 		return err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("%w\nThe claim is deleted. Next time, ask kubectl sandbox why while it waits", err)
+		err = fmt.Errorf("%w\nThe claim is deleted. To see what a claim is waiting for, run kubectl sandbox why before the timeout", err)
 	}
 	// The session is released also if the acquire was given up, because its pod may still be starting.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
@@ -109,7 +110,7 @@ func settingsWith(flags []string) (*v1alpha1.SandboxSettings, error) {
 		name, value, given := strings.Cut(flag, "=")
 		if !given {
 			if value, given = os.LookupEnv(name); !given {
-				return nil, fmt.Errorf("--env names %.40q, which is not set here: set it, or write NAME=VALUE", name)
+				return nil, fmt.Errorf("--env names %.40q, which is not set in your environment: set it, or write NAME=VALUE", name)
 			}
 		}
 		variables[name] = value

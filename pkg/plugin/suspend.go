@@ -13,7 +13,7 @@ import (
 
 func (p *plugin) suspendCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "suspend CLAIM...", Short: "End the processes of sandboxes and keep their workspaces, until they are acquired again",
+		Use: "suspend CLAIM...", Short: "Suspend sandboxes until they are acquired again: their processes end, and their workspaces are kept",
 		Args: arguments(1, math.MaxInt), ValidArgsFunction: p.complete(p.claimNames),
 		RunE: p.connected(func(cmd *cobra.Command, claims []string) (failed error) {
 			for _, claim := range claims {

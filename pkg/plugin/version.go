@@ -26,7 +26,7 @@ func (p *plugin) versionCommand() *cobra.Command {
 			return p.showServerVersion(cmd.Context())
 		},
 	}
-	cmd.Flags().BoolVar(&clientOnly, "client", false, "Do not ask the server")
+	cmd.Flags().BoolVar(&clientOnly, "client", false, "Show only the plugin's version, without contacting the server")
 	return cmd
 }
 

@@ -100,7 +100,7 @@ func hideCaller(header http.Header) {
 // confine keeps a sandbox's page from acting with the rights of whoever opened it. It refuses a redirect, which a client would follow with its token.
 func confine(answer *http.Response) error {
 	if to := answer.Header.Get("Location"); to != "" && answer.StatusCode/100 == 3 {
-		return fmt.Errorf("it redirects to %q, and redirects are not passed on: ask for that path yourself", to)
+		return fmt.Errorf("it redirects to %q, and redirects are not forwarded: request that path directly", to)
 	}
 	if socket, ok := answer.Body.(io.ReadWriteCloser); ok {
 		answer.Body = struct{ io.ReadWriteCloser }{socket} // without CloseWrite, or the sandbox could keep a WebSocket open that its caller has closed

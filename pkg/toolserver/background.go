@@ -34,7 +34,7 @@ type startInput struct {
 func (startInput) Rewrite(arguments toolschema.Arguments) error { return rewriteEnv(arguments) }
 
 type checkInput struct {
-	PID         int     `json:"pid,omitempty" jsonschema:"from start_process; leave it out to list the processes that run"`
+	PID         int     `json:"pid,omitempty" jsonschema:"from start_process; leave it out to list the running processes"`
 	Input       string  `json:"input,omitempty" jsonschema:"text to write to its standard input first; end a line with a line break"`
 	WaitSeconds float64 `json:"wait_seconds,omitempty" jsonschema:"how long to wait for it to end; at most 50"`
 }
@@ -48,8 +48,8 @@ type processResult struct {
 	Running   bool            `json:"running"`
 	ExitCode  *int            `json:"exit_code,omitempty" jsonschema:"set once it has ended; 128 plus the signal's number if a signal ended it"`
 	Output    string          `json:"output" jsonschema:"what it has written to stdout and stderr since the last call"`
-	LeftOut   int64           `json:"left_out_bytes,omitempty" jsonschema:"how much was written before output, and is not shown"`
-	Processes []listedProcess `json:"processes,omitempty" jsonschema:"those that run, if no pid was given"`
+	LeftOut   int64           `json:"left_out_bytes,omitempty" jsonschema:"how many bytes of earlier output are not shown"`
+	Processes []listedProcess `json:"processes,omitempty" jsonschema:"the running processes, if no pid was given"`
 	Notice    string          `json:"sandbox_notice,omitempty"`
 }
 

@@ -23,7 +23,7 @@ const (
 
 type codeInput struct {
 	Code           string  `json:"code" jsonschema:"Python code"`
-	TimeoutSeconds float64 `json:"timeout_seconds,omitempty" jsonschema:"when the code is interrupted, which keeps its variables; at most 3600"`
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty" jsonschema:"seconds until the code is interrupted, which keeps its variables; at most 3600"`
 }
 
 type codeResult struct {

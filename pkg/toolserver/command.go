@@ -31,7 +31,7 @@ type commandInput struct {
 	Cwd            string   `json:"cwd,omitempty" jsonschema:"the folder to run in; by default the working folder"`
 	Env            []string `json:"env,omitempty" jsonschema:"environment variables to add or replace, each as NAME=value"`
 	Stdin          string   `json:"stdin,omitempty" jsonschema:"the standard input"`
-	TimeoutSeconds float64  `json:"timeout_seconds,omitempty" jsonschema:"when the command is killed; at most 3600"`
+	TimeoutSeconds float64  `json:"timeout_seconds,omitempty" jsonschema:"seconds until the command is killed; at most 3600"`
 	MaxOutputBytes int      `json:"max_output_bytes,omitempty" jsonschema:"how much of stdout and stderr together to return; at most 1048576"`
 }
 
@@ -85,7 +85,7 @@ func (s *server) describeRunCommand() string {
 	}
 	text += fmt.Sprintf(", as the user %s. It is killed after %g seconds unless you give timeout_seconds.", s.env.get("USER"), s.defaultTimeout.Seconds())
 	if s.maxOutput > 0 {
-		text += fmt.Sprintf(" Of more than %d bytes of output, you get the beginning, the end, and a file to search.", s.maxOutput)
+		text += fmt.Sprintf(" If the output exceeds %d bytes, you get its beginning and end, and a file to search.", s.maxOutput)
 	}
 	return text + " For a server or a long job, use start_process."
 }
@@ -131,7 +131,7 @@ func (s *server) command(in commandInput) (*exec.Cmd, error) {
 	}
 	cmd := &exec.Cmd{Args: in.Args, Dir: s.resolve(in.Cwd)}
 	if info, err := os.Stat(cmd.Dir); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("cwd %s is not a folder: make it first, or give another", cmd.Dir)
+		return nil, fmt.Errorf("cwd %s is not a folder: create it first, or give another", cmd.Dir)
 	}
 	for _, variable := range in.Env {
 		if strings.Index(variable, "=") < 1 {
@@ -176,7 +176,7 @@ func lookPath(name, path, cwd string) (string, error) {
 			return found, nil
 		}
 	}
-	return "", fmt.Errorf("there is no program %q in PATH (%s): give its whole path, or use an image that has it", name, path)
+	return "", fmt.Errorf("there is no program %q in PATH (%s): give its full path, or use an image that has it", name, path)
 }
 
 // execute runs cmd, and kills it with all its descendants if ctx ends first. It has pipes of its own for the output: those of os/exec either

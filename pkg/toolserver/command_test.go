@@ -63,7 +63,7 @@ func TestRunCommand_Refused_SaysWhatToDo(t *testing.T) {
 		"max_output_bytes must be between":      {Args: ok, MaxOutputBytes: maxContent + 1},
 		`no program "none" in PATH`:             {Args: []string{"none"}},
 		"permission denied: check the mode":     {Args: []string{os.DevNull}},
-		"pass long text by stdin":               {Args: []string{"true", strings.Repeat("x", 3<<20)}},
+		"pass long text through stdin":          {Args: []string{"true", strings.Repeat("x", 3<<20)}},
 	} {
 		assert.Contains(t, s.refusal("run_command", in), want)
 	}

@@ -36,7 +36,7 @@ func (s *server) editFile(_ context.Context, _ call, in editInput) (editResult, 
 		return editResult{}, err
 	}
 	if len(content) > maxEdited {
-		return editResult{}, fmt.Errorf("%s has more than 8 MiB: change it by run_command", path)
+		return editResult{}, fmt.Errorf("%s is larger than 8 MiB: edit it with run_command", path)
 	}
 	at, err := findOnce(content, []byte(in.OldText))
 	if err != nil {
@@ -56,7 +56,7 @@ func findOnce(content, text []byte) (int, error) {
 	case len(text) == 0:
 		return 0, errors.New("old_text is empty: give the text to replace, or use write_file")
 	case first < 0 && bytes.Contains(content, bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))):
-		return 0, errors.New(`old_text does not occur in it, because its lines end with \r\n: write them so in old_text and new_text`)
+		return 0, errors.New(`old_text does not occur in it, because its lines end with \r\n: use the same line endings in old_text and new_text`)
 	case first < 0:
 		return 0, errors.New("old_text does not occur in it: read the file again, and copy the text with its exact white space")
 	case first != last:

@@ -49,7 +49,7 @@ func (s *server) withRemedy(err error) error {
 	case syscall.ENOTEMPTY:
 		return fmt.Errorf("%w: set recursive to remove it with its content", err)
 	case syscall.E2BIG:
-		return fmt.Errorf("%w: pass long text by stdin or write_file", err)
+		return fmt.Errorf("%w: pass long text through stdin or write_file", err)
 	default:
 		return err
 	}
@@ -92,7 +92,7 @@ type readResult struct {
 	Content    string `json:"content"`
 	Encoding   string `json:"encoding" jsonschema:"utf8, or base64 if the bytes that were read are not text"`
 	Size       int64  `json:"size" jsonschema:"of the whole file, in bytes"`
-	EOF        bool   `json:"eof" jsonschema:"nothing follows the content"`
+	EOF        bool   `json:"eof" jsonschema:"the end of the file was reached"`
 	NextOffset int64  `json:"next_offset,omitempty" jsonschema:"the offset at which to continue, unless eof is true"`
 }
 
@@ -143,7 +143,7 @@ func (r *readResult) setContent(data []byte, length, limit int) int {
 
 type removeInput struct {
 	Path      string `json:"path" jsonschema:"absolute, or relative to the working folder; of a symbolic link, only the link is removed"`
-	Recursive bool   `json:"recursive,omitempty" jsonschema:"remove a folder with all that is in it"`
+	Recursive bool   `json:"recursive,omitempty" jsonschema:"remove a folder and everything in it"`
 }
 
 func (s *server) removeFile(_ context.Context, _ call, in removeInput) (struct{}, error) {

@@ -99,7 +99,7 @@ func TestEditFile(t *testing.T) {
 		"first in line 3 and last in line 3":    {"file", "aa", ""},
 		"old_text is empty":                     {"file", "", "a"},
 		`its lines end with \r\n`:               {"dos", "a\nb", ""},
-		"more than 8 MiB":                       {"large", "a", ""},
+		"larger than 8 MiB":                     {"large", "a", ""},
 		"no such file or directory: list_files": {"none", "a", ""},
 	} {
 		assert.Contains(t, s.refusal("edit_file", in), want)

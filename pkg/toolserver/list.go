@@ -39,7 +39,7 @@ type entry struct {
 	Size     int64  `json:"size"`
 	Mode     string `json:"mode" jsonschema:"permissions in octal"`
 	Modified string `json:"modified" jsonschema:"in RFC 3339"`
-	Note     string `json:"note,omitempty" jsonschema:"set if the other tools cannot use the path as it stands here; says what to do"`
+	Note     string `json:"note,omitempty" jsonschema:"set if the other tools cannot use the path as shown here; says what to do"`
 }
 
 type listResult struct {

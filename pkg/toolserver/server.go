@@ -174,16 +174,17 @@ func (s *server) tools(serving context.Context) *mcp.Server {
 	toolschema.Add(tools, &mcp.Tool{Name: "run_command", Description: s.describeRunCommand()}, tool(serving, s, s.runCommand))
 	toolschema.Add(tools, &mcp.Tool{
 		Name: "read_file", Annotations: readOnly,
-		Description: fmt.Sprintf("Read a file, by default at most %d bytes a call. To read on, give next_offset as offset.", cmp.Or(s.maxOutput, maxContent)),
+		Description: fmt.Sprintf("Read a file, by default at most %d bytes per call. "+
+			"To continue, pass next_offset as offset.", cmp.Or(s.maxOutput, maxContent)),
 	}, tool(serving, s, s.readFile))
 	toolschema.Add(tools, &mcp.Tool{
-		Name: "write_file", Description: "Write a file or append to it. Missing folders are made.",
+		Name: "write_file", Description: "Write a file or append to it. Missing folders are created.",
 	}, tool(serving, s, s.writeFile))
 	toolschema.Add(tools, &mcp.Tool{
 		Name: "edit_file", Description: "Replace one exact piece of text in a file. It fails if the text is missing or occurs more than once.",
 	}, tool(serving, s, s.editFile))
 	toolschema.Add(tools, &mcp.Tool{
-		Name: "list_files", Annotations: readOnly, Description: "List a folder. A file lists itself.",
+		Name: "list_files", Annotations: readOnly, Description: "List a folder, or a single file.",
 	}, tool(serving, s, s.listFiles))
 	toolschema.Add(tools, &mcp.Tool{Name: "remove_file", Description: "Remove a file or a folder."}, tool(serving, s, s.removeFile))
 	toolschema.Add(tools, &mcp.Tool{

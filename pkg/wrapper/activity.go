@@ -34,7 +34,7 @@ func (p *Pod) reportActivity(ctx context.Context, idleTimeout time.Duration, wro
 				return
 			}
 			if err != nil && !failing {
-				p.log.Print("reporting activity, to be tried again: ", err)
+				p.log.Print("reporting activity failed, will retry: ", err)
 			}
 			failing = err != nil
 		}

@@ -74,7 +74,7 @@ func (p *Pod) renew(ctx context.Context, expires time.Time) {
 		case ended(err), ctx.Err() != nil:
 			return
 		default:
-			p.log.Print("renewing the token, to be tried again: ", err)
+			p.log.Print("renewing the token failed, will retry: ", err)
 		}
 	}
 }

@@ -127,7 +127,7 @@ func TestAttest_FreeWhileServersFailAndTheIdentityChanges_GetsItsSession(t *test
 
 func TestAttest_AFinalAnswer_EndsItWithoutAToken(t *testing.T) {
 	service := attestation(t)
-	for want, answer := range map[string]any{"409": 409, "gets no session any more": 410, "unknown firmware": agentapi.Release{URL: service, ID: "refused"}} {
+	for want, answer := range map[string]any{"409": 409, "can no longer get a session": 410, "unknown firmware": agentapi.Release{URL: service, ID: "refused"}} {
 		f := newFixture(t, answer)
 		f.evidenceURL = service
 		require.ErrorContains(t, f.Attest(t.Context()), want)

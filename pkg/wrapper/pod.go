@@ -27,7 +27,7 @@ const (
 )
 
 // errEnded is an answer of the pod endpoint that will not change.
-var errEnded = errors.New("this pod gets no session any more (see kubectl get agentsessions)")
+var errEnded = errors.New("this pod can no longer get a session (see kubectl get agentsessions)")
 
 // Pod is an agent's pod, seen from within.
 type Pod struct {

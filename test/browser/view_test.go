@@ -147,7 +147,7 @@ func TestEnrolment_Stopped_ASessionOnItsWayIsStored_AndOtherwiseThePageSaysSo(t 
 
 func TestEnrolment_Fails_AndSaysWhy(t *testing.T) {
 	w := newWorld(t)
-	assert.Contains(t, w.result(w.enrol(doubles.ForumSignIn, "-max-duration=5s").process), "1 browser-bridge failed: the time to sign in is over")
+	assert.Contains(t, w.result(w.enrol(doubles.ForumSignIn, "-max-duration=5s").process), "1 browser-bridge failed: the time to sign in ran out")
 	assert.Regexp(t, `^1 browser-bridge failed: opening the start URL failed after \d+ attempt\(s\): net::ERR_TUNNEL`,
 		w.result(w.enrol("https://other.example.com/", "-max-duration=1s").process))
 	assert.Contains(t, w.result(w.start("-interactive")), "-interactive needs -start-url")

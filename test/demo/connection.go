@@ -43,7 +43,7 @@ func withTracker(ctx context.Context, s *story, c *framework.Cluster, use func()
 // playTracker is for a person who tries the Connection by hand.
 func playTracker(ctx context.Context, c *framework.Cluster) error {
 	return withTracker(ctx, &story{out: os.Stdout}, c, func() error {
-		fmt.Println("It answers until Ctrl-C.")
+		fmt.Println("It keeps serving until you press Ctrl-C.")
 		<-ctx.Done()
 		return nil
 	})
@@ -63,7 +63,8 @@ func playForum(ctx context.Context, c *framework.Cluster) error {
 		return applied, errors.Join(unloaded, err, untrusted)
 	})
 	if err == nil {
-		fmt.Printf("It answers until Ctrl-C. Sign in with any name and the password %s:\n   kubectl sandbox enrol forum -n %s\n", doubles.ForumPassword, namespace)
+		fmt.Printf("It keeps serving until you press Ctrl-C. Sign in with any name and the password %s:\n"+
+			"   kubectl sandbox enrol forum -n %s\n", doubles.ForumPassword, namespace)
 		<-ctx.Done()
 	}
 	return err

@@ -56,6 +56,6 @@ func run(ctx context.Context, args []string) error {
 	case "stop":
 		return cluster.StopInstallation(ctx)
 	default:
-		return fmt.Errorf("unknown command %q: give none, images, tracker, forum or stop", args[0])
+		return fmt.Errorf("unknown command %q: use images, tracker, forum or stop, or no command for the whole demo", args[0])
 	}
 }

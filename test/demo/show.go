@@ -22,7 +22,7 @@ const (
 // show tells the whole story.
 func show(ctx context.Context, out io.Writer) error {
 	s := &story{out: out}
-	s.begin("A Kubernetes of this machine's own")
+	s.begin("A local Kubernetes cluster")
 	cluster, err := startCluster(ctx, s)
 	if err != nil {
 		return err
@@ -32,17 +32,17 @@ func show(ctx context.Context, out io.Writer) error {
 		tell  func(context.Context, *story, *framework.Cluster) error
 	}{
 		{"A sandbox image and an agent image", loadImages},
-		{"The sandbox server, behind the cluster's aggregator", installServer},
-		{"An AgentRuntime that may have sandboxes, and a class of sandbox", applySamples},
+		{"The sandbox server, as an aggregated API server", installServer},
+		{"An AgentRuntime with sandboxes enabled, and a sandbox class", applySamples},
 		{"An agent's pod gets a sandbox and works in it", playAgent},
 		{"A pool keeps sandboxes ready: the agent of the next conversation gets one at once", fillPool},
-		{"The same by hand, twice: one handle is one sandbox", acquireByHand},
-		{"A sandbox ends, and the next one of its conversation finds its file again", findFileAgain},
-		{"A sandbox calls a service outside, with a key that it never holds", callOutside},
-		{"A person gets a shell in an image that knows nothing of sandboxes", usePlugin},
+		{"The same request with kubectl, twice: the same handle returns the same sandbox", acquireByHand},
+		{"A sandbox ends, and the next one in the same conversation still has its file", findFileAgain},
+		{"A sandbox calls an external service, with a key that it never holds", callOutside},
+		{"A person gets a shell in an unmodified image", usePlugin},
 		{"Any MCP client gets a sandbox at one URL of the gateway", callGateway},
 		{"A coding agent fixes a test in a Debian image, and pushes with a key that it never sees", playCodingAgent},
-		{"An agent runs once with an identity of its own, and its time is recorded", runSession},
+		{"An agent runs once with its own identity, and its usage is recorded", runSession},
 		{"What a person sees", look},
 		{"Somebody else's ServiceAccount asks for the same sandbox", refuseStranger},
 		{"What the sandbox can reach, and who can reach it", shutIn},
@@ -79,7 +79,7 @@ func fillPool(ctx context.Context, s *story, c *framework.Cluster) error {
 	}
 	return converse(ctx, s, c, "conversation-2", func(log string) string {
 		acquired, _, _ := strings.Cut(log, "\n  connect")
-		return acquired + "\n  ... and goes on as above"
+		return acquired + "\n  ... and continues as above"
 	})
 }
 

@@ -58,7 +58,7 @@ func shutIn(ctx context.Context, s *story, c *framework.Cluster) (err error) {
 // setStage makes the outside and two pods that run until they are told what to do.
 func setStage(ctx context.Context, s *story, c *framework.Cluster) (*framework.Outside, error) {
 	var outside *framework.Outside
-	err := s.ask("a network namespace with a server, in the internet's place; an agent's pod; a stranger's pod", func() (string, error) {
+	err := s.ask("a server in a network namespace that stands in for the internet; an agent's pod; a stranger's pod", func() (string, error) {
 		if err := c.StartPods(ctx, pod(agentPod, facade, "sleep"), pod(strangerPod, "stranger", "sleep")); err != nil {
 			return "", err
 		}
@@ -66,7 +66,7 @@ func setStage(ctx context.Context, s *story, c *framework.Cluster) (*framework.O
 		if outside, err = c.OpenOutside(ctx); err != nil {
 			return "", err
 		}
-		return "the server answers on " + outside.Address + ", the pods run", nil
+		return "the server answers on " + outside.Address + ", and the pods are running", nil
 	})
 	return outside, err
 }

@@ -31,7 +31,7 @@ func ParseTarget(text string, defaultPort int) (Target, error) {
 	}
 	isASCII := utf8.RuneCountInString(text) == len(text) // the lower case of some other letters is ASCII
 	if !isASCII || !patterns.IsHost(out.Host) || hasPort && (out.Port < 1 || strconv.Itoa(out.Port) != digits) {
-		return Target{}, HostNotAllowed.Refuse("%.100q is not a host name: a sandbox reaches the hosts of its Connections by name, and no address", text)
+		return Target{}, HostNotAllowed.Refuse("%.100q is not a host name: a sandbox reaches the hosts of its Connections by name, not by IP address", text)
 	}
 	return out, nil
 }
@@ -51,7 +51,7 @@ func (s *Set) Connection(t Target) (*Connection, error) {
 			return c, nil
 		}
 	}
-	return nil, HostNotAllowed.Refuse("no Connection of this sandbox allows %s: ask for one, and use a new sandbox then", t)
+	return nil, HostNotAllowed.Refuse("no Connection of this sandbox allows %s: ask for one, then use a new sandbox", t)
 }
 
 func (c *Connection) covers(host string) bool {
@@ -87,7 +87,7 @@ func (c *Connection) AllowsWebSocket(method, path string) error {
 		return err
 	}
 	return RequestNotAllowed.Refuse("Connection %s does not allow a WebSocket at %.200s: "+
-		"ask for a rule with webSocket: true in its spec.requests, and use a new sandbox then", c.Name, path)
+		"ask for a rule with webSocket: true in its spec.requests, then use a new sandbox", c.Name, path)
 }
 
 func (c *Connection) allows(method, path string, webSocket bool) error {
@@ -101,9 +101,10 @@ func (c *Connection) allows(method, path string, webSocket bool) error {
 	}
 	switch allowed := patterns.IsMethod(method) && anyOrEmpty(c.BoundRequests, matches) && anyOrEmpty(c.Requests, matches); {
 	case !strings.HasPrefix(path, "/"), !allowed && ambiguous != nil && c.comparesPaths():
-		return AmbiguousPath.Refuse("the path %v, which servers read in different ways: send it in its plain form", ambiguous)
+		return AmbiguousPath.Refuse("the path %v, which servers interpret in different ways: send it in its plain form", ambiguous)
 	case !allowed:
-		return RequestNotAllowed.Refuse("Connection %s does not allow %.20s %.200s: ask for it in its spec.requests, and use a new sandbox then", c.Name, method, path)
+		return RequestNotAllowed.Refuse("Connection %s does not allow %.20s %.200s: "+
+			"ask for a rule in its spec.requests, then use a new sandbox", c.Name, method, path)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func AppendRange(to *[]netip.Prefix) func(string) error {
 	return func(text string) error {
 		prefix, err := netip.ParsePrefix(text)
 		if err != nil || prefix != prefix.Masked() {
-			return errors.New("write the first address of a range and its length, such as 10.20.0.0/16")
+			return errors.New("write a CIDR with the range's first address and its prefix length, such as 10.20.0.0/16")
 		}
 		*to = append(*to, prefix)
 		return nil
@@ -42,7 +42,8 @@ func (r Ranges) Validate() error {
 		}
 		for _, never := range neverAllowed {
 			if allowed.Overlaps(netip.MustParsePrefix(never)) {
-				return fmt.Errorf("the allowed range %s overlaps %s, which is loopback, link-local or a cloud's metadata: allow smaller ranges", allowed, never)
+				return fmt.Errorf("the allowed range %s overlaps %s, which is loopback, link-local or a cloud metadata address: "+
+					"allow smaller ranges", allowed, never)
 			}
 		}
 	}

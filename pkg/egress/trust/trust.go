@@ -100,7 +100,8 @@ func (o *offer) verify(fingerprint string) ([]*x509.Certificate, error) {
 	}
 	key, isECDSA := authority.PublicKey.(*ecdsa.PublicKey)
 	if !isECDSA || keys.Fingerprint(key) != fingerprint || authority.CheckSignatureFrom(authority) != nil || !ecdsa.VerifyASN1(key, o.digest(), o.Signature) {
-		return nil, errors.New("its certificate authority is not the one that this Sandbox was created with, as after a loss of the Secret sandbox-keys: delete the Sandbox")
+		return nil, errors.New("its certificate authority is not the one that this Sandbox was created with, " +
+			"for example because the Secret sandbox-keys was lost: delete the Sandbox")
 	}
 	out := []*x509.Certificate{authority}
 	for block, rest := pem.Decode([]byte(o.Roots)); block != nil; block, rest = pem.Decode(rest) {

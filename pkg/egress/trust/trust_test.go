@@ -30,7 +30,7 @@ func TestFetch_TrustsOnlyWhatTheRightKeyHasSigned(t *testing.T) {
 		return Fetch(t.Context(), server.Listener.Addr().String(), keys.Fingerprint(&expected.Key.PublicKey))
 	}
 	_, err := fetch(offered.String(), private)
-	require.ErrorContains(t, err, "loss of the Secret sandbox-keys: delete the Sandbox")
+	require.ErrorContains(t, err, "the Secret sandbox-keys was lost: delete the Sandbox")
 	_, err = fetch(strings.Replace(offered.String(), `"roots":"`, `"roots":"more\n`, 1), proxy)
 	require.ErrorContains(t, err, "is not the one")
 	_, err = fetch("UnknownSource: who?", proxy)

@@ -65,7 +65,8 @@ func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
 		case name == "allowOut", name == "denyOut": // Only a sandbox that reaches nothing is sure to obey.
 			settings.RequireNoEgress = true
 		default:
-			return nil, refuse(http.StatusBadRequest, "network.%.40s is not supported: a sandbox's network is that of its class, so use kubectl sandbox allow", name)
+			return nil, refuse(http.StatusBadRequest, "network.%.40s is not supported: "+
+				"a sandbox's class defines its network access, so use kubectl sandbox allow", name)
 		}
 	}
 	return settings, nil

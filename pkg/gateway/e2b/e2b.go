@@ -53,7 +53,7 @@ const (
 	noTemplates = "building templates and taking snapshots are not supported: build an image, write a SandboxClass for it, and name that in the ToolRegistry"
 	noVolumes   = "volumes are not supported: use a class with a workspace, whose files outlive a pause"
 	noSecrets   = "secrets are not supported: use a Connection, which adds a credential to requests without showing it to the sandbox, or envs"
-	noNetwork   = "the network of a sandbox cannot be changed: it is that of its class, so use kubectl sandbox allow"
+	noNetwork   = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
 )
 
 // unsupported are the routes without a counterpart.
@@ -128,7 +128,7 @@ func refusalOf(err error) *refusal {
 	ofServer, ok := errors.AsType[*apierrors.StatusError](err)
 	switch {
 	case !ok:
-		return &refusal{http.StatusServiceUnavailable, "the Kubernetes API does not answer: call again"}
+		return &refusal{http.StatusServiceUnavailable, "the Kubernetes API is not responding: call again"}
 	case apierrors.IsUnauthorized(err):
 		return &refusal{http.StatusUnauthorized, "the key is wrong, has expired or was revoked: get one with kubectl sandbox key create"}
 	case codes[ofServer.ErrStatus.Reason] != 0:

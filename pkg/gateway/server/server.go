@@ -59,17 +59,17 @@ type Options struct {
 
 // AddFlags also sets the defaults.
 func (o *Options) AddFlags(flags *flag.FlagSet) {
-	flags.StringVar(&o.Addr, "addr", ":8080", "where clients and previews are served")
-	flags.StringVar(&o.StatusAddr, "status-addr", ":8081", "where /healthz, /readyz and /metrics are served")
-	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "of the cluster; by default the pod's own ServiceAccount")
-	flags.StringVar(&o.CertFile, "tls-cert-file", "", "certificate with which /mcp is served; read again when it changes")
+	flags.StringVar(&o.Addr, "addr", ":8080", "address to serve clients and previews on")
+	flags.StringVar(&o.StatusAddr, "status-addr", ":8081", "address to serve /healthz, /readyz and /metrics on")
+	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path to a kubeconfig file; by default the pod's own ServiceAccount is used")
+	flags.StringVar(&o.CertFile, "tls-cert-file", "", "TLS certificate file for serving /mcp; reloaded when it changes")
 	flags.StringVar(&o.KeyFile, "tls-key-file", "", "its key")
 	o.Wait = gateway.DefaultWait
 	flags.Var((*flagerrors.Duration)(&o.Wait), "wait", "the `duration` for which a call waits for its sandbox")
 	flags.IntVar(&o.MaxCalls, "max-calls", gateway.DefaultMaxCalls,
-		"how many calls may be in flight, and how many streams; the callers of one namespace get half at most")
+		"maximum number of calls in flight, and of open streams; the callers of one namespace get at most half")
 	flags.Var(&o.Previews, "preview-domain",
-		"the `domain` below which previews are served, with http:// before it if browsers reach it without TLS; by default none are")
+		"the `domain` under which previews are served; prefix it with http:// if browsers reach it without TLS; by default previews are off")
 }
 
 func (o *Options) validate() error {
@@ -128,7 +128,7 @@ func (o *Options) Run(ctx context.Context) error {
 // reviewed takes the ServiceAccounts of a namespace for one caller, because a tenant can make any number of them.
 func reviewed(tokens authenticator.Token) gateway.Authenticate {
 	invalid := apierrors.NewUnauthorized("the token is missing, has expired, or is not for the audience sandbox-gateway: " +
-		"project one, or run kubectl create token NAME --audience=sandbox-gateway")
+		"mount a projected ServiceAccount token, or run kubectl create token NAME --audience=sandbox-gateway")
 	return func(ctx context.Context, token string) (string, error) {
 		if token == "" {
 			return "", invalid
@@ -163,7 +163,7 @@ func status(ctx context.Context, host rest.Interface) http.Handler {
 	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if !ready.Load() {
-			http.Error(w, "the Kubernetes API does not answer", http.StatusServiceUnavailable)
+			http.Error(w, "the Kubernetes API is not responding", http.StatusServiceUnavailable)
 		}
 	})
 	return mux

@@ -52,7 +52,7 @@ func encode(value any) ([]byte, error) {
 func decode(data []byte) (*message, error) {
 	m := &message{}
 	if err := json.Unmarshal(data, m); err != nil {
-		return nil, fmt.Errorf("the sandbox sent %.100q, which is no MCP message", data)
+		return nil, fmt.Errorf("the sandbox sent %.100q, which is not an MCP message", data)
 	}
 	return m, nil
 }

@@ -262,7 +262,7 @@ func (s *Session) reply(request *message) {
 	}
 	answer := &message{ID: request.ID, Result: json.RawMessage("{}")}
 	if request.Method != "ping" {
-		answer.Result, answer.Error = nil, &jsonrpc.Error{Code: jsonrpc.CodeMethodNotFound, Message: "the gateway passes on tools alone"}
+		answer.Result, answer.Error = nil, &jsonrpc.Error{Code: jsonrpc.CodeMethodNotFound, Message: "the gateway forwards only tools"}
 	}
 	s.pace.later(s.ctx, func() {
 		ctx, cancel := s.briefly()

@@ -44,7 +44,7 @@ func (s *Session) openStream(ctx context.Context) error {
 	}
 	named, err := s.endpoint.URL.Parse(string(data))
 	if err != nil || len(data) > maxName {
-		return fmt.Errorf("the event endpoint names %.100q, which is no short URL", data)
+		return fmt.Errorf("the event endpoint names %.100q, which is too long or not a valid URL", data)
 	}
 	s.endpoint.URL = &url.URL{Scheme: "http", Host: s.endpoint.URL.Host, Path: named.Path, RawQuery: named.RawQuery}
 	go func() { s.end(s.deliver(from)) }()
@@ -81,7 +81,7 @@ func (s *Session) answerPings() {
 	}
 }
 
-var errUnasked = errors.New("the sandbox sent a large message that no call waits for")
+var errUnasked = errors.New("the sandbox sent a large message that no call is waiting for")
 
 // room charges a large message to one of the calls that wait, because nothing says yet whose it is.
 func (s *sharedStream) room(size int) error {

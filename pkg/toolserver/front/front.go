@@ -118,7 +118,7 @@ func (f *Front) admit(r *http.Request, serve func() error) error {
 	asked, _, _ := r.BasicAuth()
 	for _, user := range []string{asked, r.URL.Query().Get("username")} {
 		if own := f.Sandbox.User(); user != "" && user != sandboxUser && user != own {
-			return invalid("this sandbox runs everything as %s, and cannot become %.40q: leave the user out, or use a class with that user "+
+			return invalid("this sandbox runs everything as %s, and cannot switch to %.40q: leave the user out, or use a class with that user "+
 				"(kubectl sandbox init --root writes one for root)", own, user)
 		}
 	}

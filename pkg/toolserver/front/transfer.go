@@ -100,7 +100,7 @@ func bodyOf(r *http.Request) (io.Reader, error) {
 	case "gzip":
 		body, err := gzip.NewReader(r.Body)
 		if err != nil {
-			return nil, invalid("the body is not in gzip, as its Content-Encoding says: %v", err)
+			return nil, invalid("the body is not valid gzip, although its Content-Encoding says so: %v", err)
 		}
 		return body, nil
 	default:

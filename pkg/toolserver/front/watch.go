@@ -15,7 +15,7 @@ import (
 // pollTimeout ends a watcher whose events nobody asks for. Its client may have died, and a sandbox has few watchers.
 const pollTimeout = 10 * time.Minute
 
-var errNoWatcher = errors.New("no such watcher: it was removed, or was not asked for its events for 10 minutes")
+var errNoWatcher = errors.New("no such watcher: it was removed, or was not polled for 10 minutes")
 
 type watchRequest struct {
 	Path      string

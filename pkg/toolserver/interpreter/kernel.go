@@ -230,5 +230,5 @@ func (k *kernel) likelyCause() string {
 	case k.exitCode() == 128+int(syscall.SIGKILL):
 		return "It was killed: by a restart of the context, by a command, or at the sandbox's memory limit."
 	}
-	return "It exited or crashed, in this code or since the last."
+	return "It exited or crashed, while running this code or since the previous run."
 }

@@ -19,7 +19,7 @@ const (
 )
 
 // ErrTooSlow ends a reader that has kept its process waiting.
-var ErrTooSlow = fmt.Errorf("this reader took no output for %s, and the process went on without it: attach again", stallTimeout)
+var ErrTooSlow = fmt.Errorf("this client read no output for %s, so the process continued without it: attach again", stallTimeout)
 
 // Stream says where a process wrote.
 type Stream int

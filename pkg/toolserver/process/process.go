@@ -229,7 +229,7 @@ func (p *Process) Write(ctx context.Context, data []byte) error {
 	}
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("process %d took only %d of %d bytes: %w", p.PID, n, len(data), ctx.Err())
+		return fmt.Errorf("process %d accepted only %d of %d bytes: %w", p.PID, n, len(data), ctx.Err())
 	case err != nil:
 		return fmt.Errorf("writing to process %d: %w", p.PID, ErrNoInput)
 	}

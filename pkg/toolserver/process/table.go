@@ -84,7 +84,8 @@ func (t *Table) Find(pid int) (*Process, error) {
 	if p := t.newest(func(p *Process) bool { return p.PID == pid }); p != nil {
 		return p, nil
 	}
-	return nil, fmt.Errorf("%w: %d was not started in the background, ended before the last %d, or was lost when the sandbox restarted or was suspended",
+	return nil, fmt.Errorf("%w: %d was not started in the background, is older than the last %d finished processes, "+
+		"or was lost when the sandbox restarted or was suspended",
 		ErrNotFound, pid, MaxFinished)
 }
 
