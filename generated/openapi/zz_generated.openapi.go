@@ -496,7 +496,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Agent(ref common.ReferenceCall
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Agent says which image an AgentSession runs, with which model, tools and scopes. Whoever writes its spec needs use on its TrustTier.",
+				Description: "Agent is a template for AgentSessions: the image to run, with its model, tools and scopes. Writing its spec requires the verb use on its TrustTier.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -522,7 +522,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Agent(ref common.ReferenceCall
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is the agent. It may have 32 KiB.",
+							Description: "spec defines the agent (at most 32 KiB).",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.AgentSpec{}.OpenAPIModelName()),
 						},
@@ -595,7 +595,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentModel(ref common.Referenc
 				Properties: map[string]spec.Schema{
 					"route": {
 						SchemaProps: spec.SchemaProps{
-							Description: "route is its name at the endpoint.",
+							Description: "route is the model's name at the endpoint.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -603,7 +603,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentModel(ref common.Referenc
 					},
 					"endpoint": {
 						SchemaProps: spec.SchemaProps{
-							Description: "endpoint is its URL. If that names a Service, the agent may reach it.",
+							Description: "endpoint is the model's URL. If its host is a Service, the agent is allowed to reach that Service.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -642,7 +642,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocation(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentRevocation ends, suspends or blocks the AgentSessions that it matches, also later ones, until it is deleted.",
+				Description: "AgentRevocation terminates, suspends or blocks the AgentSessions that it matches. It also applies to new sessions, until it is deleted.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -668,7 +668,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocation(ref common.Ref
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is immutable.",
+							Description: "spec selects the sessions and the action. It is immutable.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.AgentRevocationSpec{}.OpenAPIModelName()),
 						},
@@ -736,12 +736,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocationSpec(ref common
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentRevocationSpec says what happens to which sessions.",
+				Description: "AgentRevocationSpec selects sessions, and the action to take on them.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"action": {
 						SchemaProps: spec.SchemaProps{
-							Description: "action is Terminate, Suspend or Block. Of several that match, the first in this order counts.",
+							Description: "action is Terminate, Suspend or Block. If several revocations match a session, Terminate wins over Suspend, and Suspend over Block.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -756,7 +756,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentRevocationSpec(ref common
 					},
 					"match": {
 						SchemaProps: spec.SchemaProps{
-							Description: "match selects the sessions. At least one of its fields is set, and all that are set must fit.",
+							Description: "match selects the sessions. At least one field must be set, and a session must match all fields that are set.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.RevocationMatch{}.OpenAPIModelName()),
 						},
@@ -796,7 +796,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSession(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentSession is one run of an Agent. The server judges it when it is created, gives it a pod and an identity of its own, and records how it ended. It never starts a run a second time by itself.",
+				Description: "AgentSession is one run of an Agent. The server checks it against policy when it is created, gives it its own pod and identity, and records how it ended. The server never repeats a run on its own.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -822,14 +822,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSession(ref common.Refere
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec says what runs, and for whom. It is immutable, except for suspend.",
+							Description: "spec defines what runs, and for whom. It is immutable, except for suspend.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.AgentSessionSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is written by the server alone.",
+							Description: "status is the observed state of the session. Only the server writes it.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.AgentSessionStatus{}.OpenAPIModelName()),
 						},
@@ -847,7 +847,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionActivity(ref commo
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentSessionActivity is the body of agentsessions/activity, which says that a session is in use. It wakes one that is idle.",
+				Description: "AgentSessionActivity marks a session as in use, and resumes it if it was suspended for being idle. It is the request of agentsessions/{name}/activity.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -933,7 +933,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionResult(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentSessionResult is the body of agentsessions/result. It ends nothing: an agent reports, and then exits.",
+				Description: "AgentSessionResult reports an agent's result. It is the request of agentsessions/{name}/result. It does not end the session: the agent reports its result and then exits.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -959,7 +959,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionResult(ref common.
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is the verdict. The last one before the end counts.",
+							Description: "spec is the result. The last one reported before the session ends counts.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.AgentSessionResultSpec{}.OpenAPIModelName()),
 						},
@@ -977,7 +977,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionResultSpec(ref com
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentSessionResultSpec is an agent's own verdict.",
+				Description: "AgentSessionResultSpec is the result that an agent reports.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"result": {
@@ -990,7 +990,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionResultSpec(ref com
 					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
-							Description: "message is for people (at most 1 KiB).",
+							Description: "message is a human-readable explanation (at most 1 KiB).",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1006,7 +1006,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionSpec(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentSessionSpec says what runs, and for whom.",
+				Description: "AgentSessionSpec defines what runs, and for whom.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRef": {
@@ -1018,14 +1018,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionSpec(ref common.Re
 					},
 					"user": {
 						SchemaProps: spec.SchemaProps{
-							Description: "user is for whom it runs (at most 253 characters): by default the caller, or the user of userAssertionRef. To name somebody else without an assertion, the caller needs impersonate on users.sandbox.omnia.",
+							Description: "user is the user on whose behalf the session runs (at most 253 characters). Defaults to the caller, or to the user of userAssertionRef. To name another user without an assertion, the caller needs the verb impersonate on users.sandbox.omnia.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"userAssertionRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "userAssertionRef names a Secret with the user's ID token, by default under the key token. The cluster's API server must accept the token, and the caller needs get on the Secret.",
+							Description: "userAssertionRef names a Secret that holds the user's ID token. The key defaults to \"token\". The cluster's API server must accept the token, and the caller needs permission to get the Secret.",
 							Ref:         ref(v1alpha1.KeyReference{}.OpenAPIModelName()),
 						},
 					},
@@ -1036,7 +1036,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionSpec(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "scopes are those of the Agent's that the session's token gets (at most 64). Unset means all of them, and an empty list none.",
+							Description: "scopes is the subset of the Agent's scopes that the session's token gets (at most 64). If unset, it gets all of them. An empty list means none.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1050,26 +1050,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionSpec(ref common.Re
 					},
 					"ttl": {
 						SchemaProps: spec.SchemaProps{
-							Description: "ttl is how long the session may live once it is admitted: 1m to 720h, by default the server's --default-session-ttl. It is cut to the maxSessionTTL of the Agent and of its tier.",
+							Description: "ttl is how long the session may live once it is admitted: 1m to 720h. Defaults to the server's --default-session-ttl. It is capped at the maxSessionTTL of the Agent and of its TrustTier.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
 					"input": {
 						SchemaProps: spec.SchemaProps{
-							Description: "input is what the agent is to do.",
+							Description: "input is the agent's task and environment.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SessionInput{}.OpenAPIModelName()),
 						},
 					},
 					"fork": {
 						SchemaProps: spec.SchemaProps{
-							Description: "fork makes the session begin with a copy of another's workspace.",
+							Description: "fork starts the session with a copy of another session's workspace.",
 							Ref:         ref(v1alpha1.SessionFork{}.OpenAPIModelName()),
 						},
 					},
 					"suspend": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspend stops the pod and keeps the workspace. When it is false again, the agent starts anew in its files. The ttl runs on.",
+							Description: "suspend stops the pod and keeps the workspace. When it is set back to false, the agent starts again with its files. The ttl keeps counting during a suspension.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -1087,7 +1087,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentSessionStatus is what the server reports of a session.",
+				Description: "AgentSessionStatus is the observed state of a session.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"observedGeneration": {
@@ -1106,13 +1106,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref common.
 					},
 					"principal": {
 						SchemaProps: spec.SchemaProps{
-							Description: "principal is for whom the session runs. It is written once.",
+							Description: "principal is the user on whose behalf the session runs. It is set once.",
 							Ref:         ref(v1alpha1.Principal{}.OpenAPIModelName()),
 						},
 					},
 					"run": {
 						SchemaProps: spec.SchemaProps{
-							Description: "run is the Agent and its tier as they were judged. A later change of either reaches only later sessions.",
+							Description: "run is a snapshot of the Agent and its TrustTier, taken when the session was accepted. Later changes to either affect only new sessions.",
 							Ref:         ref(v1alpha1.SessionRun{}.OpenAPIModelName()),
 						},
 					},
@@ -1125,25 +1125,25 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref common.
 					},
 					"queuedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "queuedAt is when it was created. An Agent's sessions are admitted in this order.",
+							Description: "queuedAt is when the session was created. An Agent's sessions are admitted in this order.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"startedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "startedAt is when it was admitted.",
+							Description: "startedAt is when the session was admitted.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"expiresAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expiresAt is startedAt plus the ttl. It never moves.",
+							Description: "expiresAt is startedAt plus the ttl. It never changes.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"readyAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "readyAt is when its agent first ran: in claim mode, when the pod fetched the session. Usage is counted from it.",
+							Description: "readyAt is when the agent first ran or, in Claim mode, when the pod fetched the session. Usage is counted from this time.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -1155,50 +1155,50 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref common.
 					},
 					"lastActivityAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "lastActivityAt is when it was last reported to be in use. While it is unset, the session is never idle.",
+							Description: "lastActivityAt is when activity was last reported. While it is unset, the session never becomes idle.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"suspendedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendedAt is since when it is Suspended.",
+							Description: "suspendedAt is when the current suspension began.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"suspendedSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendedSeconds is how long its earlier suspensions took.",
+							Description: "suspendedSeconds is the total length of earlier suspensions.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},
 					},
 					"token": {
 						SchemaProps: spec.SchemaProps{
-							Description: "token describes its latest token, and never holds it.",
+							Description: "token describes the session's latest token. It does not contain the token itself.",
 							Ref:         ref(v1alpha1.SessionToken{}.OpenAPIModelName()),
 						},
 					},
 					"release": {
 						SchemaProps: spec.SchemaProps{
-							Description: "release is where an attested pod gets its token.",
+							Description: "release identifies the token that the attestation service holds for the pod, if the TrustTier has attestation.",
 							Ref:         ref(v1alpha1.SessionRelease{}.OpenAPIModelName()),
 						},
 					},
 					"bootstrap": {
 						SchemaProps: spec.SchemaProps{
-							Description: "bootstrap names the pod that has fetched the session, in claim mode.",
+							Description: "bootstrap names the pod that fetched the session, in Claim mode.",
 							Ref:         ref(v1alpha1.SessionBootstrap{}.OpenAPIModelName()),
 						},
 					},
 					"reported": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reported is the agent's own last verdict.",
+							Description: "reported is the last result that the agent itself reported.",
 							Ref:         ref(v1alpha1.ReportedResult{}.OpenAPIModelName()),
 						},
 					},
 					"outcome": {
 						SchemaProps: spec.SchemaProps{
-							Description: "outcome says how it ended. Its result is set once.",
+							Description: "outcome describes how the session ended. Its result is set once.",
 							Ref:         ref(v1alpha1.SessionOutcome{}.OpenAPIModelName()),
 						},
 					},
@@ -1237,7 +1237,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "AgentSpec is an agent.",
+				Description: "AgentSpec defines an agent.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"image": {
@@ -1263,7 +1263,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "imagePullSecrets name Secrets of the Agent's namespace with which the image is pulled (at most 16).",
+							Description: "imagePullSecrets name Secrets in the Agent's namespace that are used to pull the image (at most 16).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1281,7 +1281,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "command replaces the image's entrypoint (at most 64 words).",
+							Description: "command replaces the image's entrypoint (at most 64 items).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1300,7 +1300,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "args are its arguments (at most 64).",
+							Description: "args are the command's arguments (at most 64).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1319,7 +1319,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "env are literal variables (at most 64). None may begin with OMNIA_.",
+							Description: "env are literal environment variables (at most 64). Names may not begin with OMNIA_.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1332,13 +1332,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 					},
 					"filesystem": {
 						SchemaProps: spec.SchemaProps{
-							Description: "filesystem says what the agent may write to. Only a workspace outlives a suspension, and can be forked.",
+							Description: "filesystem defines where the agent may write. Only a workspace survives a suspension and can be forked.",
 							Ref:         ref(v1alpha1.Filesystem{}.OpenAPIModelName()),
 						},
 					},
 					"resources": {
 						SchemaProps: spec.SchemaProps{
-							Description: "resources are the container's. limits must set cpu and memory.",
+							Description: "resources are the container's requests and limits. limits must set cpu and memory.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(corev1.ResourceRequirements{}.OpenAPIModelName()),
 						},
@@ -1351,14 +1351,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 					},
 					"trustTierRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "trustTierRef names the tier that says how it is isolated.",
+							Description: "trustTierRef names the TrustTier that defines how the agent is isolated.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.TrustTierReference{}.OpenAPIModelName()),
 						},
 					},
 					"model": {
 						SchemaProps: spec.SchemaProps{
-							Description: "model is the model that it talks to. It adds the scope models:<route>.",
+							Description: "model is the model that the agent uses. It adds the scope models:<route>.",
 							Ref:         ref(v1alpha1.AgentModel{}.OpenAPIModelName()),
 						},
 					},
@@ -1369,7 +1369,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "tools are the tools that it calls (at most 64).",
+							Description: "tools are the tools that the agent calls (at most 64).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1387,7 +1387,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "scopes are what its sessions may ask for (at most 64), as far as the tier allows them.",
+							Description: "scopes are the scopes that the Agent's sessions may request (at most 64), if the TrustTier also allows them.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1401,26 +1401,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref common.Reference
 					},
 					"maxSessionTTL": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxSessionTTL cuts the ttl of its sessions: 1m to 720h.",
+							Description: "maxSessionTTL caps the ttl of the Agent's sessions: 1m to 720h.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
 					"idleTimeout": {
 						SchemaProps: spec.SchemaProps{
-							Description: "idleTimeout is after how long without activity a session is suspended: at least 10s, or 0s for never. Unset means 15m with a workspace, else never.",
+							Description: "idleTimeout is how long a session may be inactive before it is suspended: at least 10s, or 0s for never. Defaults to 15m if the Agent has a workspace, and to never otherwise.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
 					"maxConcurrentSessions": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxConcurrentSessions is how many of its sessions may be admitted and not ended, suspended ones too. Others wait, oldest first. Unset means no limit. A change also applies to those that wait.",
+							Description: "maxConcurrentSessions limits the Agent's sessions that have been admitted and have not ended, including suspended ones. Further sessions wait, and are admitted oldest first. A change also applies to waiting sessions. If unset, there is no limit.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"bootstrap": {
 						SchemaProps: spec.SchemaProps{
-							Description: "bootstrap says who fetches the session in claim mode: None (the default), Wrapper or Image.",
+							Description: "bootstrap selects which program fetches the session in Claim mode: None (the default), Wrapper or Image.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1451,7 +1451,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref common.Reference
 					},
 					"url": {
 						SchemaProps: spec.SchemaProps{
-							Description: "url is where it is. The agent may reach it if the host is a Service: <name> in the same namespace, or <name>.<namespace>.svc.",
+							Description: "url is the tool's URL. The agent is allowed to reach it if the host is a Service: <name> in the same namespace, or <name>.<namespace>.svc.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -1481,7 +1481,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref common.Refe
 					},
 					"namespace": {
 						SchemaProps: spec.SchemaProps{
-							Description: "namespace is the Service's namespace; unset means the claim's.",
+							Description: "namespace is the Service's namespace. Defaults to the claim's namespace.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1516,7 +1516,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "BoundConnection is the most that a Sandbox may do by a Connection. It may do only what the Connection still allows too.",
+				Description: "BoundConnection is what a Connection allowed when a Sandbox was created. The Sandbox may do only what both this copy and the current Connection allow.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"name": {
@@ -1529,7 +1529,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid distinguishes it from a later one of the same name.",
+							Description: "uid distinguishes the Connection from a later one of the same name.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -1542,7 +1542,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it. They are required, unless allPublicHosts is set.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1556,21 +1556,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.",
+							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"port": {
 						SchemaProps: spec.SchemaProps{
-							Description: "port is the hosts' port, by default 443. The proxy always speaks TLS to it.",
+							Description: "port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"tls": {
 						SchemaProps: spec.SchemaProps{
-							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.",
+							Description: "tls is Inspect or Passthrough. Passthrough cannot be combined with requests or credentials. Defaults to Inspect, or to Passthrough if browserSession is set.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1582,7 +1582,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "requests say what may be asked (at most 32): one of them must match. Unset allows everything.",
+							Description: "requests are rules for the allowed HTTP requests (at most 32). A request must match at least one. If unset, all requests are allowed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1595,7 +1595,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or allPublicHosts the default is Keep.",
+							Description: "clientCredentials controls the credentials that the sandbox itself sends: Remove or Keep. Keep cannot be combined with credentials. The field has no effect with Passthrough. Defaults to Remove, or to Keep if browserSession or allPublicHosts is set.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1633,14 +1633,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundSession(ref common.Refere
 					},
 					"claimUID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "claimUID is that of the enrolment that stored the session; empty if the Sandbox starts signed out.",
+							Description: "claimUID is the UID of the enrolment that stored the session. It is empty if the Sandbox starts signed out.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"stateFile": {
 						SchemaProps: spec.SchemaProps{
-							Description: "stateFile is where the init container writes the session; empty if it fetches none.",
+							Description: "stateFile is where the init container writes the session. It is empty if no session is fetched.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1656,12 +1656,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BrowserSession(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "BrowserSession says where a person signs in. At least one of its fields is set. Each URL begins with https:// and one of the Connection's hosts.",
+				Description: "BrowserSession defines where a person signs in. At least one field must be set. Each URL must begin with https:// and one of the Connection's hosts.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"signInURL": {
 						SchemaProps: spec.SchemaProps{
-							Description: "signInURL is the page at which an enrolment begins (at most 2048 characters); by default the first of signedOutURLs.",
+							Description: "signInURL is the page at which an enrolment begins (at most 2048 characters). Defaults to the first of signedOutURLs.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1673,7 +1673,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BrowserSession(ref common.Refe
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "signedOutURLs are the beginnings of the URLs to which the site leads a browser whose session has ended (at most 16).",
+							Description: "signedOutURLs are prefixes of the URLs to which the site redirects a browser whose session has ended (at most 16).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1733,12 +1733,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassConnection(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ClassConnection is a role that the class offers for a Connection.",
+				Description: "ClassConnection is a named slot of a class to which a Connection can be bound.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"role": {
 						SchemaProps: spec.SchemaProps{
-							Description: "role is an opaque name (at most 253 characters).",
+							Description: "role is the slot's name (at most 253 characters). It has no meaning beyond matching a binding.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -1746,14 +1746,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassConnection(ref common.Ref
 					},
 					"required": {
 						SchemaProps: spec.SchemaProps{
-							Description: "required refuses a claim that binds no Connection to the role.",
+							Description: "required rejects claims that do not bind a Connection to this role.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"session": {
 						SchemaProps: spec.SchemaProps{
-							Description: "session says how a bound browserSession reaches the image.",
+							Description: "session defines how the image receives the browser session of a Connection with browserSession.",
 							Ref:         ref(v1alpha1.ClassSession{}.OpenAPIModelName()),
 						},
 					},
@@ -1808,7 +1808,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassMount(ref common.Referenc
 				Properties: map[string]spec.Schema{
 					"role": {
 						SchemaProps: spec.SchemaProps{
-							Description: "role is scratch or a configured mount role, a DNS label other than session.",
+							Description: "role is scratch or a configured mount role. It must be a DNS label, and may not be session.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -1862,7 +1862,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassReference(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ClassReference names a class. There is no fallback between the kinds.",
+				Description: "ClassReference names a class. Only the given kind is looked up: there is no fallback to the other.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"name": {
@@ -1891,12 +1891,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassSession(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ClassSession says how a stored browser session reaches the image.",
+				Description: "ClassSession defines how the image receives a stored browser session.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"stateFile": {
 						SchemaProps: spec.SchemaProps{
-							Description: "stateFile is where the session is written before the sandbox starts, under one of the class's scratch volumes.",
+							Description: "stateFile is the file to which the session is written before the sandbox starts. It must be in one of the class's scratch volumes.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -1935,14 +1935,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassUser(ref common.Reference
 				Properties: map[string]spec.Schema{
 					"name": {
 						SchemaProps: spec.SchemaProps{
-							Description: "name is the user's name in a class with toolServer (at most 32 characters). The name root means the user ID 0. Unset means the name that the image has for the user ID, or else sandbox.",
+							Description: "name is the user's name, for a class with toolServer (at most 32 characters). The name root implies the user ID 0. Defaults to the name that the image has for the user ID, or to sandbox if it has none.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid is the user ID (0 to 65535). Unset means 65532, or 0 for root. A class with a workspace must use 65532. Root runs only in a user namespace of its own, and has no capabilities.",
+							Description: "uid is the user ID (0 to 65535). Defaults to 65532, or to 0 if name is root. A class with a workspace must use 65532. Root runs only in its own user namespace, and has no capabilities.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},
@@ -1957,7 +1957,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClass(ref common
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ClusterSandboxClass is the platform's SandboxClass: it is cluster-wide, and says which namespaces may use it.",
+				Description: "ClusterSandboxClass is a SandboxClass that is shared across namespaces. It can restrict which namespaces may use it.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -2051,7 +2051,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ClusterSandboxClassSpec is a SandboxClassSpec, and says which namespaces may use the class.",
+				Description: "ClusterSandboxClassSpec is a SandboxClassSpec with a namespace selector.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"image": {
@@ -2077,7 +2077,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "imagePullSecrets name Secrets of the sandbox's namespace with which the image is pulled (at most 16).",
+							Description: "imagePullSecrets name Secrets in the sandbox's namespace that are used to pull the image (at most 16).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2117,7 +2117,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are refused. They are public, so put no secret here: whoever may view the namespace's Sandboxes can read them, and a ClusterSandboxClass's are copied into every namespace that uses it.",
+							Description: "env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are not allowed. Do not put secrets here: anyone who may view the namespace's Sandboxes can read them, and those of a ClusterSandboxClass are copied into every namespace that uses it.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2130,20 +2130,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"user": {
 						SchemaProps: spec.SchemaProps{
-							Description: "user is who the sandbox's processes run as. Unset means the user ID 65532.",
+							Description: "user is the user that the sandbox's processes run as. Defaults to the user ID 65532.",
 							Ref:         ref(v1alpha1.ClassUser{}.OpenAPIModelName()),
 						},
 					},
 					"userNamespace": {
 						SchemaProps: spec.SchemaProps{
-							Description: "userNamespace is Auto, Always or Never: whether the pod gets a user namespace of its own. Unset means the server's --user-namespaces.",
+							Description: "userNamespace controls whether the pod gets its own user namespace: Auto, Always or Never. Defaults to the server's --user-namespaces.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"workingDir": {
 						SchemaProps: spec.SchemaProps{
-							Description: "workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with toolServer the workspace, else the first scratch volume, else /tmp.",
+							Description: "workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's working directory. With toolServer, it defaults to the first of these that exists: the workspace, the first scratch volume, /tmp.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2158,7 +2158,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "ports are what a ToolRegistry handler addresses by name (1 to 8). Immutable.",
+							Description: "ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2171,46 +2171,46 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"toolServer": {
 						SchemaProps: spec.SchemaProps{
-							Description: "toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file requests by MCP. args must be empty with it.",
+							Description: "toolServer runs the built-in tool server, sandbox-tools, instead of the image's entrypoint. It lets any image run commands and serve files over the Model Context Protocol (MCP). args must be empty if it is set.",
 							Ref:         ref(v1alpha1.ToolServer{}.OpenAPIModelName()),
 						},
 					},
 					"readiness": {
 						SchemaProps: spec.SchemaProps{
-							Description: "readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.",
+							Description: "readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz if toolServer is set.",
 							Ref:         ref(v1alpha1.Readiness{}.OpenAPIModelName()),
 						},
 					},
 					"filesystem": {
 						SchemaProps: spec.SchemaProps{
-							Description: "filesystem says what the sandbox may write to.",
+							Description: "filesystem defines where the sandbox may write.",
 							Ref:         ref(v1alpha1.Filesystem{}.OpenAPIModelName()),
 						},
 					},
 					"suspendIdle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim: the pod goes, and the next acquire wakes it at the same address with its files. It needs filesystem.workspace.",
+							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its workspace files. It requires filesystem.workspace.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"resources": {
 						SchemaProps: spec.SchemaProps{
-							Description: "resources are the container's. limits must set cpu and memory unless the class is trusted.",
+							Description: "resources are the container's requests and limits. limits must set cpu and memory unless the class is trusted.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(corev1.ResourceRequirements{}.OpenAPIModelName()),
 						},
 					},
 					"trusted": {
 						SchemaProps: spec.SchemaProps{
-							Description: "trusted makes resources.limits optional and changes nothing else: the class runs first-party code.",
+							Description: "trusted marks a class that runs first-party code. Its only effect is to make resources.limits optional.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"runtimeClassName": {
 						SchemaProps: spec.SchemaProps{
-							Description: "runtimeClassName names a RuntimeClass; unset means the cluster's default. It is not checked to exist.",
+							Description: "runtimeClassName names the pod's RuntimeClass. If unset, the cluster's default runtime is used. The server does not check that the RuntimeClass exists.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2293,7 +2293,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"egress": {
 						SchemaProps: spec.SchemaProps{
-							Description: "egress is what a sandbox may reach. Unset means nothing, not even DNS.",
+							Description: "egress defines what a sandbox may reach in the cluster. If unset, it can reach nothing there, not even DNS.",
 							Ref:         ref(v1alpha1.Egress{}.OpenAPIModelName()),
 						},
 					},
@@ -2307,7 +2307,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "mounts are the roles that a claim may mount at the workspace (at most 64). Unset offers a scratch mount only.",
+							Description: "mounts are the mount roles that a claim may use for the workspace (at most 64). If unset, only scratch is allowed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2328,7 +2328,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "connections are the roles that a sandbox offers for Connections (at most 16).",
+							Description: "connections are the roles to which an AgentRuntime or a ToolRegistry can bind Connections (at most 16).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2353,7 +2353,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"namespaceSelector": {
 						SchemaProps: spec.SchemaProps{
-							Description: "namespaceSelector selects the namespaces that may use the class, by their labels. In all others, the class does not exist. Unset or empty means every namespace. Sandboxes that exist already are not affected by a change.",
+							Description: "namespaceSelector selects the namespaces that may use the class. Other namespaces see the class as not found. An unset or empty selector matches every namespace. A change does not affect existing Sandboxes.",
 							Ref:         ref(metav1.LabelSelector{}.OpenAPIModelName()),
 						},
 					},
@@ -2370,7 +2370,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Connection(ref common.Referenc
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Connection names hosts outside the cluster that sandboxes may use, and the credentials for them. A sandbox reaches these hosts through an egress proxy, which adds the credentials, so that the agent never holds them. A sandbox that runs loses at once what its Connection no longer allows. What a Connection newly allows reaches only sandboxes that start later.",
+				Description: "Connection gives sandboxes access to hosts outside the cluster. A sandbox reaches them through an egress proxy, which adds the credentials, so the agent never holds them. Removing access affects running sandboxes immediately. Adding access affects only sandboxes that start later.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -2396,7 +2396,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Connection(ref common.Referenc
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec says what may be reached, and with which credentials. Whoever writes it must be allowed to get each Secret that it names.",
+							Description: "spec defines what may be reached, and with which credentials. Writing it requires permission to get each Secret that it names.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.ConnectionSpec{}.OpenAPIModelName()),
 						},
@@ -2431,7 +2431,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it. They are required, unless allPublicHosts is set.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2445,21 +2445,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.",
+							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"port": {
 						SchemaProps: spec.SchemaProps{
-							Description: "port is the hosts' port, by default 443. The proxy always speaks TLS to it.",
+							Description: "port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"tls": {
 						SchemaProps: spec.SchemaProps{
-							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.",
+							Description: "tls is Inspect or Passthrough. Passthrough cannot be combined with requests or credentials. Defaults to Inspect, or to Passthrough if browserSession is set.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2471,7 +2471,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "requests say what may be asked (at most 32): one of them must match. Unset allows everything.",
+							Description: "requests are rules for the allowed HTTP requests (at most 32). A request must match at least one. If unset, all requests are allowed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2484,7 +2484,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or allPublicHosts the default is Keep.",
+							Description: "clientCredentials controls the credentials that the sandbox itself sends: Remove or Keep. Keep cannot be combined with credentials. The field has no effect with Passthrough. Defaults to Remove, or to Keep if browserSession or allPublicHosts is set.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2588,7 +2588,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSession(ref common.R
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ConnectionSession is the browser session that a person has stored for a Connection. The server alone writes it, and a new sign-in replaces it. Deleting it signs out the sandboxes that start later.",
+				Description: "ConnectionSession is the browser session that a person has stored for a Connection. Only the server writes it, and a new sign-in replaces it. If you delete it, sandboxes that start later are signed out.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -2614,7 +2614,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSession(ref common.R
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is the session, and whose it is.",
+							Description: "spec holds the browser session and identifies its owner.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.ConnectionSessionSpec{}.OpenAPIModelName()),
 						},
@@ -2695,7 +2695,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSessionSpec(ref comm
 					},
 					"connectionUID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "connectionUID distinguishes it from a later one of the same name.",
+							Description: "connectionUID distinguishes the Connection from a later one of the same name.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -2718,7 +2718,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSessionSpec(ref comm
 					},
 					"claimUID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "claimUID is that of the enrolment that stored it.",
+							Description: "claimUID is the UID of the enrolment that stored the session.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -2726,19 +2726,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSessionSpec(ref comm
 					},
 					"storedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "storedAt is when that was.",
+							Description: "storedAt is when the session was stored.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"expiresAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expiresAt is when its last cookie expires, and the server deletes it; unset if something in it never expires.",
+							Description: "expiresAt is when the session's last cookie expires. The server deletes the session then. It is unset if some part of the session never expires.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"keyID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keyID says which of the server's keys has sealed it.",
+							Description: "keyID names the server's key that encrypted the session.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -2746,7 +2746,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSessionSpec(ref comm
 					},
 					"sealed": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sealed has the cookies and the local storage. It is encrypted, and opens only for this namespace, Connection and subject.",
+							Description: "sealed holds the encrypted cookies and local storage. It can be decrypted only for this namespace, Connection and subject.",
 							Type:        []string{"string"},
 							Format:      "byte",
 						},
@@ -2764,7 +2764,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ConnectionSpec says what may be reached, and with which credentials.",
+				Description: "ConnectionSpec defines what may be reached, and with which credentials.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"hosts": {
@@ -2774,7 +2774,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it. They are required, unless allPublicHosts is set.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2788,21 +2788,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.",
+							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"port": {
 						SchemaProps: spec.SchemaProps{
-							Description: "port is the hosts' port, by default 443. The proxy always speaks TLS to it.",
+							Description: "port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"tls": {
 						SchemaProps: spec.SchemaProps{
-							Description: "tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.",
+							Description: "tls is Inspect or Passthrough. Passthrough cannot be combined with requests or credentials. Defaults to Inspect, or to Passthrough if browserSession is set.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2814,7 +2814,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "requests say what may be asked (at most 32): one of them must match. Unset allows everything.",
+							Description: "requests are rules for the allowed HTTP requests (at most 32). A request must match at least one. If unset, all requests are allowed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2827,7 +2827,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					},
 					"clientCredentials": {
 						SchemaProps: spec.SchemaProps{
-							Description: "clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or allPublicHosts the default is Keep.",
+							Description: "clientCredentials controls the credentials that the sandbox itself sends: Remove or Keep. Keep cannot be combined with credentials. The field has no effect with Passthrough. Defaults to Remove, or to Keep if browserSession or allPublicHosts is set.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2839,7 +2839,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "credentials are added to the requests (at most 8, and one for each header of a host).",
+							Description: "credentials are added to requests by the proxy (at most 8). Only one may set a given header for a given host.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2860,7 +2860,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "env are literal variables for the sandbox (at most 32), such as a placeholder for a tool that insists on a token. Put no secret here.",
+							Description: "env are literal environment variables for the sandbox (at most 32), such as a placeholder for a tool that insists on a token. Do not put secrets here.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2873,20 +2873,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					},
 					"caBundle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "caBundle has PEM certificates that are trusted for these hosts, beside the public roots (at most 64 KiB).",
+							Description: "caBundle holds PEM certificates to trust for these hosts, in addition to the public roots (at most 64 KiB).",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"browserSession": {
 						SchemaProps: spec.SchemaProps{
-							Description: "browserSession says that a person signs in, by an enrolment, and that sandboxes get the session. It takes the place of credentials.",
+							Description: "browserSession is an alternative to credentials: a person signs in to the site in an enrolment, and sandboxes receive the resulting browser session.",
 							Ref:         ref(v1alpha1.BrowserSession{}.OpenAPIModelName()),
 						},
 					},
 					"perUser": {
 						SchemaProps: spec.SchemaProps{
-							Description: "perUser gives each user a session of their own, in place of one for all. It needs browserSession.",
+							Description: "perUser gives each user their own browser session, instead of one shared by all. It requires browserSession.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -2903,7 +2903,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ConnectionStatus is what the egress proxies report of a Connection.",
+				Description: "ConnectionStatus is the state of a Connection, as reported by its egress proxies.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"conditions": {
@@ -2918,7 +2918,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets. With browserSession it says whether somebody has signed in.",
+							Description: "conditions include Ready. It is Unknown until a sandbox uses the Connection, because only the egress proxy reads the Secrets. With browserSession, it shows whether someone has signed in.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2954,14 +2954,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref common.Referenc
 					},
 					"secretRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "secretRef says where the value is. White space around the value is dropped.",
+							Description: "secretRef names the Secret key that holds the value. Leading and trailing white space is removed.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SecretKeyReference{}.OpenAPIModelName()),
 						},
 					},
 					"username": {
 						SchemaProps: spec.SchemaProps{
-							Description: "username is the user of the type Basic (at most 256 characters).",
+							Description: "username is the user name, for the type Basic (at most 256 characters).",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2980,7 +2980,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref common.Referenc
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are those of the Connection's hosts that get it. Unset means all that do not begin with `*.`.",
+							Description: "hosts selects which of the Connection's hosts receive the credential. Defaults to all that do not begin with `*.`.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3005,7 +3005,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Declaration(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Declaration says what a new sandbox mounts, authorised for a verified user.",
+				Description: "Declaration selects what a new sandbox mounts. It is authorised for a verified user.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"mounts": {
@@ -3028,7 +3028,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Declaration(ref common.Referen
 					},
 					"replacesSession": {
 						SchemaProps: spec.SchemaProps{
-							Description: "replacesSession names the session whose claim of the same handle this one replaces.",
+							Description: "replacesSession names another session. The new claim replaces that session's claim with the same handle.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -3045,7 +3045,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref common.Refer
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "DeclaredMount is a declared role and id.",
+				Description: "DeclaredMount identifies a directory to mount by role and id.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"role": {
@@ -3058,7 +3058,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref common.Refer
 					},
 					"id": {
 						SchemaProps: spec.SchemaProps{
-							Description: "id says which directory of a configured role.",
+							Description: "id selects the directory within a configured role.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -3102,7 +3102,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.Referenc
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Disruption is an event that ended all processes of a sandbox, and removed its files except for those in the folders that were kept.",
+				Description: "Disruption is an event in which a sandbox lost all of its processes, and all files outside the directories listed in kept.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"reason": {
@@ -3128,7 +3128,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.Referenc
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "kept are the folders whose files survived.",
+							Description: "kept lists the directories whose files survived.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3142,13 +3142,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.Referenc
 					},
 					"at": {
 						SchemaProps: spec.SchemaProps{
-							Description: "at is when the server noticed it. It identifies the disruption.",
+							Description: "at is when the server noticed the disruption. It also serves as the disruption's identifier.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"reported": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reported is true once a touch has said that the agent was told.",
+							Description: "reported is true once a touch has confirmed that the agent was told about the disruption.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3166,7 +3166,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Egress(ref common.ReferenceCal
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Egress is what a sandbox may reach.",
+				Description: "Egress defines what a sandbox may reach in the cluster.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"allowedServices": {
@@ -3226,7 +3226,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Enrolment(ref common.Reference
 					},
 					"maxDuration": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxDuration is how long the sign-in may take once its pod runs: 1m to 20m, by default 15m.",
+							Description: "maxDuration is how long the sign-in may take once its pod is running: 1m to 20m. Defaults to 15m.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
@@ -3243,7 +3243,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_EnvVar(ref common.ReferenceCal
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "EnvVar is a literal environment variable: a class serves many namespaces and cannot refer to a Secret in any of them.",
+				Description: "EnvVar is an environment variable with a literal value. It cannot refer to a Secret, because a class may serve many namespaces.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"name": {
@@ -3272,12 +3272,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Filesystem(ref common.Referenc
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Filesystem says what a sandbox may write to.",
+				Description: "Filesystem defines where a sandbox may write.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"workspace": {
 						SchemaProps: spec.SchemaProps{
-							Description: "workspace mounts the claim's directory of the workspace volume. Its presence is immutable.",
+							Description: "workspace mounts the claim's directory of the workspace volume. It cannot be added or removed later.",
 							Ref:         ref(v1alpha1.WorkspaceMount{}.OpenAPIModelName()),
 						},
 					},
@@ -3356,7 +3356,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref common.Refere
 					},
 					"key": {
 						SchemaProps: spec.SchemaProps{
-							Description: "key is one of its keys.",
+							Description: "key is the key in the object's data. Defaults to \"token\" for userAssertionRef, and to \"task\" for configMapRef.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -3372,7 +3372,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLink(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "PreviewLink opens one port of a sandbox. It works until it expires, or the user who asked for it may no longer use the sandbox.",
+				Description: "PreviewLink opens one port of a sandbox. It is valid until it expires, or until the user who requested it loses access to the sandbox.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"token": {
@@ -3385,7 +3385,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLink(ref common.Referen
 					},
 					"url": {
 						SchemaProps: spec.SchemaProps{
-							Description: "url is the whole link. It is set if the server has --preview-domain.",
+							Description: "url is the complete link. It is set if the server runs with --preview-domain.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -3414,7 +3414,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLinkRequest(ref common.
 				Properties: map[string]spec.Schema{
 					"port": {
 						SchemaProps: spec.SchemaProps{
-							Description: "port is where a program listens in the sandbox. It cannot be the tool server's.",
+							Description: "port is the port on which a program listens in the sandbox. It cannot be the tool server's port.",
 							Default:     0,
 							Type:        []string{"integer"},
 							Format:      "int32",
@@ -3422,7 +3422,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLinkRequest(ref common.
 					},
 					"expirationSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expirationSeconds is how long the link works: at most 86400, by default 3600.",
+							Description: "expirationSeconds is how long the link is valid: at most 86400. Defaults to 3600.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -3468,7 +3468,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Principal(ref common.Reference
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Principal is for whom a session runs.",
+				Description: "Principal is the user on whose behalf a session runs.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"user": {
@@ -3486,7 +3486,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Principal(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "groups are the user's groups. They are not known of a user whom somebody else has named.",
+							Description: "groups are the user's groups. They are unknown if someone else named the user.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3500,7 +3500,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Principal(ref common.Reference
 					},
 					"verifiedBy": {
 						SchemaProps: spec.SchemaProps{
-							Description: "verifiedBy is requester (the user created the session), trustedCreators (RBAC lets the creator name the user) or idToken.",
+							Description: "verifiedBy is how the user was verified: requester (the user created the session), trustedCreators (RBAC lets the creator name the user) or idToken (by userAssertionRef).",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -3538,7 +3538,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectChange(ref common.Refer
 					},
 					"note": {
 						SchemaProps: spec.SchemaProps{
-							Description: "note says why it is skipped, or what the conflict is.",
+							Description: "note explains why the path is skipped, or what the conflict is.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -3554,7 +3554,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersion(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ProjectVersion is one promotion of a sandbox's work into a project, or the preview of one. The server alone writes it. While it exists, a completed promotion can be undone, and a failed one retried.",
+				Description: "ProjectVersion records one promotion, in which a sandbox's changes are copied into a project, or a preview of one. Only the server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -3580,14 +3580,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersion(ref common.Refe
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec says what is promoted. It is immutable.",
+							Description: "spec describes what is promoted. It is immutable.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.ProjectVersionSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is what the server reports.",
+							Description: "status is the progress and the result of the promotion.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.ProjectVersionStatus{}.OpenAPIModelName()),
 						},
@@ -3655,7 +3655,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ProjectVersionSpec says what is promoted.",
+				Description: "ProjectVersionSpec describes what is promoted.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"project": {
@@ -3668,14 +3668,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"number": {
 						SchemaProps: spec.SchemaProps{
-							Description: "number counts the project's versions from 1. A preview has none.",
+							Description: "number is the version's sequence number within the project, starting at 1. A preview has none.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},
 					},
 					"cause": {
 						SchemaProps: spec.SchemaProps{
-							Description: "cause is Asked, Idle, Released, Final, Undo or Retry.\n\nPossible enum values:\n - `\"Asked\"` means that somebody called sync.\n - `\"Final\"` means that the claim has ended. It promotes what changed between the promotion before the end and the end of the pod.\n - `\"Idle\"` means that the claim was about to end because nobody used it.\n - `\"Released\"` means that the claim was about to end because its conversation had.\n - `\"Retry\"` means that a version that failed or was refused is tried again.\n - `\"Undo\"` means that an earlier version is taken back.",
+							Description: "cause is Asked, Idle, Released, Final, Undo or Retry.\n\nPossible enum values:\n - `\"Asked\"` means that someone called sync.\n - `\"Final\"` means that the claim has ended. This promotion picks up the changes made between the previous promotion and the end of the pod.\n - `\"Idle\"` means that the claim was about to end because it was idle.\n - `\"Released\"` means that the claim was about to end because it was released.\n - `\"Retry\"` means that a failed or refused version is being retried.\n - `\"Undo\"` means that an earlier version is being undone.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -3697,14 +3697,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"directory": {
 						SchemaProps: spec.SchemaProps{
-							Description: "directory holds that work. It is relative to the workspace's content.",
+							Description: "directory is the directory that holds the claim's work, relative to the workspace's content.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"due": {
 						SchemaProps: spec.SchemaProps{
-							Description: "due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released, or that it follows, if the cause is Final.",
+							Description: "due is the claim's deadline that triggered this promotion. An Idle or Released promotion runs before the claim ends, and a Final one after.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -3717,7 +3717,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"of": {
 						SchemaProps: spec.SchemaProps{
-							Description: "of names the version that is taken back or tried again.",
+							Description: "of names the version that is being undone or retried.",
 							Ref:         ref(v1alpha1.VersionReference{}.OpenAPIModelName()),
 						},
 					},
@@ -3734,23 +3734,30 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 							Format:      "",
 						},
 					},
+					"diff": {
+						SchemaProps: spec.SchemaProps{
+							Description: "diff is true for a preview whose caller fetches the changed lines from projectversions/{name}/diff.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"preview": {
 						SchemaProps: spec.SchemaProps{
-							Description: "preview only tells what would change. Its ProjectVersion is deleted after an hour.",
+							Description: "preview lists the changes without applying them. A preview's ProjectVersion is deleted after an hour.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"expect": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expect is a preview's digest. If the changes are any others by now, the promotion is refused with PlanChanged.",
+							Description: "expect is the digest of a preview. If the changes no longer match it, the promotion is refused with PlanChanged.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"conflicts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` leaves the project's file, and puts the other beside it as <name>.conflict-<number>.\n - `\"Refuse\"` changes nothing at all.",
+							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
 							Type:        []string{"string"},
 							Format:      "",
 							Enum:        []interface{}{"KeepBoth", "Refuse"},
@@ -3763,7 +3770,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "exclude leaves out up to 32 paths. A name without a slash, such as node_modules, is left out at any depth. A retry without it leaves out what its version did.",
+							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3788,12 +3795,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ProjectVersionStatus is what the server reports of a promotion.",
+				Description: "ProjectVersionStatus is the progress and the result of a promotion.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project, or that a preview lists them.\n - `\"Failed\"` means that an error stopped it. The project is untouched.\n - `\"Refused\"` means that the changes are not acceptable. The project is untouched.\n - `\"Running\"` means that its pod was started.\n - `\"Waiting\"` means that its turn has not come, or that its pod cannot start; the message says which.",
+							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project, or that a preview lists them.\n - `\"Failed\"` means that an error stopped the promotion. The project is unchanged.\n - `\"Refused\"` means that the changes were rejected, for example because of conflicts. The project is unchanged.\n - `\"Running\"` means that the promotion's pod has been started.\n - `\"Waiting\"` means that the promotion is queued, or that its pod cannot start. The message says which.",
 							Type:        []string{"string"},
 							Format:      "",
 							Enum:        []interface{}{"Completed", "Failed", "Refused", "Running", "Waiting"},
@@ -3801,33 +3808,33 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 					},
 					"reason": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reason says in one word why it is in that phase.",
+							Description: "reason is a machine-readable reason for the phase.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
-							Description: "message says it to a person, and what to do.",
+							Description: "message is a human-readable explanation, including what to do next.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"queuedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "queuedAt is when it was asked for.",
+							Description: "queuedAt is when the promotion was requested.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"endedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "endedAt is when it became Completed, Refused or Failed.",
+							Description: "endedAt is when the phase became Completed, Refused or Failed.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"digest": {
 						SchemaProps: spec.SchemaProps{
-							Description: "digest identifies the changes. Pass a preview's as expect.",
+							Description: "digest identifies the set of changes. Pass a preview's digest as expect to promote exactly what you reviewed.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -3848,14 +3855,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 					},
 					"removed": {
 						SchemaProps: spec.SchemaProps{
-							Description: "removed is how many files are taken away.",
+							Description: "removed is how many files are deleted.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"skipped": {
 						SchemaProps: spec.SchemaProps{
-							Description: "skipped is how many paths are not promoted, such as pipes and links that lead outside.",
+							Description: "skipped is how many paths are not promoted, such as pipes and symbolic links that point outside the project.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -3902,7 +3909,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Complete, which is true once the phase is Completed, and may have PodUnconfirmed.",
+							Description: "conditions include Complete, which is true once the phase is Completed, and may include PodUnconfirmed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3925,26 +3932,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "PromotionOptions say how a promotion is made.",
+				Description: "PromotionOptions control a promotion.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"preview": {
 						SchemaProps: spec.SchemaProps{
-							Description: "preview only tells what would change. Its ProjectVersion is deleted after an hour.",
+							Description: "preview lists the changes without applying them. A preview's ProjectVersion is deleted after an hour.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"expect": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expect is a preview's digest. If the changes are any others by now, the promotion is refused with PlanChanged.",
+							Description: "expect is the digest of a preview. If the changes no longer match it, the promotion is refused with PlanChanged.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"conflicts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` leaves the project's file, and puts the other beside it as <name>.conflict-<number>.\n - `\"Refuse\"` changes nothing at all.",
+							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
 							Type:        []string{"string"},
 							Format:      "",
 							Enum:        []interface{}{"KeepBoth", "Refuse"},
@@ -3957,7 +3964,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "exclude leaves out up to 32 paths. A name without a slash, such as node_modules, is left out at any depth. A retry without it leaves out what its version did.",
+							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4007,7 +4014,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReleasedClaim(ref common.Refer
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ReleasedClaim is what a release did to one claim.",
+				Description: "ReleasedClaim is the result of a release for one claim.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"name": {
@@ -4052,7 +4059,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReportedResult(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ReportedResult is an agent's own verdict, as it is recorded.",
+				Description: "ReportedResult is the result that an agent reported, with its time.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"result": {
@@ -4065,7 +4072,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReportedResult(ref common.Refe
 					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
-							Description: "message is for people (at most 1 KiB).",
+							Description: "message is a human-readable explanation (at most 1 KiB).",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4118,7 +4125,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestRule(ref common.Referen
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "paths are exact, or end in `/*` for everything below (at most 32). The query is not compared. Unset allows all.",
+							Description: "paths are the allowed paths (at most 32). A path matches exactly, or matches everything below it if it ends in `/*`. The query is ignored. If unset, all paths are allowed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4132,7 +4139,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestRule(ref common.Referen
 					},
 					"webSocket": {
 						SchemaProps: spec.SchemaProps{
-							Description: "webSocket also allows these requests to open a WebSocket. The proxy does not read its messages, so the sandbox can then do whatever the host offers there, whichever methods the rule names.",
+							Description: "webSocket also allows matching requests to open a WebSocket. The proxy does not inspect its messages, so the sandbox can do whatever the host offers there, regardless of methods.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -4147,7 +4154,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestedBy(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "RequestedBy records on whose behalf a sandbox was asked for.",
+				Description: "RequestedBy records on whose behalf a sandbox was requested.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"subject": {
@@ -4159,7 +4166,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestedBy(ref common.Referen
 					},
 					"agent": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agent is the agent that asked (at most 253 characters).",
+							Description: "agent is the agent that made the request (at most 253 characters).",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4174,7 +4181,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RevocationMatch(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "RevocationMatch selects sessions. It knows no patterns.",
+				Description: "RevocationMatch selects sessions by exact values. Patterns are not supported.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"namespace": {
@@ -4186,28 +4193,28 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RevocationMatch(ref common.Ref
 					},
 					"agent": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agent is the name of its Agent.",
+							Description: "agent is the name of the session's Agent.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"user": {
 						SchemaProps: spec.SchemaProps{
-							Description: "user is for whom it runs.",
+							Description: "user is the user on whose behalf the session runs.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"trustTier": {
 						SchemaProps: spec.SchemaProps{
-							Description: "trustTier is the name of its tier.",
+							Description: "trustTier is the name of the session's TrustTier.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"session": {
 						SchemaProps: spec.SchemaProps{
-							Description: "session is its own name.",
+							Description: "session is the session's name.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4222,7 +4229,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref common.ReferenceCa
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Sandbox is one pod with its NetworkPolicy, Service and EndpointSlice. A SandboxClaim is bound to it as a PersistentVolumeClaim is bound to a PersistentVolume. The server alone creates Sandboxes and writes their spec and status. When somebody deletes a Sandbox, its pod ends, and its claim gets a new Sandbox with another address.",
+				Description: "Sandbox is one pod with its NetworkPolicy, Service and EndpointSlice. A SandboxClaim is bound to it as a PersistentVolumeClaim is bound to a PersistentVolume. Only the server creates and updates Sandboxes. If you delete one, its pod ends, and its claim gets a new Sandbox with a different address.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -4248,14 +4255,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref common.ReferenceCa
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec says what is built, and for whom. It is immutable, except that claimRef is set once, and for the fields that say when its pod ends.",
+							Description: "spec defines the pod, and whom it is for. It is immutable, except for claimRef, which is set once, and the fields that control when the pod stops.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is what the server reports.",
+							Description: "status is the observed state of the Sandbox.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxStatus{}.OpenAPIModelName()),
 						},
@@ -4273,7 +4280,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquire(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxAcquire gets the claim of a runtime, session and handle, or creates it, and waits until it is Bound. It is the body and the answer of sandboxclaims/{name}/acquire.",
+				Description: "SandboxAcquire finds or creates the claim for a runtime, session and handle, and waits until it is Bound. It is the request and the response of sandboxclaims/{name}/acquire. With \"-\" as the name, the spec alone identifies the claim.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -4292,21 +4299,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquire(ref common.Refe
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
 						},
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is what is asked for.",
+							Description: "spec is the request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxAcquireSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is the answer; ignored in a request.",
+							Description: "status is the response. It is ignored in a request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxAcquireStatus{}.OpenAPIModelName()),
 						},
@@ -4324,7 +4331,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxAcquireSpec is what an acquire asks for.",
+				Description: "SandboxAcquireSpec is an acquire request.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRuntime": {
@@ -4337,7 +4344,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 					},
 					"sessionID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sessionID is the session that the sandbox is for: a label value of 1 to 63 characters.",
+							Description: "sessionID identifies the session, such as a conversation, that the sandbox belongs to. It must be a label value of 1 to 63 characters.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -4345,7 +4352,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 					},
 					"handle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "handle is <sandbox>/<instance>; the sandbox is one of the ToolRegistry's spec.sandboxes, or - if there is only one.",
+							Description: "handle has the form <sandbox>/<instance>. The first part is a name in the ToolRegistry's spec.sandboxes, or \"-\" if there is only one.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -4353,66 +4360,66 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 					},
 					"mustExist": {
 						SchemaProps: spec.SchemaProps{
-							Description: "mustExist refuses the call with SandboxEnded if there is no claim, instead of creating one.",
+							Description: "mustExist makes the call fail with SandboxEnded if there is no claim, instead of creating one.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"resumeSession": {
 						SchemaProps: spec.SchemaProps{
-							Description: "resumeSession cancels the release of all claims of the session, and not only of this one. It does so if this claim is released, or if it is new and all others are.",
+							Description: "resumeSession cancels the release of all claims of the session, not just this one. It takes effect if this claim has been released, or if this claim is new and all the others have been released.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"usedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "usedAt reports a use that began at this time, by the server's clock, while the caller reused an earlier answer. Such a call cancels only a release that was asked for before then. It never creates, replaces or wakes a sandbox, and does not wait. It needs mustExist.",
+							Description: "usedAt reports a use that began at this time, on the server's clock, while the caller was reusing an earlier response. Such a call cancels a release only if the release was requested before this time. It never creates, replaces or resumes a sandbox, and does not wait. It requires mustExist.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid refuses the call with SandboxEnded unless the claim has this UID. It needs mustExist.",
+							Description: "uid makes the call fail with SandboxEnded unless the claim has this UID. It requires mustExist.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"keepSuspended": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keepSuspended refuses the call with Suspended if the sandbox is suspended, instead of resuming it.",
+							Description: "keepSuspended makes the call fail with Suspended if the sandbox is suspended, instead of resuming it.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings are for a claim that this call creates.",
+							Description: "settings apply if this call creates the claim.",
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
 					"keepUntil": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keepUntil keeps the claim from being idle before this time, which may be at most --max-keep ahead. It never shortens an earlier keepUntil.",
+							Description: "keepUntil keeps the claim from becoming idle before this time, which may be at most the server's --max-keep in the future. It never shortens an existing keepUntil.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"endAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "endAt is when a claim that this call creates or resumes ends, even if it is in use. For a running claim, it can only postpone an endAt that is already set. Use touch to set any other.",
+							Description: "endAt is when a claim that this call creates or resumes will end, even if it is in use. For a running claim, it can only postpone an existing endAt. Use touch for any other change.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"issueToken": {
 						SchemaProps: spec.SchemaProps{
-							Description: "issueToken asks for status.info and status.token. The class must have toolServer.",
+							Description: "issueToken requests status.info and status.token. The class must have toolServer.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"declaration": {
 						SchemaProps: spec.SchemaProps{
-							Description: "declaration says what a new sandbox mounts. Any role but scratch is authorised for a user, whom the header X-Omnia-Delegation names.",
+							Description: "declaration selects what a new sandbox mounts. Any role other than scratch must be authorised for a user, who is identified by the X-Omnia-Delegation header.",
 							Ref:         ref(v1alpha1.Declaration{}.OpenAPIModelName()),
 						},
 					},
@@ -4424,7 +4431,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 					},
 					"waitSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "waitSeconds is how long this call may wait: at most 25, which is the default. 0 means that it does not wait: ask again within a minute, or a Queued claim is deleted.",
+							Description: "waitSeconds is how long this call may wait. The maximum and the default are 25. With 0 the call returns immediately; retry within a minute, or a Queued claim is deleted.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -4442,7 +4449,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxAcquireStatus is an acquire's answer. Without addresses, ask again after retryAfterSeconds.",
+				Description: "SandboxAcquireStatus is the response to an acquire. If it has no addresses, retry after retryAfterSeconds.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"claimName": {
@@ -4461,14 +4468,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is the claim's phase when the call answered.",
+							Description: "phase is the claim's phase when the call returned.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"addresses": {
 						SchemaProps: spec.SchemaProps{
-							Description: "addresses has a host:port for each port of the class, by the port's name. It is set if the claim is Bound.",
+							Description: "addresses maps the name of each port of the class to a host:port. It is set if the claim is Bound.",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -4483,7 +4490,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"mount": {
 						SchemaProps: spec.SchemaProps{
-							Description: "mount is what the claim mounts; unset for scratch. Acquire such a handle with mustExist from now on.",
+							Description: "mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.",
 							Ref:         ref(v1alpha1.SandboxMount{}.OpenAPIModelName()),
 						},
 					},
@@ -4497,13 +4504,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"wokenAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "wokenAt is the claim's. If it differs from that of an earlier answer, the sandbox was suspended meanwhile, and its processes are new.",
+							Description: "wokenAt is the claim's status.wokenAt. If it differs from an earlier response, the sandbox was suspended in between and has lost its processes.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"lastDisruption": {
 						SchemaProps: spec.SchemaProps{
-							Description: "lastDisruption is the claim's. Unless it is reported, tell the agent, and then touch the claim with reportedDisruption.",
+							Description: "lastDisruption is the claim's status.lastDisruption. If it is not marked as reported, tell the agent about it, and then touch the claim with reportedDisruption.",
 							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
 						},
 					},
@@ -4523,33 +4530,33 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"retryAfterSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "retryAfterSeconds is when to ask again. It is set if the claim is not Bound.",
+							Description: "retryAfterSeconds is how long to wait before retrying. It is set if the claim is not Bound.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"reusableForSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reusableForSeconds is how long the gateway may reuse this answer, counted from when it sent the call. It must then report its last use with usedAt. It is set only for a call with a caller's token, and only if the claim is Bound and not released.",
+							Description: "reusableForSeconds is how long the gateway may reuse this response, counted from when it sent the request. Afterwards it must report its last use with usedAt. It is set only for a request with a caller's token, and only if the claim is Bound and not released.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"answeredAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "answeredAt is the server's time, by which the gateway corrects its own clock. It is set with reusableForSeconds.",
+							Description: "answeredAt is the server's time, which the gateway uses to correct for clock skew. It is set together with reusableForSeconds.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"info": {
 						SchemaProps: spec.SchemaProps{
-							Description: "info describes the sandbox. It is set with issueToken, if the claim is Bound.",
+							Description: "info describes the sandbox. It is set if the request had issueToken and the claim is Bound.",
 							Ref:         ref(v1alpha1.SandboxInfo{}.OpenAPIModelName()),
 						},
 					},
 					"token": {
 						SchemaProps: spec.SchemaProps{
-							Description: "token opens this claim's processes, files and ports at the gateway, and nothing else. It is set with info, for a call through the gateway. It works until the claim ends, or the caller's own credential expires or is revoked.",
+							Description: "token gives access to this claim's processes, files and ports through the gateway, and to nothing else. It is set together with info, for requests made through the gateway. It is valid until the claim ends, or until the caller's own credential expires or is revoked.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4567,7 +4574,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAgent(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxAgent says what the container of an agent starts, and how the session gets there.",
+				Description: "SandboxAgent describes what an agent's container runs, and how it receives its session.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"command": {
@@ -4577,7 +4584,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAgent(ref common.Refere
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "command is the Agent's.",
+							Description: "command is copied from the Agent.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4599,14 +4606,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAgent(ref common.Refere
 					},
 					"wrapped": {
 						SchemaProps: spec.SchemaProps{
-							Description: "wrapped says that sandbox-tools run starts the command.",
+							Description: "wrapped is true if the command is started by `sandbox-tools run`.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"attested": {
 						SchemaProps: spec.SchemaProps{
-							Description: "attested says that the pod gets its token from an attestation service.",
+							Description: "attested is true if the pod gets its token from an attestation service.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -4660,7 +4667,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaim(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxClaim requests one sandbox: a network-isolated pod that exposes a tool surface to an agent. It works like a PersistentVolumeClaim: the claim asks, and a class defines what it gets. The server binds it to a Sandbox.",
+				Description: "SandboxClaim requests one sandbox: a network-isolated pod that offers tools to an agent. It works like a PersistentVolumeClaim: the claim names a class, which defines the sandbox, and the server binds the claim to a Sandbox.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -4686,14 +4693,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaim(ref common.Refere
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is what is asked for. It is immutable as a whole.",
+							Description: "spec describes the requested sandbox. It is immutable.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxClaimSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is what the server and its controller report.",
+							Description: "status is the observed state of the claim.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxClaimStatus{}.OpenAPIModelName()),
 						},
@@ -4761,7 +4768,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxClaimSpec is what a claim asks for.",
+				Description: "SandboxClaimSpec describes the sandbox that a claim requests.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRuntimeRef": {
@@ -4772,14 +4779,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 					},
 					"classRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "classRef names the class that says what to build. There is no fallback between the two kinds of class.",
+							Description: "classRef names the class that defines the sandbox. Only the given kind of class is looked up.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.ClassReference{}.OpenAPIModelName()),
 						},
 					},
 					"sessionID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sessionID is the session that the sandbox is for: a label value of 1 to 63 characters.",
+							Description: "sessionID identifies the session, such as a conversation, that the sandbox belongs to. It must be a label value of 1 to 63 characters.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -4787,14 +4794,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 					},
 					"handle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "handle is the sandbox's identity within its runtime and session, <sandbox>/<instance>: two DNS-1123 labels, the first of them a name in the ToolRegistry's spec.sandboxes.",
+							Description: "handle identifies the sandbox within its runtime and session, in the form <sandbox>/<instance>. Both parts are DNS-1123 labels, and the first is a name in the ToolRegistry's spec.sandboxes.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"targetPath": {
 						SchemaProps: spec.SchemaProps{
-							Description: "targetPath is the project that the sandbox's work is promoted into, relative to the workspace content volume (at most 512 characters). Only acquire writes it.",
+							Description: "targetPath is the project directory that the sandbox's changes are promoted into, relative to the workspace's content (at most 512 characters). Only acquire sets it.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4806,7 +4813,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "mounts is the workspace directory at the sandbox's /workspace (at most one entry). Unset means the claim's own scratch directory. Only acquire writes another role than scratch.",
+							Description: "mounts selects the directory of the workspace volume that the sandbox mounts (at most one entry). If unset, the claim gets its own scratch directory. Only acquire can set a role other than scratch.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4825,20 +4832,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 					},
 					"requestedBy": {
 						SchemaProps: spec.SchemaProps{
-							Description: "requestedBy records who the runtime believed it was acting for. It is not a credential, and nothing is decided by it.",
+							Description: "requestedBy records on whose behalf the runtime requested the sandbox. It is informational, and is not used for authorisation.",
 							Ref:         ref(v1alpha1.RequestedBy{}.OpenAPIModelName()),
 						},
 					},
 					"declaredBy": {
 						SchemaProps: spec.SchemaProps{
-							Description: "declaredBy is the verified, pseudonymised user whose declaration was authorised (at most 256 characters). Only acquire writes it.",
+							Description: "declaredBy is the pseudonym of the verified user for whom the mount was authorised (at most 256 characters). Only acquire sets it.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"maxInstances": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxInstances is how many instances of this claim's sandbox its session may hold, copied from the ToolRegistry (at least 1). Unset means that there is no such limit. Only acquire writes it.",
+							Description: "maxInstances is how many instances of this sandbox the session may have (at least 1). Acquire copies it from the ToolRegistry, and nothing else sets it. If unset, there is no such limit.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -4853,7 +4860,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "connections are the Connections bound to the class's roles (at most 16). Only acquire writes them.",
+							Description: "connections are the Connections bound to the class's roles (at most 16). Only acquire sets them.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4866,13 +4873,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 					},
 					"enrolment": {
 						SchemaProps: spec.SchemaProps{
-							Description: "enrolment makes the claim an interactive sign-in for one Connection and user. Only the enrolment endpoint writes it.",
+							Description: "enrolment makes the claim an interactive sign-in for one Connection and user. Only the enrol subresource sets it.",
 							Ref:         ref(v1alpha1.Enrolment{}.OpenAPIModelName()),
 						},
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata is what the caller chose to find the claim by: at most 64 entries, with 8 KiB in all.",
+							Description: "metadata holds key-value pairs that the caller can search for later (at most 64 entries, and 8 KiB in total).",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -4887,28 +4894,28 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 					},
 					"suspendAtEnd": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it, if its class has a workspace.",
+							Description: "suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. It has an effect only if the class has a workspace.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"autoResume": {
 						SchemaProps: spec.SchemaProps{
-							Description: "autoResume lets a request with the sandbox's token resume it.",
+							Description: "autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"requireNoEgress": {
 						SchemaProps: spec.SchemaProps{
-							Description: "requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire writes it.",
+							Description: "requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire sets it.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"publicPreviews": {
 						SchemaProps: spec.SchemaProps{
-							Description: "publicPreviews lets everybody who knows the claim's UID open its previews. Only acquire writes it, if the class allows that.",
+							Description: "publicPreviews lets anyone who knows the claim's UID open its previews. Only acquire sets it, and only if the class allows public previews.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -4926,7 +4933,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxClaimStatus is what the server and its controller report of a claim.",
+				Description: "SandboxClaimStatus is the observed state of a claim.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"observedGeneration": {
@@ -4945,7 +4952,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					},
 					"addresses": {
 						SchemaProps: spec.SchemaProps{
-							Description: "addresses has a host:port for each port of the class, by the port's name. It is set while the claim is Bound.",
+							Description: "addresses maps the name of each port of the class to a host:port. It is set while the claim is Bound.",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -4974,7 +4981,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					},
 					"queuedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "queuedAt is when the claim was created. Claims are admitted in this order, and by UID where it is the same.",
+							Description: "queuedAt is when the claim was created. Claims are admitted in this order, with the UID as a tie-breaker.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -4986,43 +4993,43 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					},
 					"wokenAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "wokenAt is when the claim was last acquired while it was suspended. It waits for a place by this time, and not by queuedAt.",
+							Description: "wokenAt is when the claim was last acquired while suspended. A resuming claim is queued by this time instead of queuedAt.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"lastUsedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "lastUsedAt is when the claim was last used. A claim that is not used for too long is deleted, unless lastUsedAt is unset.",
+							Description: "lastUsedAt is when the claim was last used. The idle timeout counts from this time. A claim without lastUsedAt never becomes idle.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"releaseAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "releaseAt is when the claim is deleted because its conversation has ended; unset while the conversation goes on.",
+							Description: "releaseAt is when the claim will be deleted because it was released. It is unset unless a release is scheduled.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"releasedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "releasedAt is when the release was last asked for. A use that began earlier, and is reported later, does not cancel it.",
+							Description: "releasedAt is when a release was last requested. A use that began before this time does not cancel the release, even if it is reported afterwards.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"keepUntil": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keepUntil is the time before which the claim is not idle. A suspension clears it.",
+							Description: "keepUntil keeps the claim from becoming idle before this time. Suspending the sandbox clears it.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"endAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "endAt is when the claim ends or is suspended, even if it is in use. It wins over keepUntil. A suspension clears it.",
+							Description: "endAt is when the claim ends or is suspended, even if it is in use. It takes precedence over keepUntil. Suspending the sandbox clears it.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"stop": {
 						SchemaProps: spec.SchemaProps{
-							Description: "stop is set while the sandbox is about to end or to be suspended, because a caller asked for that or its endAt has passed.",
+							Description: "stop is set while the sandbox is about to end or be suspended, because a caller requested that or endAt has passed.",
 							Ref:         ref(v1alpha1.Stop{}.OpenAPIModelName()),
 						},
 					},
@@ -5034,7 +5041,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					},
 					"wait": {
 						SchemaProps: spec.SchemaProps{
-							Description: "wait is the lease of the acquire that waits for the claim, or is expected to ask again. When it expires, a Queued claim is deleted. Without a lease, it stays.",
+							Description: "wait is the lease held by an acquire that is waiting for the claim or is expected to retry. A Queued claim is deleted when its lease expires. A claim without a lease stays queued.",
 							Ref:         ref(v1alpha1.WaitLease{}.OpenAPIModelName()),
 						},
 					},
@@ -5047,20 +5054,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					},
 					"viewAddress": {
 						SchemaProps: spec.SchemaProps{
-							Description: "viewAddress is an enrolment's live view, host:port, while it is Bound.",
+							Description: "viewAddress is the host:port of an enrolment's live view. It is set while the enrolment is Bound.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"expiresAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expiresAt is when an enrolment ends if its session was not stored.",
+							Description: "expiresAt is when an enrolment fails if no browser session has been stored by then.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"volumeSubPath": {
 						SchemaProps: spec.SchemaProps{
-							Description: "volumeSubPath is the directory of the claim's /workspace on the workspace volume. It is a report: a scratch directory changes when the Sandbox is replaced.",
+							Description: "volumeSubPath is the directory on the workspace volume that the sandbox mounts. It is informational: a scratch directory changes when the Sandbox is replaced.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -5103,7 +5110,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions are Ready; ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable on a claim that acquire wrote; and the Sandbox's EgressResolved and IsolationWeakened.",
+							Description: "conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5126,7 +5133,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClass(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxClass says how to run a sandbox's image. It is namespaced, so that a tenant can define its own.",
+				Description: "SandboxClass is a template for sandboxes: their image, resources, filesystem and network access. It is namespaced, so that a tenant can define its own.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -5220,7 +5227,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxClassSpec says how to run an image. Unless it has toolServer, it says nothing about the image's tools or the protocol on its ports.",
+				Description: "SandboxClassSpec defines how to run a sandbox's image. Unless toolServer is set, the image decides which tools and protocols its ports serve.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"image": {
@@ -5246,7 +5253,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "imagePullSecrets name Secrets of the sandbox's namespace with which the image is pulled (at most 16).",
+							Description: "imagePullSecrets name Secrets in the sandbox's namespace that are used to pull the image (at most 16).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5286,7 +5293,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are refused. They are public, so put no secret here: whoever may view the namespace's Sandboxes can read them, and a ClusterSandboxClass's are copied into every namespace that uses it.",
+							Description: "env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are not allowed. Do not put secrets here: anyone who may view the namespace's Sandboxes can read them, and those of a ClusterSandboxClass are copied into every namespace that uses it.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5299,20 +5306,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"user": {
 						SchemaProps: spec.SchemaProps{
-							Description: "user is who the sandbox's processes run as. Unset means the user ID 65532.",
+							Description: "user is the user that the sandbox's processes run as. Defaults to the user ID 65532.",
 							Ref:         ref(v1alpha1.ClassUser{}.OpenAPIModelName()),
 						},
 					},
 					"userNamespace": {
 						SchemaProps: spec.SchemaProps{
-							Description: "userNamespace is Auto, Always or Never: whether the pod gets a user namespace of its own. Unset means the server's --user-namespaces.",
+							Description: "userNamespace controls whether the pod gets its own user namespace: Auto, Always or Never. Defaults to the server's --user-namespaces.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"workingDir": {
 						SchemaProps: spec.SchemaProps{
-							Description: "workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with toolServer the workspace, else the first scratch volume, else /tmp.",
+							Description: "workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's working directory. With toolServer, it defaults to the first of these that exists: the workspace, the first scratch volume, /tmp.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -5327,7 +5334,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "ports are what a ToolRegistry handler addresses by name (1 to 8). Immutable.",
+							Description: "ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5340,46 +5347,46 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"toolServer": {
 						SchemaProps: spec.SchemaProps{
-							Description: "toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file requests by MCP. args must be empty with it.",
+							Description: "toolServer runs the built-in tool server, sandbox-tools, instead of the image's entrypoint. It lets any image run commands and serve files over the Model Context Protocol (MCP). args must be empty if it is set.",
 							Ref:         ref(v1alpha1.ToolServer{}.OpenAPIModelName()),
 						},
 					},
 					"readiness": {
 						SchemaProps: spec.SchemaProps{
-							Description: "readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.",
+							Description: "readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz if toolServer is set.",
 							Ref:         ref(v1alpha1.Readiness{}.OpenAPIModelName()),
 						},
 					},
 					"filesystem": {
 						SchemaProps: spec.SchemaProps{
-							Description: "filesystem says what the sandbox may write to.",
+							Description: "filesystem defines where the sandbox may write.",
 							Ref:         ref(v1alpha1.Filesystem{}.OpenAPIModelName()),
 						},
 					},
 					"suspendIdle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim: the pod goes, and the next acquire wakes it at the same address with its files. It needs filesystem.workspace.",
+							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its workspace files. It requires filesystem.workspace.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"resources": {
 						SchemaProps: spec.SchemaProps{
-							Description: "resources are the container's. limits must set cpu and memory unless the class is trusted.",
+							Description: "resources are the container's requests and limits. limits must set cpu and memory unless the class is trusted.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(corev1.ResourceRequirements{}.OpenAPIModelName()),
 						},
 					},
 					"trusted": {
 						SchemaProps: spec.SchemaProps{
-							Description: "trusted makes resources.limits optional and changes nothing else: the class runs first-party code.",
+							Description: "trusted marks a class that runs first-party code. Its only effect is to make resources.limits optional.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"runtimeClassName": {
 						SchemaProps: spec.SchemaProps{
-							Description: "runtimeClassName names a RuntimeClass; unset means the cluster's default. It is not checked to exist.",
+							Description: "runtimeClassName names the pod's RuntimeClass. If unset, the cluster's default runtime is used. The server does not check that the RuntimeClass exists.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -5462,7 +5469,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"egress": {
 						SchemaProps: spec.SchemaProps{
-							Description: "egress is what a sandbox may reach. Unset means nothing, not even DNS.",
+							Description: "egress defines what a sandbox may reach in the cluster. If unset, it can reach nothing there, not even DNS.",
 							Ref:         ref(v1alpha1.Egress{}.OpenAPIModelName()),
 						},
 					},
@@ -5476,7 +5483,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "mounts are the roles that a claim may mount at the workspace (at most 64). Unset offers a scratch mount only.",
+							Description: "mounts are the mount roles that a claim may use for the workspace (at most 64). If unset, only scratch is allowed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5497,7 +5504,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "connections are the roles that a sandbox offers for Connections (at most 16).",
+							Description: "connections are the roles to which an AgentRuntime or a ToolRegistry can bind Connections (at most 16).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5533,7 +5540,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref common.Refer
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxEgress has a Sandbox's Connections as they were when it was created.",
+				Description: "SandboxEgress is a snapshot of a Sandbox's Connections, taken when the Sandbox was created.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"proxy": {
@@ -5595,7 +5602,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "args are the session arguments of these roles, rendered.",
+							Description: "args are the rendered session.args of those roles.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5614,7 +5621,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEgress(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "env are their variables.",
+							Description: "env are the environment variables of the Connections.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5638,7 +5645,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrol(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxEnrol starts a browser in which the caller signs in to a Connection, or says how that enrolment stands. It is the body and the answer of sandboxclaims/-/enrol. With the claim's name in place of -, it never starts one.",
+				Description: "SandboxEnrol starts an enrolment, or returns the state of the current one. An enrolment is a browser in the cluster in which the caller signs in to a Connection's site. It is the request and the response of sandboxclaims/{name}/enrol. Only a request with \"-\" as the name can start an enrolment.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -5657,21 +5664,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrol(ref common.Refere
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
 						},
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is what is asked for.",
+							Description: "spec is the request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxEnrolSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is the answer.",
+							Description: "status is the response.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxEnrolStatus{}.OpenAPIModelName()),
 						},
@@ -5689,7 +5696,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolSpec(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxEnrolSpec says where the caller signs in. It names no user: a person enrols nobody else.",
+				Description: "SandboxEnrolSpec is an enrol request. It has no user field, because callers can enrol only themselves.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"connection": {
@@ -5702,26 +5709,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolSpec(ref common.Re
 					},
 					"maxDuration": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxDuration is how long the sign-in may take once its browser runs: 1m to 20m, by default 15m.",
+							Description: "maxDuration is how long the sign-in may take once the browser is running: 1m to 20m. Defaults to 15m.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
 					"classRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "classRef names a class with enrolment; by default the ClusterSandboxClass of the server's --enrolment-class.",
+							Description: "classRef names a class that has enrolment. Defaults to the ClusterSandboxClass named by the server's --enrolment-class.",
 							Ref:         ref(v1alpha1.ClassReference{}.OpenAPIModelName()),
 						},
 					},
 					"cancel": {
 						SchemaProps: spec.SchemaProps{
-							Description: "cancel deletes the caller's enrolment. A session that it has stored stays.",
+							Description: "cancel deletes the caller's enrolment. A browser session that it has already stored is kept.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"waitSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "waitSeconds is how long this call may wait while the enrolment is Pending: at most and by default 25.",
+							Description: "waitSeconds is how long this call may wait while the enrolment is Pending. The maximum and the default are 25.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -5739,7 +5746,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolStatus(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxEnrolStatus says how an enrolment stands. It is empty after cancel.",
+				Description: "SandboxEnrolStatus is the state of an enrolment. It is empty after cancel.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"claimName": {
@@ -5751,55 +5758,55 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolStatus(ref common.
 					},
 					"claimUID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "claimUID distinguishes it from a later one of the same name.",
+							Description: "claimUID distinguishes the claim from a later one of the same name.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"created": {
 						SchemaProps: spec.SchemaProps{
-							Description: "created says that this call has started the enrolment.",
+							Description: "created is true if this call started the enrolment.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is the claim's: Pending, Bound while the person can sign in, then Completed or Failed.",
+							Description: "phase is the claim's phase: Pending, then Bound while the person can sign in, then Completed or Failed.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"viewPath": {
 						SchemaProps: spec.SchemaProps{
-							Description: "viewPath is the path, at the Kubernetes API server, of the page on which the person signs in; set while the phase is Bound.",
+							Description: "viewPath is the path of the sign-in page on the Kubernetes API server. It is set while the phase is Bound.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"expiresAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expiresAt is when the enrolment ends if its session was not stored.",
+							Description: "expiresAt is when the enrolment fails if no browser session has been stored by then.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"reason": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reason is that of the claim's Ready condition.",
+							Description: "reason is the reason of the claim's Ready condition.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
-							Description: "message is that condition's too.",
+							Description: "message is the message of the claim's Ready condition.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"retryAfterSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "retryAfterSeconds is when to ask again; set while the enrolment is Pending.",
+							Description: "retryAfterSeconds is how long to wait before retrying. It is set while the enrolment is Pending.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -5816,7 +5823,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolment(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxEnrolment makes a Sandbox that of an enrolment.",
+				Description: "SandboxEnrolment marks a Sandbox that runs an enrolment.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"args": {
@@ -5848,7 +5855,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxExit says how a pod that runs once has ended.",
+				Description: "SandboxExit describes how the pod of an agent or an enrolment ended.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"code": {
@@ -5868,7 +5875,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref common.Referen
 					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
-							Description: "message is for people.",
+							Description: "message is a human-readable explanation.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -5876,13 +5883,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref common.Referen
 					},
 					"startedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "startedAt is when the agent's container began, if that is known.",
+							Description: "startedAt is when the agent's container started, if that is known.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"at": {
 						SchemaProps: spec.SchemaProps{
-							Description: "at is when it ended, or was found to be lost.",
+							Description: "at is when the pod ended, or was found to be lost.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
@@ -5920,7 +5927,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 					},
 					"sessionID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sessionID is the claim's.",
+							Description: "sessionID is the claim's spec.sessionID.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -5928,7 +5935,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 					},
 					"handle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "handle is the claim's.",
+							Description: "handle is the claim's spec.handle.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -5965,26 +5972,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 					},
 					"keepUntil": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keepUntil is the claim's.",
+							Description: "keepUntil is the claim's status.keepUntil.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"endAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "endAt is the claim's.",
+							Description: "endAt is the claim's status.endAt.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"suspendAtEnd": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendAtEnd is true if the claim asks for that, and its class allows it.",
+							Description: "suspendAtEnd is true if the claim has spec.suspendAtEnd and its class supports suspension.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"autoResume": {
 						SchemaProps: spec.SchemaProps{
-							Description: "autoResume is the claim's.",
+							Description: "autoResume is the claim's spec.autoResume.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -5998,19 +6005,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 					},
 					"cpu": {
 						SchemaProps: spec.SchemaProps{
-							Description: "cpu is the sandbox's limit of processors, if it has one.",
+							Description: "cpu is the sandbox's CPU limit, if it has one.",
 							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
 						},
 					},
 					"memory": {
 						SchemaProps: spec.SchemaProps{
-							Description: "memory is its limit of memory, if it has one.",
+							Description: "memory is the sandbox's memory limit, if it has one.",
 							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
 						},
 					},
 					"disk": {
 						SchemaProps: spec.SchemaProps{
-							Description: "disk is its limit of ephemeral storage, if it has one.",
+							Description: "disk is the sandbox's ephemeral storage limit, if it has one.",
 							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
 						},
 					},
@@ -6027,7 +6034,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKey(ref common.Referenc
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxKey records a key for callers outside the cluster. The key acts as its AgentRuntime's ServiceAccount, at the gateway only, and opens all sandboxes of that runtime. Deleting the object or the runtime revokes it. Creating one also needs the verb acquire on the runtime.",
+				Description: "SandboxKey is an API key for callers outside the cluster. The key is accepted only by the gateway, where it acts as its AgentRuntime's ServiceAccount and gives access to all sandboxes of that runtime. Deleting the SandboxKey or the runtime revokes it. Creating one also requires the verb acquire on the runtime.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -6133,14 +6140,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeySpec(ref common.Refe
 				Properties: map[string]spec.Schema{
 					"agentRuntimeRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agentRuntimeRef names the AgentRuntime, in the key's namespace, whose sandboxes the key opens.",
+							Description: "agentRuntimeRef names the AgentRuntime, in the key's namespace, to whose sandboxes the key gives access.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.AgentRuntimeReference{}.OpenAPIModelName()),
 						},
 					},
 					"hash": {
 						SchemaProps: spec.SchemaProps{
-							Description: "hash is the SHA-256 of the key, as 64 hexadecimal digits. The key itself is stored nowhere.",
+							Description: "hash is the SHA-256 of the key, as 64 hexadecimal digits. The key itself is not stored.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -6177,7 +6184,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeyStatus(ref common.Re
 					},
 					"agentRuntimeUID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agentRuntimeUID keeps the key from opening a later AgentRuntime of the same name.",
+							Description: "agentRuntimeUID is the runtime's UID. It keeps the key from working for a later AgentRuntime of the same name.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6242,7 +6249,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxMount(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxMount binds a workspace directory.",
+				Description: "SandboxMount selects a directory of the workspace volume to mount.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"role": {
@@ -6254,14 +6261,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxMount(ref common.Refere
 					},
 					"id": {
 						SchemaProps: spec.SchemaProps{
-							Description: "id says which directory of a configured role is mounted (at most 253 characters). It is not set with scratch or session.",
+							Description: "id selects the directory within a configured role (at most 253 characters). It is not set for scratch or session.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"path": {
 						SchemaProps: spec.SchemaProps{
-							Description: "path is the directory, relative to the workspace's content, that role and id resolved to (at most 1024 characters).",
+							Description: "path is the directory that role and id resolved to, relative to the workspace's content (at most 1024 characters).",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6283,7 +6290,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPool(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxPool keeps free Sandboxes: they already run, and no claim has them yet. An acquire that finds one is answered at once. Free Sandboxes count towards their AgentRuntime's maxConcurrent, and give way to claims that wait for a place.",
+				Description: "SandboxPool keeps Sandboxes running in advance, so that an acquire can return immediately. A Sandbox is free until a claim is bound to it. Free Sandboxes count towards their AgentRuntime's maxConcurrent, and give way to claims that are waiting for capacity.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -6309,14 +6316,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPool(ref common.Referen
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec says for which sandbox the pool is, and how many stand free.",
+							Description: "spec defines which sandbox the pool serves, and its size.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxPoolSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is what the server reports.",
+							Description: "status is the observed state of the pool.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxPoolStatus{}.OpenAPIModelName()),
 						},
@@ -6384,7 +6391,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolSpec(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxPoolSpec says for which sandbox a pool is, and how many stand free.",
+				Description: "SandboxPoolSpec defines which sandbox a pool serves, and its size.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRuntimeRef": {
@@ -6396,27 +6403,27 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolSpec(ref common.Ref
 					},
 					"sandbox": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sandbox is a name in spec.sandboxes of the runtime's ToolRegistry: the first part of the handles of the claims that the pool serves. It is immutable. Each sandbox of a runtime can have one pool.",
+							Description: "sandbox is a name in spec.sandboxes of the runtime's ToolRegistry. The pool serves the claims whose handle begins with this name. Each sandbox of a runtime can have one pool. It is immutable.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"agentRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agentRef names an Agent whose sessions get the pool's Sandboxes, in place of agentRuntimeRef and sandbox. Its tier must have the mode Claim. It is immutable.",
+							Description: "agentRef names an Agent whose sessions get the pool's Sandboxes. Set it instead of agentRuntimeRef and sandbox. The Agent's TrustTier must have the mode Claim. It is immutable.",
 							Ref:         ref(v1alpha1.AgentReference{}.OpenAPIModelName()),
 						},
 					},
 					"replicas": {
 						SchemaProps: spec.SchemaProps{
-							Description: "replicas is how many Sandboxes stand free at least: 0 to 1000, by default 1.",
+							Description: "replicas is the minimum number of free Sandboxes: 0 to 1000. Defaults to 1.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"maxReplicas": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxReplicas makes the pool follow its use (at least replicas, at most 1000): as many stand free as claims for this sandbox were created in the last minute, but never fewer than replicas and never more than maxReplicas. Unset means always replicas.",
+							Description: "maxReplicas makes the pool scale with demand (at least replicas, at most 1000). The pool keeps one free Sandbox for each claim created for this sandbox in the last minute, within the range from replicas to maxReplicas. If unset, the size is always replicas.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -6433,7 +6440,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxPoolStatus is what the server reports of a pool.",
+				Description: "SandboxPoolStatus is the observed state of a pool.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"replicas": {
@@ -6445,21 +6452,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 					},
 					"readyReplicas": {
 						SchemaProps: spec.SchemaProps{
-							Description: "readyReplicas is how many of them are Ready, and fit a claim that is created now.",
+							Description: "readyReplicas is how many free Sandboxes are Ready and would match a new claim.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"failures": {
 						SchemaProps: spec.SchemaProps{
-							Description: "failures is how many free Sandboxes have failed one after another. The pause before the next one grows with it.",
+							Description: "failures is how many free Sandboxes have failed in a row. The delay before the next attempt grows with it.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"selector": {
 						SchemaProps: spec.SchemaProps{
-							Description: "selector selects the pods of the pool's Sandboxes, also of those that claims have by now.",
+							Description: "selector selects the pods of the pool's Sandboxes, including those that have since been bound to claims.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6476,7 +6483,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready, which says what the pool waits for while too few Sandboxes stand free.",
+							Description: "conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -6499,7 +6506,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreview(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxPreview finds the pod of a sandbox with public previews, for the gateway. It does not count as use. It is the body and the answer of sandboxclaims/{uid}/preview. The URL has the claim's UID in place of its name, and any namespace, because a preview's address names neither.",
+				Description: "SandboxPreview lets the gateway find the pod of a sandbox with public previews. It does not count as use. It is the request and the response of sandboxclaims/{uid}/preview. The URL has the claim's UID instead of its name, and may have any namespace, because a preview's address contains neither the name nor the namespace.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -6518,14 +6525,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreview(ref common.Refe
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is the answer; ignored in a request.",
+							Description: "status is the response. It is ignored in a request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxPreviewStatus{}.OpenAPIModelName()),
 						},
@@ -6547,14 +6554,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreviewStatus(ref commo
 				Properties: map[string]spec.Schema{
 					"namespace": {
 						SchemaProps: spec.SchemaProps{
-							Description: "namespace is the claim's.",
+							Description: "namespace is the claim's namespace.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"address": {
 						SchemaProps: spec.SchemaProps{
-							Description: "address is the host:port of the pod's tool server. Dial it at once and do not keep it: another pod may get the IP.",
+							Description: "address is the host:port of the pod's tool server. Connect immediately and do not cache it, because another pod may get the same IP address.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6569,7 +6576,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProxyOptions(ref common
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxProxyOptions is what admission sees of a request for sandboxclaims/{name}/proxy.",
+				Description: "SandboxProxyOptions is the object that admission plugins see for a request to sandboxclaims/{name}/proxy.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -6588,7 +6595,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProxyOptions(ref common
 					},
 					"path": {
 						SchemaProps: spec.SchemaProps{
-							Description: "path is what follows proxy in the URL: the name of a port of the class, and the path that the sandbox is asked for, as in /mcp/healthz.",
+							Description: "path is the part of the URL after proxy: the name of one of the class's ports, followed by the path to request from the sandbox. For example, /mcp/healthz.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6603,7 +6610,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxRelease(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxRelease says that a conversation has ended. It releases the claim that the URL names, or with - all claims of the session. It is the body and the answer of sandboxclaims/{name}/release.",
+				Description: "SandboxRelease tells the server that a conversation has ended, so that its sandboxes can be deleted. It is the request and the response of sandboxclaims/{name}/release. It releases the named claim, or all claims of a session if the name is \"-\".",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -6622,21 +6629,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxRelease(ref common.Refe
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
 						},
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is what is asked for.",
+							Description: "spec is the request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxReleaseSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is the answer; ignored in a request.",
+							Description: "status is the response. It is ignored in a request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxReleaseStatus{}.OpenAPIModelName()),
 						},
@@ -6653,47 +6660,47 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseSpec(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxReleaseSpec is what a release asks for.",
+				Description: "SandboxReleaseSpec is a release request.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRuntime": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agentRuntime, with sessionID, says whose claims are released; only with - in the URL.",
+							Description: "agentRuntime and sessionID select the claims to release. It is allowed only if the name in the URL is \"-\".",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"sessionID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sessionID, with agentRuntime, says whose claims are released; only with - in the URL.",
+							Description: "sessionID and agentRuntime select the claims to release. It is allowed only if the name in the URL is \"-\".",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"handle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "handle, if set, leaves out the session's other claims; only with - in the URL. With - as its sandbox, it is this instance of every sandbox.",
+							Description: "handle limits the release to the session's claim with this handle. \"-/<instance>\" matches that instance of every sandbox. It is allowed only if the name in the URL is \"-\".",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid, if set, must be the claim's UID; only with a claim's name in the URL.",
+							Description: "uid, if set, must match the claim's UID. It is allowed only if the URL names a claim.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"cancel": {
 						SchemaProps: spec.SchemaProps{
-							Description: "cancel cancels a scheduled release instead, because the conversation goes on.",
+							Description: "cancel cancels a scheduled release instead of scheduling one.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"now": {
 						SchemaProps: spec.SchemaProps{
-							Description: "now ends the sandboxes without a grace period, once their work has been promoted. No later call can cancel that.",
+							Description: "now ends the sandboxes without a grace period, as soon as their changes have been promoted. This cannot be cancelled.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -6708,7 +6715,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseStatus(ref commo
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxReleaseStatus is a release's answer.",
+				Description: "SandboxReleaseStatus is the response to a release.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"claims": {
@@ -6721,7 +6728,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseStatus(ref commo
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "claims are the claims that the call found. It is no error if there are none.",
+							Description: "claims are the claims that matched. Matching none is not an error.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -6744,7 +6751,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearch(ref common.Refer
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSearch lists the sandboxes of an AgentRuntime, for whoever may acquire them. It does not count as use. It is the body and the answer of sandboxclaims/-/search.",
+				Description: "SandboxSearch lists the sandboxes of an AgentRuntime, for callers who may acquire them. It does not count as use. It is the request and the response of sandboxclaims/-/search.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -6763,21 +6770,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearch(ref common.Refer
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
 						},
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is what is asked for.",
+							Description: "spec is the request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSearchSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is the answer; ignored in a request.",
+							Description: "status is the response. It is ignored in a request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSearchStatus{}.OpenAPIModelName()),
 						},
@@ -6795,7 +6802,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSearchSpec says which sandboxes to list. A sandbox must match all fields that are set.",
+				Description: "SandboxSearchSpec selects the sandboxes to list. A sandbox must match all fields that are set.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRuntime": {
@@ -6815,7 +6822,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 					},
 					"sandbox": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sandbox selects those with this name in the ToolRegistry.",
+							Description: "sandbox selects the sandboxes with this name in the ToolRegistry.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6829,7 +6836,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata selects those that have all of these entries.",
+							Description: "metadata selects the sandboxes whose metadata contains all of these entries.",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -6849,7 +6856,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "states selects those in any of these states.",
+							Description: "states selects the sandboxes in any of these states.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -6863,7 +6870,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 					},
 					"createdAfter": {
 						SchemaProps: spec.SchemaProps{
-							Description: "createdAfter selects those that were created at this time or later.",
+							Description: "createdAfter selects the sandboxes that were created at or after this time.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
@@ -6876,7 +6883,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 					},
 					"limit": {
 						SchemaProps: spec.SchemaProps{
-							Description: "limit is the size of a page: at most 100, which is the default.",
+							Description: "limit is the page size. The maximum and the default are 100.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -6941,12 +6948,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSettings are what a caller can choose for a new sandbox. None of them prevents the use of a pool. If the claim already exists with other settings, the acquire is refused with DeclarationMismatch.",
+				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. All of them work with pools. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"variables": {
 						SchemaProps: spec.SchemaProps{
-							Description: "variables are environment variables for every command: at most 128, with 32 KiB in all. The class must have toolServer. They are stored encrypted and never returned, but the sandbox can read them, and so can everybody who may use its AgentRuntime.",
+							Description: "variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer. They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its AgentRuntime.",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -6961,7 +6968,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata is for finding the claim again: at most 64 entries, with 8 KiB in all.",
+							Description: "metadata holds key-value pairs that you can search for later (at most 64 entries, and 8 KiB in total).",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -6976,21 +6983,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 					},
 					"suspendAtEnd": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it. If the class has no workspace, the sandbox ends anyway, and the claim has the condition SuspensionUnavailable.",
+							Description: "suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has no workspace, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"autoResume": {
 						SchemaProps: spec.SchemaProps{
-							Description: "autoResume lets a request with the sandbox's token resume it.",
+							Description: "autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"requireNoEgress": {
 						SchemaProps: spec.SchemaProps{
-							Description: "requireNoEgress refuses the call if the sandbox would have Connections or egress.",
+							Description: "requireNoEgress makes the call fail if the sandbox would have Connections or egress.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7012,7 +7019,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSpec says what is built, and for whom.",
+				Description: "SandboxSpec defines a Sandbox's pod, and whom it is for.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRuntimeRef": {
@@ -7023,7 +7030,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 					},
 					"sandbox": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sandbox is its name in the runtime's ToolRegistry; empty for a claim without a handle.",
+							Description: "sandbox is the sandbox's name in the runtime's ToolRegistry. It is empty for a claim without a handle.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -7051,7 +7058,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 					},
 					"toolsImage": {
 						SchemaProps: spec.SchemaProps{
-							Description: "toolsImage is the image of the init container, as the server's --tools-image was when the Sandbox was created; empty if the class needs none.",
+							Description: "toolsImage is the init container's image: the server's --tools-image at the time the Sandbox was created. It is empty if the class does not need it.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -7064,50 +7071,50 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 					},
 					"egress": {
 						SchemaProps: spec.SchemaProps{
-							Description: "egress has its Connections; unset if it has none.",
+							Description: "egress holds the Sandbox's Connections. It is unset if there are none.",
 							Ref:         ref(v1alpha1.SandboxEgress{}.OpenAPIModelName()),
 						},
 					},
 					"claimRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other claim gets a used sandbox.",
+							Description: "claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. It is set once and never changed or cleared, so a used sandbox never goes to another claim.",
 							Ref:         ref(v1alpha1.ClaimReference{}.OpenAPIModelName()),
 						},
 					},
 					"agentRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agentRef names the Agent whose session it runs, in place of agentRuntimeRef, sandbox and classRef. Such a Sandbox has no Service, nobody may connect to it, and its pod runs once.",
+							Description: "agentRef names the Agent whose session the Sandbox runs. It is set instead of agentRuntimeRef, sandbox and classRef. Such a Sandbox has no Service, accepts no connections, and runs its pod only once.",
 							Ref:         ref(v1alpha1.AgentReference{}.OpenAPIModelName()),
 						},
 					},
 					"agent": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agent is what its container starts; set with agentRef.",
+							Description: "agent describes what the container runs. It is set together with agentRef.",
 							Ref:         ref(v1alpha1.SandboxAgent{}.OpenAPIModelName()),
 						},
 					},
 					"enrolment": {
 						SchemaProps: spec.SchemaProps{
-							Description: "enrolment is set if a person signs in to its Connection in it. Such a Sandbox has no AgentRuntime and no Service, the server alone may connect to it, and its pod runs once.",
+							Description: "enrolment is set if the Sandbox runs an enrolment. Such a Sandbox has no AgentRuntime and no Service, accepts connections only from the server, and runs its pod only once.",
 							Ref:         ref(v1alpha1.SandboxEnrolment{}.OpenAPIModelName()),
 						},
 					},
 					"operatingMode": {
 						SchemaProps: spec.SchemaProps{
-							Description: "operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.",
+							Description: "operatingMode is Running or Suspended. Unset means Running. A suspended Sandbox has no pod, but keeps its files and its Service.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"shutdownTime": {
 						SchemaProps: spec.SchemaProps{
-							Description: "shutdownTime is when its session or its enrolment expires. If no server runs then, the kubelet ends the pod a minute later.",
+							Description: "shutdownTime is when the Sandbox's agent session or enrolment expires. If the server is down at that time, the kubelet stops the pod a minute later.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"terminationGracePeriodSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "terminationGracePeriodSeconds is how long its pod gets to end when it is suspended; unset means 10.",
+							Description: "terminationGracePeriodSeconds is how long the pod has to shut down when the Sandbox is suspended. Defaults to 10.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},
@@ -7125,7 +7132,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxStatus is what the server reports of a Sandbox.",
+				Description: "SandboxStatus is the observed state of a Sandbox.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"phase": {
@@ -7137,7 +7144,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 					},
 					"addresses": {
 						SchemaProps: spec.SchemaProps{
-							Description: "addresses has a host:port for each port of the class, by the port's name. It stays the same when the pod is replaced.",
+							Description: "addresses maps the name of each port of the class to a host:port. The addresses stay the same when the pod is replaced.",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -7152,27 +7159,27 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 					},
 					"podName": {
 						SchemaProps: spec.SchemaProps{
-							Description: "podName is the name of its pod. A pod that replaces another has another name.",
+							Description: "podName is the name of the current pod. A replacement pod has a different name.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"podUID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "podUID is set before the pod of an agent may be scheduled. From then on, the agent may have run.",
+							Description: "podUID is the UID of an agent's pod. It is recorded before the pod can be scheduled, so the agent cannot have run while it is unset.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"startedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "startedAt is when the browser of an enrolment began.",
+							Description: "startedAt is when an enrolment's browser started.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"exit": {
 						SchemaProps: spec.SchemaProps{
-							Description: "exit says how the pod of an agent or an enrolment ended.",
+							Description: "exit describes how the pod of an agent or an enrolment ended.",
 							Ref:         ref(v1alpha1.SandboxExit{}.OpenAPIModelName()),
 						},
 					},
@@ -7190,7 +7197,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "podIPs are the addresses by which its egress proxy knows it; unset if it has no Connections.",
+							Description: "podIPs are the pod's addresses, by which the egress proxy identifies it. They are unset if the Sandbox has no Connections.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -7217,7 +7224,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 					},
 					"restarts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "restarts is how often the container of its current pod has been restarted; unset until that pod was ready.",
+							Description: "restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -7240,7 +7247,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them, but not of PodUnconfirmed.",
+							Description: "conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and PodUnconfirmed, which is not.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -7263,7 +7270,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSync(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSync starts a promotion and waits for its end. It is the body and the answer of sandboxclaims/{name}/sync, projectversions/{name}/undo and projectversions/{name}/retry.",
+				Description: "SandboxSync starts a promotion and waits for it to end. It is the request and the response of sandboxclaims/{name}/sync, projectversions/{name}/undo and projectversions/{name}/retry.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -7282,21 +7289,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSync(ref common.Referen
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
 						},
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is what is asked for.",
+							Description: "spec is the request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSyncSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is the answer; ignored in a request.",
+							Description: "status is the response. It is ignored in a request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSyncStatus{}.OpenAPIModelName()),
 						},
@@ -7313,26 +7320,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSyncSpec is what a sync, an undo or a retry asks for.",
+				Description: "SandboxSyncSpec is a sync, undo or retry request.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"preview": {
 						SchemaProps: spec.SchemaProps{
-							Description: "preview only tells what would change. Its ProjectVersion is deleted after an hour.",
+							Description: "preview lists the changes without applying them. A preview's ProjectVersion is deleted after an hour.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"expect": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expect is a preview's digest. If the changes are any others by now, the promotion is refused with PlanChanged.",
+							Description: "expect is the digest of a preview. If the changes no longer match it, the promotion is refused with PlanChanged.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"conflicts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` leaves the project's file, and puts the other beside it as <name>.conflict-<number>.\n - `\"Refuse\"` changes nothing at all.",
+							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
 							Type:        []string{"string"},
 							Format:      "",
 							Enum:        []interface{}{"KeepBoth", "Refuse"},
@@ -7345,7 +7352,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "exclude leaves out up to 32 paths. A name without a slash, such as node_modules, is left out at any depth. A retry without it leaves out what its version did.",
+							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -7359,23 +7366,30 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 					},
 					"version": {
 						SchemaProps: spec.SchemaProps{
-							Description: "version starts nothing, but goes on waiting for the ProjectVersion that an earlier call answered with.",
+							Description: "version continues waiting for the ProjectVersion that an earlier call returned, instead of starting a new promotion.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid must be the UID of the claim or the ProjectVersion that the URL names, if it is set.",
+							Description: "uid, if set, must match the UID of the claim or the ProjectVersion named in the URL.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"waitSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "waitSeconds is how long this call may wait: at most 25, which is the default.",
+							Description: "waitSeconds is how long this call may wait. The maximum and the default are 25.",
 							Type:        []string{"integer"},
 							Format:      "int32",
+						},
+					},
+					"diff": {
+						SchemaProps: spec.SchemaProps{
+							Description: "diff makes a preview offer the changed lines at projectversions/{name}/diff, once and to this caller only. The preview ends when they have been fetched, or after 30 seconds, so set waitSeconds to 0.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},
@@ -7388,7 +7402,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSyncStatus is the answer of a sync, an undo or a retry. Its phase says whether the work is in the project.",
+				Description: "SandboxSyncStatus is the response to a sync, an undo or a retry. Check phase to see whether the changes were applied.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"version": {
@@ -7400,7 +7414,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 					},
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project, or that a preview lists them.\n - `\"Failed\"` means that an error stopped it. The project is untouched.\n - `\"Refused\"` means that the changes are not acceptable. The project is untouched.\n - `\"Running\"` means that its pod was started.\n - `\"Waiting\"` means that its turn has not come, or that its pod cannot start; the message says which.",
+							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project, or that a preview lists them.\n - `\"Failed\"` means that an error stopped the promotion. The project is unchanged.\n - `\"Refused\"` means that the changes were rejected, for example because of conflicts. The project is unchanged.\n - `\"Running\"` means that the promotion's pod has been started.\n - `\"Waiting\"` means that the promotion is queued, or that its pod cannot start. The message says which.",
 							Type:        []string{"string"},
 							Format:      "",
 							Enum:        []interface{}{"Completed", "Failed", "Refused", "Running", "Waiting"},
@@ -7408,33 +7422,33 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 					},
 					"reason": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reason says in one word why it is in that phase.",
+							Description: "reason is a machine-readable reason for the phase.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
-							Description: "message says it to a person, and what to do.",
+							Description: "message is a human-readable explanation, including what to do next.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"queuedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "queuedAt is when it was asked for.",
+							Description: "queuedAt is when the promotion was requested.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"endedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "endedAt is when it became Completed, Refused or Failed.",
+							Description: "endedAt is when the phase became Completed, Refused or Failed.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"digest": {
 						SchemaProps: spec.SchemaProps{
-							Description: "digest identifies the changes. Pass a preview's as expect.",
+							Description: "digest identifies the set of changes. Pass a preview's digest as expect to promote exactly what you reviewed.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -7455,14 +7469,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 					},
 					"removed": {
 						SchemaProps: spec.SchemaProps{
-							Description: "removed is how many files are taken away.",
+							Description: "removed is how many files are deleted.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"skipped": {
 						SchemaProps: spec.SchemaProps{
-							Description: "skipped is how many paths are not promoted, such as pipes and links that lead outside.",
+							Description: "skipped is how many paths are not promoted, such as pipes and symbolic links that point outside the project.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -7509,7 +7523,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Complete, which is true once the phase is Completed, and may have PodUnconfirmed.",
+							Description: "conditions include Complete, which is true once the phase is Completed, and may include PodUnconfirmed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -7522,7 +7536,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 					},
 					"retryAfterSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "retryAfterSeconds is when to ask again, with spec.version. It is set until the promotion has ended.",
+							Description: "retryAfterSeconds is how long to wait before calling again with spec.version. It is set until the promotion has ended.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -7539,7 +7553,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouch(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxTouch says that a sandbox is in use: it renews the claim's lastUsedAt and cancels a scheduled release. It is the body and the answer of sandboxclaims/{name}/touch.",
+				Description: "SandboxTouch marks a sandbox as in use: it updates the claim's lastUsedAt and cancels a scheduled release. It is the request and the response of sandboxclaims/{name}/touch.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -7558,21 +7572,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouch(ref common.Refere
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata may be empty; a name or namespace in it must be the URL's.",
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
 						},
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is what is asked for.",
+							Description: "spec is the request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxTouchSpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is the answer; ignored in a request.",
+							Description: "status is the response. It is ignored in a request.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxTouchStatus{}.OpenAPIModelName()),
 						},
@@ -7589,39 +7603,39 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxTouchSpec is what a touch asks for.",
+				Description: "SandboxTouchSpec is a touch request.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid, if set, must be the claim's UID, because a later claim of the same handle has the same name.",
+							Description: "uid, if set, must match the claim's UID. This guards against touching a later claim for the same handle, which has the same name.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"keepRelease": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keepRelease leaves a released claim as it is. Set it for work that began before the release may have been asked for.",
+							Description: "keepRelease leaves a scheduled release in place. Set it for work that may have begun before the release was requested.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"findPod": {
 						SchemaProps: spec.SchemaProps{
-							Description: "findPod asks for status.podAddresses. The touch is refused with NotBound if the claim has no ready pod.",
+							Description: "findPod requests status.podAddresses. The touch fails with NotBound if the claim has no ready pod.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"reportedDisruption": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reportedDisruption marks the claim's lastDisruption as reported, if this is its time.",
+							Description: "reportedDisruption marks the claim's lastDisruption as reported, if it equals lastDisruption.at.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"keepUntil": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keepUntil replaces the claim's keepUntil. It may be at most --max-keep ahead.",
+							Description: "keepUntil replaces the claim's keepUntil. It may be at most the server's --max-keep in the future.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
@@ -7640,7 +7654,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref common.Re
 					},
 					"link": {
 						SchemaProps: spec.SchemaProps{
-							Description: "link asks for status.link.",
+							Description: "link requests a preview link, which is returned in status.link.",
 							Ref:         ref(v1alpha1.PreviewLinkRequest{}.OpenAPIModelName()),
 						},
 					},
@@ -7656,7 +7670,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxTouchStatus is a touch's answer.",
+				Description: "SandboxTouchStatus is the response to a touch.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"claimUID": {
@@ -7681,14 +7695,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 					},
 					"renewAfterSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "renewAfterSeconds is when to touch again while the sandbox stays in use.",
+							Description: "renewAfterSeconds is how long to wait before the next touch while the sandbox stays in use.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"podAddresses": {
 						SchemaProps: spec.SchemaProps{
-							Description: "podAddresses has the pod's own host:port for each port, if findPod is set. Dial at once and do not keep them: another pod may get the IP.",
+							Description: "podAddresses maps the name of each port to the pod's own host:port, if findPod was set. Connect immediately and do not cache them, because another pod may get the same IP address.",
 							Type:        []string{"object"},
 							AdditionalProperties: &spec.SchemaOrBool{
 								Allows: true,
@@ -7703,7 +7717,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 					},
 					"lastDisruption": {
 						SchemaProps: spec.SchemaProps{
-							Description: "lastDisruption is the claim's.",
+							Description: "lastDisruption is the claim's status.lastDisruption.",
 							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
 						},
 					},
@@ -7738,14 +7752,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref common.Re
 					},
 					"content": {
 						SchemaProps: spec.SchemaProps{
-							Description: "content is the directory of the workspace's content on the volume; empty if that is its root.",
+							Description: "content is the directory on the volume that holds the workspace's content. Empty means the volume's root.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"shared": {
 						SchemaProps: spec.SchemaProps{
-							Description: "shared says that pods on several nodes can write the volume at once (ReadWriteMany).",
+							Description: "shared is true if pods on several nodes can write to the volume at once (ReadWriteMany).",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7760,42 +7774,42 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref common.Re
 					},
 					"path": {
 						SchemaProps: spec.SchemaProps{
-							Description: "path is the directory, relative to the workspace's content. Empty means sandboxes/<name of the Sandbox>, which ends with it.",
+							Description: "path is the directory, relative to the workspace's content. Empty means sandboxes/<name of the Sandbox>, which is removed with the Sandbox.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"readOnly": {
 						SchemaProps: spec.SchemaProps{
-							Description: "readOnly says that the class gives the role ReadOnly access.",
+							Description: "readOnly is true if the class gives the role ReadOnly access.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"mustExist": {
 						SchemaProps: spec.SchemaProps{
-							Description: "mustExist refuses a missing directory, which is otherwise created.",
+							Description: "mustExist makes a missing directory an error. Otherwise the directory is created.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"copyFrom": {
 						SchemaProps: spec.SchemaProps{
-							Description: "copyFrom is the project that a new directory begins as a copy of.",
+							Description: "copyFrom is the project that is copied into the directory when it is created.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"maxFiles": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxFiles is how many files that project may have.",
+							Description: "maxFiles is the maximum number of files in that project.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},
 					},
 					"maxBytes": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxBytes is how large it may be.",
+							Description: "maxBytes is the maximum size of that project.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},
@@ -7869,7 +7883,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SealedVariables(ref common.Ref
 					},
 					"sealed": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sealed has the names and the values.",
+							Description: "sealed holds the encrypted names and values.",
 							Type:        []string{"string"},
 							Format:      "byte",
 						},
@@ -7920,7 +7934,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionBootstrap(ref common.Re
 				Properties: map[string]spec.Schema{
 					"pod": {
 						SchemaProps: spec.SchemaProps{
-							Description: "pod is its name.",
+							Description: "pod is the pod's name.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -7936,7 +7950,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionBootstrap(ref common.Re
 					},
 					"bootstrappedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "bootstrappedAt is when it first did.",
+							Description: "bootstrappedAt is when the pod first fetched the session.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -7958,7 +7972,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionFork(ref common.Referen
 				Properties: map[string]spec.Schema{
 					"sessionName": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sessionName is a session of the same Agent, user and scopes. The fork waits until it is suspended or has ended.",
+							Description: "sessionName names a session with the same Agent, user and scopes. The fork waits until that session is suspended or has ended.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -7975,19 +7989,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionInput(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SessionInput is what an agent is to do. Whoever may view the session can read it.",
+				Description: "SessionInput is the task and the environment of an agent. Anyone who may view the session can read it.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"task": {
 						SchemaProps: spec.SchemaProps{
-							Description: "task is what the agent finds in /var/run/omnia/session/task: at most 64 KiB, and 4 KiB in claim mode.",
+							Description: "task is the text that the agent finds in /var/run/omnia/session/task. The limit is 64 KiB, or 4 KiB if the TrustTier's mode is Claim.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"configMapRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "configMapRef names a ConfigMap that has the task, by default under the key task. The caller needs get on it.",
+							Description: "configMapRef names a ConfigMap that holds the task. The key defaults to \"task\". The caller needs permission to get the ConfigMap.",
 							Ref:         ref(v1alpha1.KeyReference{}.OpenAPIModelName()),
 						},
 					},
@@ -7998,7 +8012,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionInput(ref common.Refere
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "env are variables for the agent (at most 64, and 64 KiB in all). None may begin with OMNIA_. One that the Agent sets keeps the Agent's value.",
+							Description: "env are environment variables for the agent (at most 64, and 64 KiB in total). Names may not begin with OMNIA_. If the Agent sets the same variable, the Agent's value wins.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8021,12 +8035,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionMissing(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SessionMissing counts the answers of session-api that it does not know a session.",
+				Description: "SessionMissing counts the consecutive checks in which Omnia's session-api did not find a session.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"count": {
 						SchemaProps: spec.SchemaProps{
-							Description: "count is how many there were in a row.",
+							Description: "count is the number of consecutive checks.",
 							Default:     0,
 							Type:        []string{"integer"},
 							Format:      "int32",
@@ -8034,7 +8048,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionMissing(ref common.Refe
 					},
 					"lastTime": {
 						SchemaProps: spec.SchemaProps{
-							Description: "lastTime is when the last one came.",
+							Description: "lastTime is the time of the last check.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -8051,7 +8065,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionOutcome(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SessionOutcome says how a session ended.",
+				Description: "SessionOutcome describes how a session ended.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"result": {
@@ -8072,21 +8086,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionOutcome(ref common.Refe
 					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
-							Description: "message is for people.",
+							Description: "message is a human-readable explanation.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"exitCode": {
 						SchemaProps: spec.SchemaProps{
-							Description: "exitCode is that of the agent, if it ended by itself.",
+							Description: "exitCode is the agent's exit code, if it exited on its own.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"finishedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "finishedAt is when it ended.",
+							Description: "finishedAt is when the session ended.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -8110,12 +8124,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRelease(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SessionRelease is an attestation service's promise of a token to the pod that proves what it is.",
+				Description: "SessionRelease identifies a token that an attestation service releases to the pod once it has verified the pod's evidence.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"id": {
 						SchemaProps: spec.SchemaProps{
-							Description: "id is the service's name for it.",
+							Description: "id is the identifier that the attestation service assigned.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8131,7 +8145,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRelease(ref common.Refe
 					},
 					"released": {
 						SchemaProps: spec.SchemaProps{
-							Description: "released says that the service has accepted the evidence.",
+							Description: "released is true once the attestation service has accepted the evidence.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8147,26 +8161,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref common.Referenc
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SessionRun is an Agent and its tier as they were judged.",
+				Description: "SessionRun is a snapshot of an Agent and its TrustTier, taken when a session was accepted.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"class": {
 						SchemaProps: spec.SchemaProps{
-							Description: "class is the pod that the two make.",
+							Description: "class describes the pod, and is derived from the Agent and the TrustTier.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxClassSpec{}.OpenAPIModelName()),
 						},
 					},
 					"agent": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agent is what its container starts.",
+							Description: "agent describes what the container runs.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxAgent{}.OpenAPIModelName()),
 						},
 					},
 					"trustTier": {
 						SchemaProps: spec.SchemaProps{
-							Description: "trustTier is the tier's name.",
+							Description: "trustTier is the TrustTier's name.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8174,7 +8188,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref common.Referenc
 					},
 					"mode": {
 						SchemaProps: spec.SchemaProps{
-							Description: "mode is the tier's.",
+							Description: "mode is copied from the TrustTier.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8182,7 +8196,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref common.Referenc
 					},
 					"bootstrap": {
 						SchemaProps: spec.SchemaProps{
-							Description: "bootstrap is the Agent's.",
+							Description: "bootstrap is copied from the Agent.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8195,7 +8209,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref common.Referenc
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "scopes are those of the session's token.",
+							Description: "scopes are the scopes of the session's token.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8209,7 +8223,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref common.Referenc
 					},
 					"model": {
 						SchemaProps: spec.SchemaProps{
-							Description: "model is the Agent's.",
+							Description: "model is copied from the Agent.",
 							Ref:         ref(v1alpha1.AgentModel{}.OpenAPIModelName()),
 						},
 					},
@@ -8220,7 +8234,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref common.Referenc
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "tools are the Agent's.",
+							Description: "tools are copied from the Agent.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8233,13 +8247,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref common.Referenc
 					},
 					"idleTimeout": {
 						SchemaProps: spec.SchemaProps{
-							Description: "idleTimeout is after how long without activity the session is suspended; unset if it never is.",
+							Description: "idleTimeout is how long the session may be inactive before it is suspended. If unset, it is never suspended for being idle.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
 					"ttl": {
 						SchemaProps: spec.SchemaProps{
-							Description: "ttl is the session's, after it was cut.",
+							Description: "ttl is the session's ttl after maxSessionTTL was applied.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
@@ -8261,19 +8275,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionToken(ref common.Refere
 				Properties: map[string]spec.Schema{
 					"issuedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "issuedAt is when it was minted.",
+							Description: "issuedAt is when the token was issued.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"expiresAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "expiresAt is when it expires. Another is minted after 80% of its life.",
+							Description: "expiresAt is when the token expires. A new one is issued after 80% of its lifetime.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
 					"spiffeID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spiffeID is its subject.",
+							Description: "spiffeID is the token's subject.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8281,7 +8295,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionToken(ref common.Refere
 					},
 					"keyID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keyID names the server's key that has signed it; empty if it is from an outside broker.",
+							Description: "keyID names the server's key that signed the token. It is empty if the token came from an external broker.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -8299,7 +8313,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicy(ref common.R
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SovereigntyPolicy says where the images, models, tools and nodes of all new AgentSessions may be.",
+				Description: "SovereigntyPolicy restricts the images, model hosts, tool hosts and jurisdictions of all new AgentSessions.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -8325,7 +8339,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicy(ref common.R
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec is the policy. A list that is unset allows all, and an empty one nothing.",
+							Description: "spec is the policy. An unset list allows everything, and an empty list allows nothing.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName()),
 						},
@@ -8392,7 +8406,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref comm
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SovereigntyPolicySpec is a policy.",
+				Description: "SovereigntyPolicySpec defines a SovereigntyPolicy.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"mode": {
@@ -8409,7 +8423,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref comm
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "images are registries or repositories, with all that is below them, such as registry.example.com/agents (at most 256).",
+							Description: "images are the allowed registries or repositories, such as registry.example.com/agents (at most 256). Each includes everything below it.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8428,7 +8442,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref comm
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "modelHosts are the hosts of models, such as llm.example.com or *.example.com (at most 256).",
+							Description: "modelHosts are the allowed hosts of models, such as llm.example.com or `*.example.com` (at most 256).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8447,7 +8461,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref comm
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "toolHosts are the hosts of tools (at most 256). A Service is compared as <name>.<namespace>.svc, here and in modelHosts.",
+							Description: "toolHosts are the allowed hosts of tools (at most 256). Here and in modelHosts, a Service is matched as <name>.<namespace>.svc.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8466,7 +8480,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref comm
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "jurisdictions are those that a tier may have (at most 256).",
+							Description: "jurisdictions are the allowed jurisdictions of TrustTiers (at most 256).",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8488,19 +8502,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Stop(ref common.ReferenceCallb
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Stop says that a sandbox stops as soon as its work has been promoted. No use of the claim cancels it.",
+				Description: "Stop records that a sandbox will stop as soon as its changes have been promoted. Using the claim does not cancel it.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"suspend": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspend is true if the sandbox is suspended, and false if the claim is deleted.",
+							Description: "suspend is true if the sandbox will be suspended, and false if the claim will be deleted.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"at": {
 						SchemaProps: spec.SchemaProps{
-							Description: "at is when it was decided.",
+							Description: "at is when the stop was decided.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -8517,40 +8531,40 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ToolServer says how the tool server runs in a sandbox.",
+				Description: "ToolServer configures the tool server in a sandbox.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"port": {
 						SchemaProps: spec.SchemaProps{
-							Description: "port is the name of the port at which it serves /mcp and /healthz. Unset means the first port.",
+							Description: "port names the port on which the tool server serves /mcp and /healthz. Defaults to the first port.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"shell": {
 						SchemaProps: spec.SchemaProps{
-							Description: "shell is the name or the absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is unset, or the image does not have it, /bin/sh runs them.",
+							Description: "shell is the name or absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is unset or missing from the image, /bin/sh is used.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"maxOutputBytes": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). Of longer output, a command's result has the beginning and the end, and names a file with all of it. Unset means the last MiB of each stream, and no file.",
+							Description: "maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). If a command prints more, its result has the beginning and the end, and the path of a file with the full output. If unset, a result has the last MiB of each stream, and no file is written.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"defaultTimeoutSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "defaultTimeoutSeconds is when a command is killed if its call sets no timeout (1 to 3600). Unset means 60. Many MCP clients give up after 60 seconds, so a smaller value lets them receive the output.",
+							Description: "defaultTimeoutSeconds is how long a command may run if its call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients give up after 60 seconds, so a smaller value lets them receive the output.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"publicPreviews": {
 						SchemaProps: spec.SchemaProps{
-							Description: "publicPreviews lets everybody who knows a preview's address open it without a token, unless the acquire asks for privatePreviews.",
+							Description: "publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8565,7 +8579,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTier(ref common.Reference
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "TrustTier says how strongly agents are isolated, which scopes they may have, and how they get their session.",
+				Description: "TrustTier defines how strongly agents are isolated, which scopes they may have, and how they receive their session.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -8680,7 +8694,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierSpec(ref common.Refer
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "TrustTierSpec is a tier.",
+				Description: "TrustTierSpec defines a TrustTier.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"runtimeClassName": {
@@ -8725,13 +8739,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierSpec(ref common.Refer
 					},
 					"maxSessionTTL": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxSessionTTL cuts the ttl of sessions: 1m to 720h.",
+							Description: "maxSessionTTL caps the ttl of sessions: 1m to 720h.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
 					"jurisdiction": {
 						SchemaProps: spec.SchemaProps{
-							Description: "jurisdiction says where its nodes are, such as EU, for the SovereigntyPolicy (at most 63 characters).",
+							Description: "jurisdiction is where the tier's nodes are located, such as EU (at most 63 characters). The SovereigntyPolicy checks it.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -8743,7 +8757,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierSpec(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "scopes are those that an Agent may hand out (at most 64). A * at the end stands for any text, as in tools:*. Unset allows all, and an empty list none.",
+							Description: "scopes are the scopes that an Agent may grant (at most 64). A trailing `*` matches any text, as in `tools:*`. If unset, all scopes are allowed. An empty list allows none.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8764,7 +8778,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierSpec(ref common.Refer
 					},
 					"attestation": {
 						SchemaProps: spec.SchemaProps{
-							Description: "attestation gives a pod its token only after an attestation service has accepted its evidence. The server never sees that token.",
+							Description: "attestation gives a pod its token only after an attestation service has accepted the pod's evidence. The server never sees that token.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8786,7 +8800,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_VersionReference(ref common.Re
 				Properties: map[string]spec.Schema{
 					"name": {
 						SchemaProps: spec.SchemaProps{
-							Description: "name is its name.",
+							Description: "name is the ProjectVersion's name.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8794,7 +8808,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_VersionReference(ref common.Re
 					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid is its UID.",
+							Description: "uid is the ProjectVersion's UID.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8811,7 +8825,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_View(ref common.ReferenceCallb
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "View is a sandbox's live view.",
+				Description: "View is a sandbox's live view: the page on which a person signs in during an enrolment.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"port": {
@@ -8833,7 +8847,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WaitLease(ref common.Reference
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "WaitLease says until when somebody waits for a claim.",
+				Description: "WaitLease records how long a caller is considered to be waiting for a claim.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"renewTime": {
@@ -8863,7 +8877,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectory(ref common.
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "WorkspaceDirectory records what the handle of a session mounted last, and outlives its claim. So a sandbox that has ended is never replaced by an empty one unnoticed. The server alone writes it. Deleting it removes the session's files, and never a project's.",
+				Description: "WorkspaceDirectory records what a session last mounted for a handle. It outlives the claim, so that a sandbox that has ended is never silently replaced by an empty one. Only the server writes it. Deleting it removes the session's files, but never a project's.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -8882,21 +8896,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectory(ref common.
 					},
 					"metadata": {
 						SchemaProps: spec.SchemaProps{
-							Description: "metadata is the object's metadata. It has the name of the handle's claim.",
+							Description: "metadata is the object's metadata. The name is the same as that of the handle's claim.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
 						},
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec says whose it is, and what was mounted.",
+							Description: "spec identifies the session and handle, and what they mounted.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.WorkspaceDirectorySpec{}.OpenAPIModelName()),
 						},
 					},
 					"status": {
 						SchemaProps: spec.SchemaProps{
-							Description: "status is what the server reports.",
+							Description: "status is the observed state of the record.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.WorkspaceDirectoryStatus{}.OpenAPIModelName()),
 						},
@@ -8964,19 +8978,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectorySpec(ref com
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "WorkspaceDirectorySpec says whose a WorkspaceDirectory is, and what was mounted.",
+				Description: "WorkspaceDirectorySpec identifies a session and handle, and what they mounted.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRuntimeRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "agentRuntimeRef names the AgentRuntime, with which the record is deleted.",
+							Description: "agentRuntimeRef names the AgentRuntime. The record is deleted together with it.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.AgentRuntimeReference{}.OpenAPIModelName()),
 						},
 					},
 					"sessionID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sessionID is the session.",
+							Description: "sessionID identifies the session.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8984,7 +8998,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectorySpec(ref com
 					},
 					"handle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "handle is the sandbox and its instance.",
+							Description: "handle identifies the sandbox within the session, in the form <sandbox>/<instance>.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -9006,7 +9020,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectorySpec(ref com
 					},
 					"sessionPath": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sessionPath is the session's directory below the workspace's content, if the handle ever mounted it.",
+							Description: "sessionPath is the session's directory, relative to the workspace's content. It is set if the handle has ever mounted it.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -9024,12 +9038,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectoryStatus(ref c
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "WorkspaceDirectoryStatus is what the server reports of a WorkspaceDirectory.",
+				Description: "WorkspaceDirectoryStatus is the observed state of a WorkspaceDirectory.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"claimUID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "claimUID is the UID of the claim that it was last written with.",
+							Description: "claimUID is the UID of the claim for which the record was last written.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -9048,13 +9062,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectoryStatus(ref c
 					},
 					"heldAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "heldAt is when session-api last held the session, or could not tell. The retention counts from then. It is written about once a day.",
+							Description: "heldAt is when Omnia's session-api last confirmed that the session exists, or could not answer. The retention period counts from this time. It is updated about once a day.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
 					"missing": {
 						SchemaProps: spec.SchemaProps{
-							Description: "missing says how often in a row session-api did not know the session.",
+							Description: "missing counts how many times in a row Omnia's session-api did not find the session.",
 							Ref:         ref(v1alpha1.SessionMissing{}.OpenAPIModelName()),
 						},
 					},
@@ -9070,7 +9084,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceMount(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "WorkspaceMount says where the workspace directory appears.",
+				Description: "WorkspaceMount defines where the workspace directory is mounted.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"mountPath": {
@@ -9105,14 +9119,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceVolume(ref common.Ref
 					},
 					"content": {
 						SchemaProps: spec.SchemaProps{
-							Description: "content is the directory of the workspace's content on the volume; empty if that is its root.",
+							Description: "content is the directory on the volume that holds the workspace's content. Empty means the volume's root.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"shared": {
 						SchemaProps: spec.SchemaProps{
-							Description: "shared says that pods on several nodes can write the volume at once (ReadWriteMany).",
+							Description: "shared is true if pods on several nodes can write to the volume at once (ReadWriteMany).",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

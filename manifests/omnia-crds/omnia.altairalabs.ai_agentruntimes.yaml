@@ -17,7 +17,8 @@ spec:
   - name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: AgentRuntime is an agent's runtime. A sandbox belongs to one.
+        description: AgentRuntime represents an agent that uses sandboxes, and sets
+          their limits and timeouts. A sandbox belongs to one runtime.
         properties:
           apiVersion:
             description: |-
@@ -37,10 +38,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: AgentRuntimeSpec is what the sandbox server reads of an AgentRuntime.
+            description: spec configures the runtime.
             properties:
               podOverrides:
-                description: podOverrides changes the runtime's pods.
+                description: podOverrides customises the runtime's pods.
                 properties:
                   serviceAccountName:
                     description: serviceAccountName is the ServiceAccount of the runtime's
@@ -49,12 +50,12 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               sandbox:
-                description: sandbox has the limits and timeouts of the runtime's
-                  sandboxes.
+                description: sandbox enables sandboxes for the runtime, and sets their
+                  limits and timeouts.
                 properties:
                   connections:
-                    description: connections binds a Connection to each role that
-                      the runtime's sandboxes offer.
+                    description: connections bind Connections to the roles that the
+                      classes of the runtime's sandboxes offer.
                     items:
                       description: ConnectionBinding binds a Connection to a role.
                       properties:
@@ -62,7 +63,7 @@ spec:
                           description: connection is the Connection's name.
                           type: string
                         role:
-                          description: role is the class's role.
+                          description: role is a role in the class's spec.connections.
                           type: string
                       required:
                       - connection
@@ -73,12 +74,12 @@ spec:
                     - role
                     x-kubernetes-list-type: map
                   enabled:
-                    description: enabled allows the runtime to have sandboxes. Default
-                      false.
+                    description: enabled allows the runtime to have sandboxes. Defaults
+                      to false.
                     type: boolean
                   idleTimeout:
-                    description: idleTimeout is after how long without use a claim
-                      is deleted. Default 30m.
+                    description: idleTimeout is how long a claim may go unused before
+                      it is deleted. Defaults to 30m.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -87,19 +88,20 @@ spec:
                       rule: self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')
                   maxConcurrent:
                     description: maxConcurrent is how many claims of the runtime may
-                      be admitted at once. Default 10.
+                      be admitted at once. Defaults to 10.
                     format: int32
                     minimum: 0
                     type: integer
                   maxPerSession:
                     description: maxPerSession is how many live claims one session
-                      may have. Default 3.
+                      may have. Defaults to 3.
                     format: int32
                     minimum: 0
                     type: integer
                   mountReleaseGrace:
-                    description: mountReleaseGrace is releaseGrace for a claim that
-                      mounts a project or the session workspace. Default 5m.
+                    description: mountReleaseGrace replaces releaseGrace for a claim
+                      that mounts a project or the session's directory. Defaults to
+                      5m.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -107,8 +109,8 @@ spec:
                         30m; write a day as 24h
                       rule: self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')
                   releaseGrace:
-                    description: releaseGrace is how long after the end of its conversation
-                      a claim is deleted. Default 2m.
+                    description: releaseGrace is how long a claim is kept after it
+                      has been released. Defaults to 2m.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -117,18 +119,18 @@ spec:
                       rule: self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')
                 type: object
               serviceGroup:
-                description: serviceGroup names the services of its Workspace that
-                  the runtime uses. Default "default".
+                description: serviceGroup names the service group of the Workspace
+                  that the runtime uses. Defaults to "default".
                 type: string
               toolRegistryRef:
-                description: toolRegistryRef names the runtime's ToolRegistry, in
-                  the same namespace; another namespace is refused.
+                description: toolRegistryRef names the runtime's ToolRegistry, which
+                  must be in the same namespace.
                 properties:
                   name:
                     description: name is the ToolRegistry's name.
                     type: string
                   namespace:
-                    description: namespace, where set, must be the runtime's own.
+                    description: namespace, if set, must be the runtime's own namespace.
                     type: string
                 required:
                 - name

@@ -20,7 +20,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: ToolRegistry declares the tools of a runtime, and the sandboxes
-          that serve some of them.
+          that serve them.
         properties:
           apiVersion:
             description: |-
@@ -40,10 +40,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: ToolRegistrySpec is what the sandbox server reads of a ToolRegistry.
+            description: spec declares the sandboxes and the handlers.
             properties:
               handlers:
-                description: handlers are what serves the registry's tools.
+                description: handlers are the backends that serve the registry's tools.
                 items:
                   description: RegistryHandler is one handler of a ToolRegistry. Its
                     other fields, such as type and mcpConfig, are preserved.
@@ -52,9 +52,8 @@ spec:
                       description: name is the handler's name.
                       type: string
                     sandbox:
-                      description: |-
-                        sandbox is the sandbox that serves the handler; unset if none does. The specification says "A ToolRegistry handler addresses one by
-                        name", but not by which field.
+                      description: sandbox is the sandbox that serves the handler.
+                        It is unset for a handler that does not run in a sandbox.
                       properties:
                         name:
                           description: name is the name of one of spec.sandboxes.
@@ -77,8 +76,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               sandboxes:
-                description: sandboxes are the sandboxes that a handle's first segment
-                  may name.
+                description: sandboxes are the sandboxes that the runtime can acquire.
+                  The first part of a handle names one of them.
                 items:
                   description: RegistrySandbox is one sandbox of a ToolRegistry.
                   properties:
@@ -98,8 +97,8 @@ spec:
                       - name
                       type: object
                     connections:
-                      description: connections are the defaults for roles that the
-                        runtime does not bind.
+                      description: connections are the default bindings for roles
+                        that the AgentRuntime does not bind.
                       items:
                         description: ConnectionBinding binds a Connection to a role.
                         properties:
@@ -107,7 +106,7 @@ spec:
                             description: connection is the Connection's name.
                             type: string
                           role:
-                            description: role is the class's role.
+                            description: role is a role in the class's spec.connections.
                             type: string
                         required:
                         - connection
@@ -118,21 +117,23 @@ spec:
                       - role
                       x-kubernetes-list-type: map
                     maxInstances:
-                      description: maxInstances is how many instances one session
-                        may have. Default 1; always 1 with targetPath.
+                      description: maxInstances is how many instances of this sandbox
+                        one session may have. Defaults to 1, and is always 1 with
+                        targetPath.
                       format: int32
                       minimum: 1
                       type: integer
                     name:
-                      description: 'name is a handle''s first segment: a DNS label.'
+                      description: name is the sandbox's name, a DNS label. It is
+                        the first part of a handle.
                       type: string
                     targetPath:
-                      description: targetPath is the project that the sandbox's work
-                        is promoted into.
+                      description: targetPath is the project directory that the sandbox's
+                        changes are promoted into.
                       type: string
                     workspace:
-                      description: workspace mounts the session's shared directory
-                        if it is "session".
+                      description: workspace, if set to "session", mounts the session's
+                        shared directory.
                       type: string
                   required:
                   - classRef
@@ -145,11 +146,11 @@ spec:
             type: object
             x-kubernetes-preserve-unknown-fields: true
           status:
-            description: ToolRegistryStatus is what the sandbox server reads and writes
-              of a ToolRegistry's status.
+            description: status is the observed state of the registry.
             properties:
               conditions:
-                description: conditions are the registry's conditions.
+                description: conditions are the registry's conditions. The sandbox
+                  server writes only SandboxesValid.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

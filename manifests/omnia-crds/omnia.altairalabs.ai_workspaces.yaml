@@ -19,7 +19,8 @@ spec:
   - name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Workspace owns one namespace.
+        description: Workspace configures the storage, the mount roles and the users'
+          roles of one namespace.
         properties:
           apiVersion:
             description: |-
@@ -39,10 +40,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: WorkspaceSpec is what the sandbox server reads of a Workspace.
+            description: spec configures the Workspace.
             properties:
               directGrants:
-                description: directGrants give single users their roles.
+                description: directGrants assign roles to individual users.
                 items:
                   description: DirectGrant gives one user a role.
                   properties:
@@ -77,7 +78,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               roleBindings:
-                description: roleBindings give groups their roles.
+                description: roleBindings assign roles to groups.
                 items:
                   description: RoleBinding gives groups a role.
                   properties:
@@ -87,7 +88,7 @@ spec:
                         type: string
                       type: array
                     role:
-                      description: role is their role.
+                      description: role is the role that the groups get.
                       enum:
                       - viewer
                       - editor
@@ -103,35 +104,36 @@ spec:
                 properties:
                   serviceAccountName:
                     description: serviceAccountName is the ServiceAccount of runtimes
-                      that name none themselves.
+                      that do not name their own.
                     type: string
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               sandboxMountRoles:
-                description: sandboxMountRoles replace the server's mount roles of
-                  the same names, and add others.
+                description: sandboxMountRoles are added to the server's mount roles.
+                  A role replaces the server's role of the same name.
                 items:
-                  description: MountRole says which directory a declared mount binds,
-                    and who may declare it.
+                  description: MountRole maps a declared mount to a directory, and
+                    defines who may declare it.
                   properties:
                     minRole:
-                      description: minRole is the least role that a user needs. Default
-                        editor.
+                      description: minRole is the minimum Workspace role that a user
+                        needs. Defaults to editor.
                       enum:
                       - viewer
                       - editor
                       - owner
                       type: string
                     mustExist:
-                      description: mustExist refuses a directory that is missing,
-                        which is otherwise created. Default true.
+                      description: mustExist makes a missing directory an error. If
+                        false, the directory is created. Defaults to true.
                       type: boolean
                     name:
                       description: name is a DNS label other than scratch and session.
                       type: string
                     path:
-                      description: path is relative to the workspace's content. Exactly
-                        one segment is {id}, and at most one is {user}.
+                      description: |-
+                        path is a template for the directory, relative to the workspace's content. Exactly one segment must be {id}, and at most one
+                        may be {user}.
                       type: string
                   required:
                   - name
@@ -142,24 +144,27 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               storage:
-                description: storage describes the volume of the Workspace's content.
+                description: storage describes the volume that holds the Workspace's
+                  content.
                 properties:
                   accessModes:
-                    description: accessModes are those of the PersistentVolumeClaim.
-                      Default ReadWriteMany.
+                    description: accessModes are the access modes of the PersistentVolumeClaim.
+                      Defaults to ReadWriteMany.
                     items:
                       type: string
                     type: array
                   enabled:
-                    description: enabled is true by default.
+                    description: enabled gives the Workspace a volume. Defaults to
+                      true.
                     type: boolean
                   size:
-                    description: size is a quantity. Default 10Gi.
+                    description: size is the size of the volume, as a quantity. Defaults
+                      to 10Gi.
                     type: string
                   storageClass:
-                    description: 'storageClass is that of the PersistentVolumeClaim.
-                      Default: the server''s --workspace-storage-class, or else the
-                      cluster''s.'
+                    description: |-
+                      storageClass is the StorageClass of the PersistentVolumeClaim. Defaults to the server's --workspace-storage-class, or to the
+                      cluster's default if that is unset.
                     type: string
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
@@ -168,19 +173,20 @@ spec:
             type: object
             x-kubernetes-preserve-unknown-fields: true
           status:
-            description: WorkspaceStatus is what the sandbox server reads of a Workspace's
-              status.
+            description: status is the observed state of the Workspace.
             properties:
               services:
                 description: services are the Workspace's service groups.
                 items:
-                  description: ServiceGroup says where the services of a group are.
+                  description: ServiceGroup has the addresses of a group of Omnia's
+                    services.
                   properties:
                     name:
-                      description: name is what an AgentRuntime's serviceGroup names.
+                      description: name is the group's name, which an AgentRuntime's
+                        serviceGroup refers to.
                       type: string
                     sessionURL:
-                      description: sessionURL is the URL of its session-api.
+                      description: sessionURL is the URL of the group's session-api.
                       type: string
                   required:
                   - name

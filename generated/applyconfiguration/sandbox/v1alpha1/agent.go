@@ -14,12 +14,13 @@ import (
 // AgentApplyConfiguration represents a declarative configuration of the Agent type for use
 // with apply.
 //
-// Agent says which image an AgentSession runs, with which model, tools and scopes. Whoever writes its spec needs use on its TrustTier.
+// Agent is a template for AgentSessions: the image to run, with its model, tools and scopes. Writing its spec requires the verb
+// use on its TrustTier.
 type AgentApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. The name is a DNS-1123 label, because it is part of SPIFFE IDs.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec is the agent. It may have 32 KiB.
+	// spec defines the agent (at most 32 KiB).
 	Spec *AgentSpecApplyConfiguration `json:"spec,omitempty"`
 }
 

@@ -10,9 +10,9 @@ package v1alpha1
 //
 // AgentModel is the model that an agent talks to.
 type AgentModelApplyConfiguration struct {
-	// route is its name at the endpoint.
+	// route is the model's name at the endpoint.
 	Route *string `json:"route,omitempty"`
-	// endpoint is its URL. If that names a Service, the agent may reach it.
+	// endpoint is the model's URL. If its host is a Service, the agent is allowed to reach that Service.
 	Endpoint *string `json:"endpoint,omitempty"`
 }
 

@@ -14,12 +14,13 @@ import (
 // AgentRevocationApplyConfiguration represents a declarative configuration of the AgentRevocation type for use
 // with apply.
 //
-// AgentRevocation ends, suspends or blocks the AgentSessions that it matches, also later ones, until it is deleted.
+// AgentRevocation terminates, suspends or blocks the AgentSessions that it matches. It also applies to new sessions, until it
+// is deleted.
 type AgentRevocationApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec is immutable.
+	// spec selects the sessions and the action. It is immutable.
 	Spec *AgentRevocationSpecApplyConfiguration `json:"spec,omitempty"`
 }
 

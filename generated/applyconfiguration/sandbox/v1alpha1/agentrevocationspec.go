@@ -12,13 +12,14 @@ import (
 // AgentRevocationSpecApplyConfiguration represents a declarative configuration of the AgentRevocationSpec type for use
 // with apply.
 //
-// AgentRevocationSpec says what happens to which sessions.
+// AgentRevocationSpec selects sessions, and the action to take on them.
 type AgentRevocationSpecApplyConfiguration struct {
-	// action is Terminate, Suspend or Block. Of several that match, the first in this order counts.
+	// action is Terminate, Suspend or Block. If several revocations match a session, Terminate wins over Suspend, and Suspend over
+	// Block.
 	Action *sandboxv1alpha1.RevocationAction `json:"action,omitempty"`
 	// reason is shown on each session (at most 1024 characters).
 	Reason *string `json:"reason,omitempty"`
-	// match selects the sessions. At least one of its fields is set, and all that are set must fit.
+	// match selects the sessions. At least one field must be set, and a session must match all fields that are set.
 	Match *RevocationMatchApplyConfiguration `json:"match,omitempty"`
 }
 

@@ -14,15 +14,15 @@ import (
 // AgentSessionApplyConfiguration represents a declarative configuration of the AgentSession type for use
 // with apply.
 //
-// AgentSession is one run of an Agent. The server judges it when it is created, gives it a pod and an identity of its own, and records how it ended.
-// It never starts a run a second time by itself.
+// AgentSession is one run of an Agent. The server checks it against policy when it is created, gives it its own pod and
+// identity, and records how it ended. The server never repeats a run on its own.
 type AgentSessionApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. The name is a DNS-1123 label, because it is part of the session's SPIFFE ID.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec says what runs, and for whom. It is immutable, except for suspend.
+	// spec defines what runs, and for whom. It is immutable, except for suspend.
 	Spec *AgentSessionSpecApplyConfiguration `json:"spec,omitempty"`
-	// status is written by the server alone.
+	// status is the observed state of the session. Only the server writes it.
 	Status *AgentSessionStatusApplyConfiguration `json:"status,omitempty"`
 }
 

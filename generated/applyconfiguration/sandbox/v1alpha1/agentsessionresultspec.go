@@ -12,11 +12,11 @@ import (
 // AgentSessionResultSpecApplyConfiguration represents a declarative configuration of the AgentSessionResultSpec type for use
 // with apply.
 //
-// AgentSessionResultSpec is an agent's own verdict.
+// AgentSessionResultSpec is the result that an agent reports.
 type AgentSessionResultSpecApplyConfiguration struct {
 	// result is Succeeded or Failed.
 	Result *sandboxv1alpha1.SessionResult `json:"result,omitempty"`
-	// message is for people (at most 1 KiB).
+	// message is a human-readable explanation (at most 1 KiB).
 	Message *string `json:"message,omitempty"`
 }
 

@@ -12,26 +12,28 @@ import (
 // AgentSessionSpecApplyConfiguration represents a declarative configuration of the AgentSessionSpec type for use
 // with apply.
 //
-// AgentSessionSpec says what runs, and for whom.
+// AgentSessionSpec defines what runs, and for whom.
 type AgentSessionSpecApplyConfiguration struct {
 	// agentRef names an Agent of the session's namespace.
 	AgentRef *AgentReferenceApplyConfiguration `json:"agentRef,omitempty"`
-	// user is for whom it runs (at most 253 characters): by default the caller, or the user of userAssertionRef. To name somebody else without an assertion,
-	// the caller needs impersonate on users.sandbox.omnia.
+	// user is the user on whose behalf the session runs (at most 253 characters). Defaults to the caller, or to the user of
+	// userAssertionRef. To name another user without an assertion, the caller needs the verb impersonate on users.sandbox.omnia.
 	User *string `json:"user,omitempty"`
-	// userAssertionRef names a Secret with the user's ID token, by default under the key token. The cluster's API server must accept the token, and the
-	// caller needs get on the Secret.
+	// userAssertionRef names a Secret that holds the user's ID token. The key defaults to "token". The cluster's API server must
+	// accept the token, and the caller needs permission to get the Secret.
 	UserAssertionRef *KeyReferenceApplyConfiguration `json:"userAssertionRef,omitempty"`
-	// scopes are those of the Agent's that the session's token gets (at most 64). Unset means all of them, and an empty list none.
+	// scopes is the subset of the Agent's scopes that the session's token gets (at most 64). If unset, it gets all of them. An
+	// empty list means none.
 	Scopes []string `json:"scopes,omitempty"`
-	// ttl is how long the session may live once it is admitted: 1m to 720h, by default the server's --default-session-ttl. It is cut to the maxSessionTTL of
-	// the Agent and of its tier.
+	// ttl is how long the session may live once it is admitted: 1m to 720h. Defaults to the server's --default-session-ttl. It is
+	// capped at the maxSessionTTL of the Agent and of its TrustTier.
 	TTL *v1.Duration `json:"ttl,omitempty"`
-	// input is what the agent is to do.
+	// input is the agent's task and environment.
 	Input *SessionInputApplyConfiguration `json:"input,omitempty"`
-	// fork makes the session begin with a copy of another's workspace.
+	// fork starts the session with a copy of another session's workspace.
 	Fork *SessionForkApplyConfiguration `json:"fork,omitempty"`
-	// suspend stops the pod and keeps the workspace. When it is false again, the agent starts anew in its files. The ttl runs on.
+	// suspend stops the pod and keeps the workspace. When it is set back to false, the agent starts again with its files. The ttl
+	// keeps counting during a suspension.
 	Suspend *bool `json:"suspend,omitempty"`
 }
 

@@ -14,43 +14,44 @@ import (
 // AgentSessionStatusApplyConfiguration represents a declarative configuration of the AgentSessionStatus type for use
 // with apply.
 //
-// AgentSessionStatus is what the server reports of a session.
+// AgentSessionStatus is the observed state of a session.
 type AgentSessionStatusApplyConfiguration struct {
 	// observedGeneration is the generation that the controller last acted on.
 	ObservedGeneration *int64 `json:"observedGeneration,omitempty"`
 	// phase is Pending, Provisioning, Running, Suspended, Completed or Failed.
 	Phase *sandboxv1alpha1.SessionPhase `json:"phase,omitempty"`
-	// principal is for whom the session runs. It is written once.
+	// principal is the user on whose behalf the session runs. It is set once.
 	Principal *PrincipalApplyConfiguration `json:"principal,omitempty"`
-	// run is the Agent and its tier as they were judged. A later change of either reaches only later sessions.
+	// run is a snapshot of the Agent and its TrustTier, taken when the session was accepted. Later changes to either affect only
+	// new sessions.
 	Run *SessionRunApplyConfiguration `json:"run,omitempty"`
 	// sandboxName is the name of its Sandbox.
 	SandboxName *string `json:"sandboxName,omitempty"`
-	// queuedAt is when it was created. An Agent's sessions are admitted in this order.
+	// queuedAt is when the session was created. An Agent's sessions are admitted in this order.
 	QueuedAt *v1.MicroTime `json:"queuedAt,omitempty"`
-	// startedAt is when it was admitted.
+	// startedAt is when the session was admitted.
 	StartedAt *v1.MicroTime `json:"startedAt,omitempty"`
-	// expiresAt is startedAt plus the ttl. It never moves.
+	// expiresAt is startedAt plus the ttl. It never changes.
 	ExpiresAt *v1.MicroTime `json:"expiresAt,omitempty"`
-	// readyAt is when its agent first ran: in claim mode, when the pod fetched the session. Usage is counted from it.
+	// readyAt is when the agent first ran or, in Claim mode, when the pod fetched the session. Usage is counted from this time.
 	ReadyAt *v1.MicroTime `json:"readyAt,omitempty"`
 	// readyIn is readyAt minus startedAt.
 	ReadyIn *v1.Duration `json:"readyIn,omitempty"`
-	// lastActivityAt is when it was last reported to be in use. While it is unset, the session is never idle.
+	// lastActivityAt is when activity was last reported. While it is unset, the session never becomes idle.
 	LastActivityAt *v1.MicroTime `json:"lastActivityAt,omitempty"`
-	// suspendedAt is since when it is Suspended.
+	// suspendedAt is when the current suspension began.
 	SuspendedAt *v1.MicroTime `json:"suspendedAt,omitempty"`
-	// suspendedSeconds is how long its earlier suspensions took.
+	// suspendedSeconds is the total length of earlier suspensions.
 	SuspendedSeconds *int64 `json:"suspendedSeconds,omitempty"`
-	// token describes its latest token, and never holds it.
+	// token describes the session's latest token. It does not contain the token itself.
 	Token *SessionTokenApplyConfiguration `json:"token,omitempty"`
-	// release is where an attested pod gets its token.
+	// release identifies the token that the attestation service holds for the pod, if the TrustTier has attestation.
 	Release *SessionReleaseApplyConfiguration `json:"release,omitempty"`
-	// bootstrap names the pod that has fetched the session, in claim mode.
+	// bootstrap names the pod that fetched the session, in Claim mode.
 	Bootstrap *SessionBootstrapApplyConfiguration `json:"bootstrap,omitempty"`
-	// reported is the agent's own last verdict.
+	// reported is the last result that the agent itself reported.
 	Reported *ReportedResultApplyConfiguration `json:"reported,omitempty"`
-	// outcome says how it ended. Its result is set once.
+	// outcome describes how the session ended. Its result is set once.
 	Outcome *SessionOutcomeApplyConfiguration `json:"outcome,omitempty"`
 	// conditions are Ready, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and IsolationWeakened.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`

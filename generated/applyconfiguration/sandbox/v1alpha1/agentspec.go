@@ -14,42 +14,43 @@ import (
 // AgentSpecApplyConfiguration represents a declarative configuration of the AgentSpec type for use
 // with apply.
 //
-// AgentSpec is an agent.
+// AgentSpec defines an agent.
 type AgentSpecApplyConfiguration struct {
 	// image is the container image (at most 1024 characters).
 	Image *string `json:"image,omitempty"`
 	// imagePullPolicy is Always, IfNotPresent (the default) or Never.
 	ImagePullPolicy *v1.PullPolicy `json:"imagePullPolicy,omitempty"`
-	// imagePullSecrets name Secrets of the Agent's namespace with which the image is pulled (at most 16).
+	// imagePullSecrets name Secrets in the Agent's namespace that are used to pull the image (at most 16).
 	ImagePullSecrets []v1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
-	// command replaces the image's entrypoint (at most 64 words).
+	// command replaces the image's entrypoint (at most 64 items).
 	Command []string `json:"command,omitempty"`
-	// args are its arguments (at most 64).
+	// args are the command's arguments (at most 64).
 	Args []string `json:"args,omitempty"`
-	// env are literal variables (at most 64). None may begin with OMNIA_.
+	// env are literal environment variables (at most 64). Names may not begin with OMNIA_.
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
-	// filesystem says what the agent may write to. Only a workspace outlives a suspension, and can be forked.
+	// filesystem defines where the agent may write. Only a workspace survives a suspension and can be forked.
 	Filesystem *FilesystemApplyConfiguration `json:"filesystem,omitempty"`
-	// resources are the container's. limits must set cpu and memory.
+	// resources are the container's requests and limits. limits must set cpu and memory.
 	Resources *v1.ResourceRequirements `json:"resources,omitempty"`
 	// egress is what the agent may reach besides its model and its tools.
 	Egress *EgressApplyConfiguration `json:"egress,omitempty"`
-	// trustTierRef names the tier that says how it is isolated.
+	// trustTierRef names the TrustTier that defines how the agent is isolated.
 	TrustTierRef *TrustTierReferenceApplyConfiguration `json:"trustTierRef,omitempty"`
-	// model is the model that it talks to. It adds the scope models:<route>.
+	// model is the model that the agent uses. It adds the scope models:<route>.
 	Model *AgentModelApplyConfiguration `json:"model,omitempty"`
-	// tools are the tools that it calls (at most 64).
+	// tools are the tools that the agent calls (at most 64).
 	Tools []AgentToolApplyConfiguration `json:"tools,omitempty"`
-	// scopes are what its sessions may ask for (at most 64), as far as the tier allows them.
+	// scopes are the scopes that the Agent's sessions may request (at most 64), if the TrustTier also allows them.
 	Scopes []string `json:"scopes,omitempty"`
-	// maxSessionTTL cuts the ttl of its sessions: 1m to 720h.
+	// maxSessionTTL caps the ttl of the Agent's sessions: 1m to 720h.
 	MaxSessionTTL *metav1.Duration `json:"maxSessionTTL,omitempty"`
-	// idleTimeout is after how long without activity a session is suspended: at least 10s, or 0s for never. Unset means 15m with a workspace, else never.
+	// idleTimeout is how long a session may be inactive before it is suspended: at least 10s, or 0s for never. Defaults to 15m if
+	// the Agent has a workspace, and to never otherwise.
 	IdleTimeout *metav1.Duration `json:"idleTimeout,omitempty"`
-	// maxConcurrentSessions is how many of its sessions may be admitted and not ended, suspended ones too. Others wait, oldest first. Unset means no limit.
-	// A change also applies to those that wait.
+	// maxConcurrentSessions limits the Agent's sessions that have been admitted and have not ended, including suspended ones.
+	// Further sessions wait, and are admitted oldest first. A change also applies to waiting sessions. If unset, there is no limit.
 	MaxConcurrentSessions *int32 `json:"maxConcurrentSessions,omitempty"`
-	// bootstrap says who fetches the session in claim mode: None (the default), Wrapper or Image.
+	// bootstrap selects which program fetches the session in Claim mode: None (the default), Wrapper or Image.
 	Bootstrap *sandboxv1alpha1.AgentBootstrap `json:"bootstrap,omitempty"`
 }
 

@@ -12,7 +12,8 @@ package v1alpha1
 type AgentToolApplyConfiguration struct {
 	// name is a DNS-1123 label.
 	Name *string `json:"name,omitempty"`
-	// url is where it is. The agent may reach it if the host is a Service: <name> in the same namespace, or <name>.<namespace>.svc.
+	// url is the tool's URL. The agent is allowed to reach it if the host is a Service: <name> in the same namespace, or
+	// <name>.<namespace>.svc.
 	URL *string `json:"url,omitempty"`
 }
 

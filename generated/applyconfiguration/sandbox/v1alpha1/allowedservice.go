@@ -12,7 +12,7 @@ package v1alpha1
 type AllowedServiceApplyConfiguration struct {
 	// name is the Service's name.
 	Name *string `json:"name,omitempty"`
-	// namespace is the Service's namespace; unset means the claim's.
+	// namespace is the Service's namespace. Defaults to the claim's namespace.
 	Namespace *string `json:"namespace,omitempty"`
 	// ports are the Service's ports that are allowed (at most 64); unset means all of them.
 	Ports []int32 `json:"ports,omitempty"`

@@ -13,11 +13,12 @@ import (
 // BoundConnectionApplyConfiguration represents a declarative configuration of the BoundConnection type for use
 // with apply.
 //
-// BoundConnection is the most that a Sandbox may do by a Connection. It may do only what the Connection still allows too.
+// BoundConnection is what a Connection allowed when a Sandbox was created. The Sandbox may do only what both this copy and the
+// current Connection allow.
 type BoundConnectionApplyConfiguration struct {
 	// name is the Connection's name.
 	Name *string `json:"name,omitempty"`
-	// uid distinguishes it from a later one of the same name.
+	// uid distinguishes the Connection from a later one of the same name.
 	UID                                *types.UID `json:"uid,omitempty"`
 	ConnectionAccessApplyConfiguration `json:""`
 }

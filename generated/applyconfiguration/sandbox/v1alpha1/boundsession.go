@@ -18,9 +18,9 @@ type BoundSessionApplyConfiguration struct {
 	Connection *string `json:"connection,omitempty"`
 	// subject is the user of a perUser Connection; empty for a shared one.
 	Subject *string `json:"subject,omitempty"`
-	// claimUID is that of the enrolment that stored the session; empty if the Sandbox starts signed out.
+	// claimUID is the UID of the enrolment that stored the session. It is empty if the Sandbox starts signed out.
 	ClaimUID *types.UID `json:"claimUID,omitempty"`
-	// stateFile is where the init container writes the session; empty if it fetches none.
+	// stateFile is where the init container writes the session. It is empty if no session is fetched.
 	StateFile *string `json:"stateFile,omitempty"`
 }
 

@@ -8,11 +8,12 @@ package v1alpha1
 // BrowserSessionApplyConfiguration represents a declarative configuration of the BrowserSession type for use
 // with apply.
 //
-// BrowserSession says where a person signs in. At least one of its fields is set. Each URL begins with https:// and one of the Connection's hosts.
+// BrowserSession defines where a person signs in. At least one field must be set. Each URL must begin with https:// and one of
+// the Connection's hosts.
 type BrowserSessionApplyConfiguration struct {
-	// signInURL is the page at which an enrolment begins (at most 2048 characters); by default the first of signedOutURLs.
+	// signInURL is the page at which an enrolment begins (at most 2048 characters). Defaults to the first of signedOutURLs.
 	SignInURL *string `json:"signInURL,omitempty"`
-	// signedOutURLs are the beginnings of the URLs to which the site leads a browser whose session has ended (at most 16).
+	// signedOutURLs are prefixes of the URLs to which the site redirects a browser whose session has ended (at most 16).
 	SignedOutURLs []string `json:"signedOutURLs,omitempty"`
 }
 

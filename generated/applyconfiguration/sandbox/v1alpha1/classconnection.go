@@ -8,13 +8,13 @@ package v1alpha1
 // ClassConnectionApplyConfiguration represents a declarative configuration of the ClassConnection type for use
 // with apply.
 //
-// ClassConnection is a role that the class offers for a Connection.
+// ClassConnection is a named slot of a class to which a Connection can be bound.
 type ClassConnectionApplyConfiguration struct {
-	// role is an opaque name (at most 253 characters).
+	// role is the slot's name (at most 253 characters). It has no meaning beyond matching a binding.
 	Role *string `json:"role,omitempty"`
-	// required refuses a claim that binds no Connection to the role.
+	// required rejects claims that do not bind a Connection to this role.
 	Required *bool `json:"required,omitempty"`
-	// session says how a bound browserSession reaches the image.
+	// session defines how the image receives the browser session of a Connection with browserSession.
 	Session *ClassSessionApplyConfiguration `json:"session,omitempty"`
 }
 

@@ -14,7 +14,7 @@ import (
 //
 // ClassMount is a mount role that the class accepts.
 type ClassMountApplyConfiguration struct {
-	// role is scratch or a configured mount role, a DNS label other than session.
+	// role is scratch or a configured mount role. It must be a DNS label, and may not be session.
 	Role *string `json:"role,omitempty"`
 	// access is ReadWrite (the default) or ReadOnly.
 	Access *sandboxv1alpha1.MountAccess `json:"access,omitempty"`

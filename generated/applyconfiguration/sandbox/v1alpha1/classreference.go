@@ -12,7 +12,7 @@ import (
 // ClassReferenceApplyConfiguration represents a declarative configuration of the ClassReference type for use
 // with apply.
 //
-// ClassReference names a class. There is no fallback between the kinds.
+// ClassReference names a class. Only the given kind is looked up: there is no fallback to the other.
 type ClassReferenceApplyConfiguration struct {
 	// name is the class's name.
 	Name *string `json:"name,omitempty"`

@@ -8,9 +8,10 @@ package v1alpha1
 // ClassSessionApplyConfiguration represents a declarative configuration of the ClassSession type for use
 // with apply.
 //
-// ClassSession says how a stored browser session reaches the image.
+// ClassSession defines how the image receives a stored browser session.
 type ClassSessionApplyConfiguration struct {
-	// stateFile is where the session is written before the sandbox starts, under one of the class's scratch volumes.
+	// stateFile is the file to which the session is written before the sandbox starts. It must be in one of the class's scratch
+	// volumes.
 	StateFile *string `json:"stateFile,omitempty"`
 	// args are appended to the class's args when a session is bound (at most 32, each at most 4096 characters). Each is a
 	// Go template over .Connection, .SignedOutPrefixes and .StateFile.

@@ -10,11 +10,11 @@ package v1alpha1
 //
 // ClassUser is the user of a sandbox. Its group has the same ID.
 type ClassUserApplyConfiguration struct {
-	// name is the user's name in a class with toolServer (at most 32 characters). The name root means the user ID 0. Unset means the name that
-	// the image has for the user ID, or else sandbox.
+	// name is the user's name, for a class with toolServer (at most 32 characters). The name root implies the user ID 0. Defaults
+	// to the name that the image has for the user ID, or to sandbox if it has none.
 	Name *string `json:"name,omitempty"`
-	// uid is the user ID (0 to 65535). Unset means 65532, or 0 for root. A class with a workspace must use 65532. Root runs only in a user
-	// namespace of its own, and has no capabilities.
+	// uid is the user ID (0 to 65535). Defaults to 65532, or to 0 if name is root. A class with a workspace must use 65532. Root
+	// runs only in its own user namespace, and has no capabilities.
 	UID *int64 `json:"uid,omitempty"`
 }
 

@@ -14,7 +14,7 @@ import (
 // ClusterSandboxClassApplyConfiguration represents a declarative configuration of the ClusterSandboxClass type for use
 // with apply.
 //
-// ClusterSandboxClass is the platform's SandboxClass: it is cluster-wide, and says which namespaces may use it.
+// ClusterSandboxClass is a SandboxClass that is shared across namespaces. It can restrict which namespaces may use it.
 type ClusterSandboxClassApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata.

@@ -14,11 +14,11 @@ import (
 // ClusterSandboxClassSpecApplyConfiguration represents a declarative configuration of the ClusterSandboxClassSpec type for use
 // with apply.
 //
-// ClusterSandboxClassSpec is a SandboxClassSpec, and says which namespaces may use the class.
+// ClusterSandboxClassSpec is a SandboxClassSpec with a namespace selector.
 type ClusterSandboxClassSpecApplyConfiguration struct {
 	SandboxClassSpecApplyConfiguration `json:""`
-	// namespaceSelector selects the namespaces that may use the class, by their labels. In all others, the class does not exist. Unset or
-	// empty means every namespace. Sandboxes that exist already are not affected by a change.
+	// namespaceSelector selects the namespaces that may use the class. Other namespaces see the class as not found. An unset or
+	// empty selector matches every namespace. A change does not affect existing Sandboxes.
 	NamespaceSelector *v1.LabelSelectorApplyConfiguration `json:"namespaceSelector,omitempty"`
 }
 

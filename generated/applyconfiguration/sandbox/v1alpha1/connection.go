@@ -14,14 +14,15 @@ import (
 // ConnectionApplyConfiguration represents a declarative configuration of the Connection type for use
 // with apply.
 //
-// Connection names hosts outside the cluster that sandboxes may use, and the credentials for them. A sandbox reaches these hosts through an
-// egress proxy, which adds the credentials, so that the agent never holds them. A sandbox that runs loses at once what its Connection no
-// longer allows. What a Connection newly allows reaches only sandboxes that start later.
+// Connection gives sandboxes access to hosts outside the cluster. A sandbox reaches them through an egress proxy, which adds
+// the credentials, so the agent never holds them. Removing access affects running sandboxes immediately. Adding access affects
+// only sandboxes that start later.
 type ConnectionApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec says what may be reached, and with which credentials. Whoever writes it must be allowed to get each Secret that it names.
+	// spec defines what may be reached, and with which credentials. Writing it requires permission to get each Secret that it
+	// names.
 	Spec *ConnectionSpecApplyConfiguration `json:"spec,omitempty"`
 	// status is what the egress proxies report.
 	Status *ConnectionStatusApplyConfiguration `json:"status,omitempty"`

@@ -14,20 +14,23 @@ import (
 //
 // ConnectionAccess is what a Connection allows.
 type ConnectionAccessApplyConfiguration struct {
-	// hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` stands for every name below it.
-	// They are required, unless allPublicHosts is set.
+	// hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below
+	// it. The field is required unless allPublicHosts is set.
 	Hosts []string `json:"hosts,omitempty"`
-	// allPublicHosts allows every DNS name with a public address, in place of hosts. It leaves out the hosts that another Connection of the
-	// sandbox names. It cannot be combined with credentials, browserSession or the tls Passthrough.
+	// allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another
+	// Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.
 	AllPublicHosts *bool `json:"allPublicHosts,omitempty"`
-	// port is the hosts' port, by default 443. The proxy always speaks TLS to it.
+	// port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.
 	Port *int32 `json:"port,omitempty"`
-	// tls is Inspect (the default) or Passthrough, which allows neither requests nor credentials. With browserSession the default is Passthrough.
+	// tls is Inspect or Passthrough. Passthrough cannot be combined with requests or credentials. Defaults to Inspect, or to
+	// Passthrough if browserSession is set.
 	TLS *sandboxv1alpha1.TLSMode `json:"tls,omitempty"`
-	// requests say what may be asked (at most 32): one of them must match. Unset allows everything.
+	// requests are rules for the allowed HTTP requests (at most 32). A request must match at least one. If unset, all requests are
+	// allowed.
 	Requests []RequestRuleApplyConfiguration `json:"requests,omitempty"`
-	// clientCredentials is Remove (the default) or Keep, which allows no credentials. It has no effect with Passthrough. With browserSession or
-	// allPublicHosts the default is Keep.
+	// clientCredentials controls the credentials that the sandbox itself sends: Remove or Keep. Keep cannot be combined with
+	// credentials. The field has no effect with Passthrough. Defaults to Remove, or to Keep if browserSession or allPublicHosts is
+	// set.
 	ClientCredentials *sandboxv1alpha1.ClientCredentials `json:"clientCredentials,omitempty"`
 }
 

@@ -14,13 +14,13 @@ import (
 // ConnectionSessionApplyConfiguration represents a declarative configuration of the ConnectionSession type for use
 // with apply.
 //
-// ConnectionSession is the browser session that a person has stored for a Connection. The server alone writes it, and a new sign-in replaces it.
-// Deleting it signs out the sandboxes that start later.
+// ConnectionSession is the browser session that a person has stored for a Connection. Only the server writes it, and a new
+// sign-in replaces it. If you delete it, sandboxes that start later are signed out.
 type ConnectionSessionApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. Its owner is the Connection.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec is the session, and whose it is.
+	// spec holds the browser session and identifies its owner.
 	Spec *ConnectionSessionSpecApplyConfiguration `json:"spec,omitempty"`
 }
 

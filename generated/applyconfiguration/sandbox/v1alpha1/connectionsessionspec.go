@@ -17,21 +17,22 @@ import (
 type ConnectionSessionSpecApplyConfiguration struct {
 	// connection is the Connection's name.
 	Connection *string `json:"connection,omitempty"`
-	// connectionUID distinguishes it from a later one of the same name.
+	// connectionUID distinguishes the Connection from a later one of the same name.
 	ConnectionUID *types.UID `json:"connectionUID,omitempty"`
 	// subject is the user of a perUser Connection; empty for a shared one.
 	Subject *string `json:"subject,omitempty"`
 	// storedBy is the pseudonym of the person who signed in.
 	StoredBy *string `json:"storedBy,omitempty"`
-	// claimUID is that of the enrolment that stored it.
+	// claimUID is the UID of the enrolment that stored the session.
 	ClaimUID *types.UID `json:"claimUID,omitempty"`
-	// storedAt is when that was.
+	// storedAt is when the session was stored.
 	StoredAt *v1.Time `json:"storedAt,omitempty"`
-	// expiresAt is when its last cookie expires, and the server deletes it; unset if something in it never expires.
+	// expiresAt is when the session's last cookie expires. The server deletes the session then. It is unset if some part of the
+	// session never expires.
 	ExpiresAt *v1.Time `json:"expiresAt,omitempty"`
-	// keyID says which of the server's keys has sealed it.
+	// keyID names the server's key that encrypted the session.
 	KeyID *string `json:"keyID,omitempty"`
-	// sealed has the cookies and the local storage. It is encrypted, and opens only for this namespace, Connection and subject.
+	// sealed holds the encrypted cookies and local storage. It can be decrypted only for this namespace, Connection and subject.
 	Sealed []byte `json:"sealed,omitempty"`
 }
 

@@ -12,18 +12,20 @@ import (
 // ConnectionSpecApplyConfiguration represents a declarative configuration of the ConnectionSpec type for use
 // with apply.
 //
-// ConnectionSpec says what may be reached, and with which credentials.
+// ConnectionSpec defines what may be reached, and with which credentials.
 type ConnectionSpecApplyConfiguration struct {
 	ConnectionAccessApplyConfiguration `json:""`
-	// credentials are added to the requests (at most 8, and one for each header of a host).
+	// credentials are added to requests by the proxy (at most 8). Only one may set a given header for a given host.
 	Credentials []CredentialApplyConfiguration `json:"credentials,omitempty"`
-	// env are literal variables for the sandbox (at most 32), such as a placeholder for a tool that insists on a token. Put no secret here.
+	// env are literal environment variables for the sandbox (at most 32), such as a placeholder for a tool that insists on a token.
+	// Do not put secrets here.
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
-	// caBundle has PEM certificates that are trusted for these hosts, beside the public roots (at most 64 KiB).
+	// caBundle holds PEM certificates to trust for these hosts, in addition to the public roots (at most 64 KiB).
 	CABundle *string `json:"caBundle,omitempty"`
-	// browserSession says that a person signs in, by an enrolment, and that sandboxes get the session. It takes the place of credentials.
+	// browserSession is an alternative to credentials: a person signs in to the site in an enrolment, and sandboxes receive the
+	// resulting browser session.
 	BrowserSession *BrowserSessionApplyConfiguration `json:"browserSession,omitempty"`
-	// perUser gives each user a session of their own, in place of one for all. It needs browserSession.
+	// perUser gives each user their own browser session, instead of one shared by all. It requires browserSession.
 	PerUser *bool `json:"perUser,omitempty"`
 }
 

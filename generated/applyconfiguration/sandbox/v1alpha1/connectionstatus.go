@@ -12,10 +12,10 @@ import (
 // ConnectionStatusApplyConfiguration represents a declarative configuration of the ConnectionStatus type for use
 // with apply.
 //
-// ConnectionStatus is what the egress proxies report of a Connection.
+// ConnectionStatus is the state of a Connection, as reported by its egress proxies.
 type ConnectionStatusApplyConfiguration struct {
-	// conditions has Ready. It is Unknown until a sandbox uses the Connection, because only its proxy can read the Secrets. With browserSession it says
-	// whether somebody has signed in.
+	// conditions include Ready. It is Unknown until a sandbox uses the Connection, because only the egress proxy reads the Secrets.
+	// With browserSession, it shows whether someone has signed in.
 	Conditions []v1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

@@ -16,13 +16,13 @@ import (
 type CredentialApplyConfiguration struct {
 	// type is Bearer, Basic or Header.
 	Type *sandboxv1alpha1.CredentialType `json:"type,omitempty"`
-	// secretRef says where the value is. White space around the value is dropped.
+	// secretRef names the Secret key that holds the value. Leading and trailing white space is removed.
 	SecretRef *SecretKeyReferenceApplyConfiguration `json:"secretRef,omitempty"`
-	// username is the user of the type Basic (at most 256 characters).
+	// username is the user name, for the type Basic (at most 256 characters).
 	Username *string `json:"username,omitempty"`
 	// header is the header's name for the type Header (at most 128 characters).
 	Header *string `json:"header,omitempty"`
-	// hosts are those of the Connection's hosts that get it. Unset means all that do not begin with `*.`.
+	// hosts selects which of the Connection's hosts receive the credential. Defaults to all that do not begin with `*.`.
 	Hosts []string `json:"hosts,omitempty"`
 }
 

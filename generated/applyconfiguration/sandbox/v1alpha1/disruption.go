@@ -12,17 +12,17 @@ import (
 // DisruptionApplyConfiguration represents a declarative configuration of the Disruption type for use
 // with apply.
 //
-// Disruption is an event that ended all processes of a sandbox, and removed its files except for those in the folders that were kept.
+// Disruption is an event in which a sandbox lost all of its processes, and all files outside the directories listed in kept.
 type DisruptionApplyConfiguration struct {
 	// reason is Restarted, OutOfMemory, Evicted, PodLost, Suspended, SandboxReplaced or ClaimEnded.
 	Reason *string `json:"reason,omitempty"`
 	// message says what happened.
 	Message *string `json:"message,omitempty"`
-	// kept are the folders whose files survived.
+	// kept lists the directories whose files survived.
 	Kept []string `json:"kept,omitempty"`
-	// at is when the server noticed it. It identifies the disruption.
+	// at is when the server noticed the disruption. It also serves as the disruption's identifier.
 	At *v1.MicroTime `json:"at,omitempty"`
-	// reported is true once a touch has said that the agent was told.
+	// reported is true once a touch has confirmed that the agent was told about the disruption.
 	Reported *bool `json:"reported,omitempty"`
 }
 

@@ -8,7 +8,7 @@ package v1alpha1
 // EgressApplyConfiguration represents a declarative configuration of the Egress type for use
 // with apply.
 //
-// Egress is what a sandbox may reach.
+// Egress defines what a sandbox may reach in the cluster.
 type EgressApplyConfiguration struct {
 	// allowedServices are Services whose pods and ports the sandbox may reach (at most 64).
 	AllowedServices []AllowedServiceApplyConfiguration `json:"allowedServices,omitempty"`

@@ -18,7 +18,7 @@ type EnrolmentApplyConfiguration struct {
 	Connection *string `json:"connection,omitempty"`
 	// subject is the user of a perUser Connection (at most 256 characters); empty for a shared one.
 	Subject *string `json:"subject,omitempty"`
-	// maxDuration is how long the sign-in may take once its pod runs: 1m to 20m, by default 15m.
+	// maxDuration is how long the sign-in may take once its pod is running: 1m to 20m. Defaults to 15m.
 	MaxDuration *v1.Duration `json:"maxDuration,omitempty"`
 }
 

@@ -8,7 +8,8 @@ package v1alpha1
 // EnvVarApplyConfiguration represents a declarative configuration of the EnvVar type for use
 // with apply.
 //
-// EnvVar is a literal environment variable: a class serves many namespaces and cannot refer to a Secret in any of them.
+// EnvVar is an environment variable with a literal value. It cannot refer to a Secret, because a class may serve many
+// namespaces.
 type EnvVarApplyConfiguration struct {
 	// name is the variable's name.
 	Name *string `json:"name,omitempty"`

@@ -8,9 +8,9 @@ package v1alpha1
 // FilesystemApplyConfiguration represents a declarative configuration of the Filesystem type for use
 // with apply.
 //
-// Filesystem says what a sandbox may write to.
+// Filesystem defines where a sandbox may write.
 type FilesystemApplyConfiguration struct {
-	// workspace mounts the claim's directory of the workspace volume. Its presence is immutable.
+	// workspace mounts the claim's directory of the workspace volume. It cannot be added or removed later.
 	Workspace *WorkspaceMountApplyConfiguration `json:"workspace,omitempty"`
 	// readOnlyRoot makes the image's own filesystem read-only.
 	ReadOnlyRoot *bool `json:"readOnlyRoot,omitempty"`

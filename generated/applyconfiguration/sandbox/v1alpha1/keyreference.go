@@ -12,7 +12,7 @@ package v1alpha1
 type KeyReferenceApplyConfiguration struct {
 	// name is the object's name.
 	Name *string `json:"name,omitempty"`
-	// key is one of its keys.
+	// key is the key in the object's data. Defaults to "token" for userAssertionRef, and to "task" for configMapRef.
 	Key *string `json:"key,omitempty"`
 }
 

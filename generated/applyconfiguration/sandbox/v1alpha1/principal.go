@@ -8,13 +8,14 @@ package v1alpha1
 // PrincipalApplyConfiguration represents a declarative configuration of the Principal type for use
 // with apply.
 //
-// Principal is for whom a session runs.
+// Principal is the user on whose behalf a session runs.
 type PrincipalApplyConfiguration struct {
 	// user is the user's name.
 	User *string `json:"user,omitempty"`
-	// groups are the user's groups. They are not known of a user whom somebody else has named.
+	// groups are the user's groups. They are unknown if someone else named the user.
 	Groups []string `json:"groups,omitempty"`
-	// verifiedBy is requester (the user created the session), trustedCreators (RBAC lets the creator name the user) or idToken.
+	// verifiedBy is how the user was verified: requester (the user created the session), trustedCreators (RBAC lets the creator
+	// name the user) or idToken (by userAssertionRef).
 	VerifiedBy *string `json:"verifiedBy,omitempty"`
 }
 

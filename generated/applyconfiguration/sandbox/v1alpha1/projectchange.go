@@ -14,7 +14,7 @@ type ProjectChangeApplyConfiguration struct {
 	Path *string `json:"path,omitempty"`
 	// action is Added, Changed, Removed, Skipped or Conflict.
 	Action *string `json:"action,omitempty"`
-	// note says why it is skipped, or what the conflict is.
+	// note explains why the path is skipped, or what the conflict is.
 	Note *string `json:"note,omitempty"`
 }
 

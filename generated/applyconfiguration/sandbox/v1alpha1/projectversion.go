@@ -14,15 +14,15 @@ import (
 // ProjectVersionApplyConfiguration represents a declarative configuration of the ProjectVersion type for use
 // with apply.
 //
-// ProjectVersion is one promotion of a sandbox's work into a project, or the preview of one. The server alone writes it. While it
-// exists, a completed promotion can be undone, and a failed one retried.
+// ProjectVersion records one promotion, in which a sandbox's changes are copied into a project, or a preview of one. Only the
+// server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried.
 type ProjectVersionApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. Its name ends with its number.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec says what is promoted. It is immutable.
+	// spec describes what is promoted. It is immutable.
 	Spec *ProjectVersionSpecApplyConfiguration `json:"spec,omitempty"`
-	// status is what the server reports.
+	// status is the progress and the result of the promotion.
 	Status *ProjectVersionStatusApplyConfiguration `json:"status,omitempty"`
 }
 

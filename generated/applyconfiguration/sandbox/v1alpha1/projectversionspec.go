@@ -14,11 +14,11 @@ import (
 // ProjectVersionSpecApplyConfiguration represents a declarative configuration of the ProjectVersionSpec type for use
 // with apply.
 //
-// ProjectVersionSpec says what is promoted.
+// ProjectVersionSpec describes what is promoted.
 type ProjectVersionSpecApplyConfiguration struct {
 	// project is the project's directory, relative to the workspace's content.
 	Project *string `json:"project,omitempty"`
-	// number counts the project's versions from 1. A preview has none.
+	// number is the version's sequence number within the project, starting at 1. A preview has none.
 	Number *int64 `json:"number,omitempty"`
 	// cause is Asked, Idle, Released, Final, Undo or Retry.
 	Cause *sandboxv1alpha1.PromotionCause `json:"cause,omitempty"`
@@ -26,18 +26,21 @@ type ProjectVersionSpecApplyConfiguration struct {
 	Volume *WorkspaceVolumeApplyConfiguration `json:"volume,omitempty"`
 	// claimRef names the claim whose work is promoted; unset for an undo.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
-	// directory holds that work. It is relative to the workspace's content.
+	// directory is the directory that holds the claim's work, relative to the workspace's content.
 	Directory *string `json:"directory,omitempty"`
-	// due is the deadline of the claim that this promotion precedes, if the cause is Idle or Released, or that it follows, if the cause is Final.
+	// due is the claim's deadline that triggered this promotion. An Idle or Released promotion runs before the claim ends, and a
+	// Final one after.
 	Due *v1.MicroTime `json:"due,omitempty"`
 	// afterSandbox is the UID of the Sandbox whose pod must have ended before this promotion starts, if the cause is Final.
 	AfterSandbox *types.UID `json:"afterSandbox,omitempty"`
-	// of names the version that is taken back or tried again.
+	// of names the version that is being undone or retried.
 	Of *VersionReferenceApplyConfiguration `json:"of,omitempty"`
 	// requestedBy is copied from the claim. It is not a credential.
 	RequestedBy *RequestedByApplyConfiguration `json:"requestedBy,omitempty"`
 	// caller is the authenticated user who called sync, undo or retry.
-	Caller                             *string `json:"caller,omitempty"`
+	Caller *string `json:"caller,omitempty"`
+	// diff is true for a preview whose caller fetches the changed lines from projectversions/{name}/diff.
+	Diff                               *bool `json:"diff,omitempty"`
 	PromotionOptionsApplyConfiguration `json:""`
 }
 
@@ -132,6 +135,14 @@ func (b *ProjectVersionSpecApplyConfiguration) WithRequestedBy(value *RequestedB
 // If called multiple times, the Caller field is set to the value of the last call.
 func (b *ProjectVersionSpecApplyConfiguration) WithCaller(value string) *ProjectVersionSpecApplyConfiguration {
 	b.Caller = &value
+	return b
+}
+
+// WithDiff sets the Diff field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Diff field is set to the value of the last call.
+func (b *ProjectVersionSpecApplyConfiguration) WithDiff(value bool) *ProjectVersionSpecApplyConfiguration {
+	b.Diff = &value
 	return b
 }
 

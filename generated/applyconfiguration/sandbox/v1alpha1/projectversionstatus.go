@@ -14,27 +14,27 @@ import (
 // ProjectVersionStatusApplyConfiguration represents a declarative configuration of the ProjectVersionStatus type for use
 // with apply.
 //
-// ProjectVersionStatus is what the server reports of a promotion.
+// ProjectVersionStatus is the progress and the result of a promotion.
 type ProjectVersionStatusApplyConfiguration struct {
 	// phase is Waiting, Running, Completed, Refused or Failed.
 	Phase *sandboxv1alpha1.PromotionPhase `json:"phase,omitempty"`
-	// reason says in one word why it is in that phase.
+	// reason is a machine-readable reason for the phase.
 	Reason *string `json:"reason,omitempty"`
-	// message says it to a person, and what to do.
+	// message is a human-readable explanation, including what to do next.
 	Message *string `json:"message,omitempty"`
-	// queuedAt is when it was asked for.
+	// queuedAt is when the promotion was requested.
 	QueuedAt *v1.MicroTime `json:"queuedAt,omitempty"`
-	// endedAt is when it became Completed, Refused or Failed.
+	// endedAt is when the phase became Completed, Refused or Failed.
 	EndedAt *v1.MicroTime `json:"endedAt,omitempty"`
-	// digest identifies the changes. Pass a preview's as expect.
+	// digest identifies the set of changes. Pass a preview's digest as expect to promote exactly what you reviewed.
 	Digest *string `json:"digest,omitempty"`
 	// added is how many files are new.
 	Added *int32 `json:"added,omitempty"`
 	// changed is how many files are replaced.
 	Changed *int32 `json:"changed,omitempty"`
-	// removed is how many files are taken away.
+	// removed is how many files are deleted.
 	Removed *int32 `json:"removed,omitempty"`
-	// skipped is how many paths are not promoted, such as pipes and links that lead outside.
+	// skipped is how many paths are not promoted, such as pipes and symbolic links that point outside the project.
 	Skipped *int32 `json:"skipped,omitempty"`
 	// conflicts is how many files were changed on both sides.
 	Conflicts *int32 `json:"conflicts,omitempty"`
@@ -42,7 +42,7 @@ type ProjectVersionStatusApplyConfiguration struct {
 	Bytes *int64 `json:"bytes,omitempty"`
 	// changes lists up to 256 paths, conflicts and skipped ones first. It is empty if the log of the promotion's pod could not be read.
 	Changes []ProjectChangeApplyConfiguration `json:"changes,omitempty"`
-	// conditions has Complete, which is true once the phase is Completed, and may have PodUnconfirmed.
+	// conditions include Complete, which is true once the phase is Completed, and may include PodUnconfirmed.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

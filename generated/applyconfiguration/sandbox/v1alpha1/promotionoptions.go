@@ -12,16 +12,16 @@ import (
 // PromotionOptionsApplyConfiguration represents a declarative configuration of the PromotionOptions type for use
 // with apply.
 //
-// PromotionOptions say how a promotion is made.
+// PromotionOptions control a promotion.
 type PromotionOptionsApplyConfiguration struct {
-	// preview only tells what would change. Its ProjectVersion is deleted after an hour.
+	// preview lists the changes without applying them. A preview's ProjectVersion is deleted after an hour.
 	Preview *bool `json:"preview,omitempty"`
-	// expect is a preview's digest. If the changes are any others by now, the promotion is refused with PlanChanged.
+	// expect is the digest of a preview. If the changes no longer match it, the promotion is refused with PlanChanged.
 	Expect *string `json:"expect,omitempty"`
 	// conflicts is Refuse (the default) or KeepBoth.
 	Conflicts *sandboxv1alpha1.ConflictPolicy `json:"conflicts,omitempty"`
-	// exclude leaves out up to 32 paths. A name without a slash, such as node_modules, is left out at any depth. A retry without it leaves
-	// out what its version did.
+	// exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry
+	// does not set it, the original version's list is used.
 	Exclude []string `json:"exclude,omitempty"`
 }
 

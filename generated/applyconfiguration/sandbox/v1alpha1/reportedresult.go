@@ -13,7 +13,7 @@ import (
 // ReportedResultApplyConfiguration represents a declarative configuration of the ReportedResult type for use
 // with apply.
 //
-// ReportedResult is an agent's own verdict, as it is recorded.
+// ReportedResult is the result that an agent reported, with its time.
 type ReportedResultApplyConfiguration struct {
 	AgentSessionResultSpecApplyConfiguration `json:""`
 	// at is when it was reported.

@@ -8,11 +8,11 @@ package v1alpha1
 // RequestedByApplyConfiguration represents a declarative configuration of the RequestedBy type for use
 // with apply.
 //
-// RequestedBy records on whose behalf a sandbox was asked for.
+// RequestedBy records on whose behalf a sandbox was requested.
 type RequestedByApplyConfiguration struct {
 	// subject is the pseudonymised end user (at most 253 characters).
 	Subject *string `json:"subject,omitempty"`
-	// agent is the agent that asked (at most 253 characters).
+	// agent is the agent that made the request (at most 253 characters).
 	Agent *string `json:"agent,omitempty"`
 }
 

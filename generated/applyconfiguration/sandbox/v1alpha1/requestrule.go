@@ -12,10 +12,11 @@ package v1alpha1
 type RequestRuleApplyConfiguration struct {
 	// methods are HTTP methods in upper case (at most 16). Unset allows all but TRACE.
 	Methods []string `json:"methods,omitempty"`
-	// paths are exact, or end in `/*` for everything below (at most 32). The query is not compared. Unset allows all.
+	// paths are the allowed paths (at most 32). A path matches exactly, or matches everything below it if it ends in `/*`. The
+	// query is ignored. If unset, all paths are allowed.
 	Paths []string `json:"paths,omitempty"`
-	// webSocket also allows these requests to open a WebSocket. The proxy does not read its messages, so the sandbox can then do whatever the
-	// host offers there, whichever methods the rule names.
+	// webSocket also allows matching requests to open a WebSocket. The proxy does not inspect its messages, so the sandbox can do
+	// whatever the host offers there, regardless of methods.
 	WebSocket *bool `json:"webSocket,omitempty"`
 }
 

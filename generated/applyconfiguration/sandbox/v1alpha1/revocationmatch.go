@@ -8,17 +8,17 @@ package v1alpha1
 // RevocationMatchApplyConfiguration represents a declarative configuration of the RevocationMatch type for use
 // with apply.
 //
-// RevocationMatch selects sessions. It knows no patterns.
+// RevocationMatch selects sessions by exact values. Patterns are not supported.
 type RevocationMatchApplyConfiguration struct {
 	// namespace is the session's namespace.
 	Namespace *string `json:"namespace,omitempty"`
-	// agent is the name of its Agent.
+	// agent is the name of the session's Agent.
 	Agent *string `json:"agent,omitempty"`
-	// user is for whom it runs.
+	// user is the user on whose behalf the session runs.
 	User *string `json:"user,omitempty"`
-	// trustTier is the name of its tier.
+	// trustTier is the name of the session's TrustTier.
 	TrustTier *string `json:"trustTier,omitempty"`
-	// session is its own name.
+	// session is the session's name.
 	Session *string `json:"session,omitempty"`
 }
 

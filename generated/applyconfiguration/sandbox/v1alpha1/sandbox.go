@@ -15,15 +15,16 @@ import (
 // with apply.
 //
 // Sandbox is one pod with its NetworkPolicy, Service and EndpointSlice. A SandboxClaim is bound to it as a
-// PersistentVolumeClaim is bound to a PersistentVolume. The server alone creates Sandboxes and writes their spec and status.
-// When somebody deletes a Sandbox, its pod ends, and its claim gets a new Sandbox with another address.
+// PersistentVolumeClaim is bound to a PersistentVolume. Only the server creates and updates Sandboxes. If you delete one, its
+// pod ends, and its claim gets a new Sandbox with a different address.
 type SandboxApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. The NetworkPolicy and the Service have the Sandbox's name.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec says what is built, and for whom. It is immutable, except that claimRef is set once, and for the fields that say when its pod ends.
+	// spec defines the pod, and whom it is for. It is immutable, except for claimRef, which is set once, and the fields that
+	// control when the pod stops.
 	Spec *SandboxSpecApplyConfiguration `json:"spec,omitempty"`
-	// status is what the server reports.
+	// status is the observed state of the Sandbox.
 	Status *SandboxStatusApplyConfiguration `json:"status,omitempty"`
 }
 

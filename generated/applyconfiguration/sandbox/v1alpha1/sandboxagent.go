@@ -12,15 +12,15 @@ import (
 // SandboxAgentApplyConfiguration represents a declarative configuration of the SandboxAgent type for use
 // with apply.
 //
-// SandboxAgent says what the container of an agent starts, and how the session gets there.
+// SandboxAgent describes what an agent's container runs, and how it receives its session.
 type SandboxAgentApplyConfiguration struct {
-	// command is the Agent's.
+	// command is copied from the Agent.
 	Command []string `json:"command,omitempty"`
 	// delivery is Secrets or Bootstrap.
 	Delivery *sandboxv1alpha1.Delivery `json:"delivery,omitempty"`
-	// wrapped says that sandbox-tools run starts the command.
+	// wrapped is true if the command is started by `sandbox-tools run`.
 	Wrapped *bool `json:"wrapped,omitempty"`
-	// attested says that the pod gets its token from an attestation service.
+	// attested is true if the pod gets its token from an attestation service.
 	Attested *bool `json:"attested,omitempty"`
 	// env are the names of the variables in the session's input Secret.
 	Env []string `json:"env,omitempty"`

@@ -14,15 +14,15 @@ import (
 // SandboxClaimApplyConfiguration represents a declarative configuration of the SandboxClaim type for use
 // with apply.
 //
-// SandboxClaim requests one sandbox: a network-isolated pod that exposes a tool surface to an agent. It works like a
-// PersistentVolumeClaim: the claim asks, and a class defines what it gets. The server binds it to a Sandbox.
+// SandboxClaim requests one sandbox: a network-isolated pod that offers tools to an agent. It works like a
+// PersistentVolumeClaim: the claim names a class, which defines the sandbox, and the server binds the claim to a Sandbox.
 type SandboxClaimApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. A claim's name is a DNS-1035 label of at most 55 characters.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec is what is asked for. It is immutable as a whole.
+	// spec describes the requested sandbox. It is immutable.
 	Spec *SandboxClaimSpecApplyConfiguration `json:"spec,omitempty"`
-	// status is what the server and its controller report.
+	// status is the observed state of the claim.
 	Status *SandboxClaimStatusApplyConfiguration `json:"status,omitempty"`
 }
 

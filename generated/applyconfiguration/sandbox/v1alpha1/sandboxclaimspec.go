@@ -8,46 +8,51 @@ package v1alpha1
 // SandboxClaimSpecApplyConfiguration represents a declarative configuration of the SandboxClaimSpec type for use
 // with apply.
 //
-// SandboxClaimSpec is what a claim asks for.
+// SandboxClaimSpec describes the sandbox that a claim requests.
 type SandboxClaimSpecApplyConfiguration struct {
 	// agentRuntimeRef names the AgentRuntime, in the claim's namespace, that the sandbox belongs to. Only its pods may connect to the
 	// sandbox, and its limits apply to the claim. Exactly one of agentRuntimeRef and enrolment is set.
 	AgentRuntimeRef *AgentRuntimeReferenceApplyConfiguration `json:"agentRuntimeRef,omitempty"`
-	// classRef names the class that says what to build. There is no fallback between the two kinds of class.
+	// classRef names the class that defines the sandbox. Only the given kind of class is looked up.
 	ClassRef *ClassReferenceApplyConfiguration `json:"classRef,omitempty"`
-	// sessionID is the session that the sandbox is for: a label value of 1 to 63 characters.
+	// sessionID identifies the session, such as a conversation, that the sandbox belongs to. It must be a label value of 1 to 63
+	// characters.
 	SessionID *string `json:"sessionID,omitempty"`
-	// handle is the sandbox's identity within its runtime and session, <sandbox>/<instance>: two DNS-1123 labels, the
-	// first of them a name in the ToolRegistry's spec.sandboxes.
+	// handle identifies the sandbox within its runtime and session, in the form <sandbox>/<instance>. Both parts are DNS-1123
+	// labels, and the first is a name in the ToolRegistry's spec.sandboxes.
 	Handle *string `json:"handle,omitempty"`
-	// targetPath is the project that the sandbox's work is promoted into, relative to the workspace content volume (at
-	// most 512 characters). Only acquire writes it.
+	// targetPath is the project directory that the sandbox's changes are promoted into, relative to the workspace's content (at
+	// most 512 characters). Only acquire sets it.
 	TargetPath *string `json:"targetPath,omitempty"`
-	// mounts is the workspace directory at the sandbox's /workspace (at most one entry). Unset means the claim's own scratch directory.
-	// Only acquire writes another role than scratch.
+	// mounts selects the directory of the workspace volume that the sandbox mounts (at most one entry). If unset, the claim gets
+	// its own scratch directory. Only acquire can set a role other than scratch.
 	Mounts []SandboxMountApplyConfiguration `json:"mounts,omitempty"`
 	// mount is the deprecated single form of mounts. Set one of the two, not both.
 	Mount *SandboxMountApplyConfiguration `json:"mount,omitempty"`
-	// requestedBy records who the runtime believed it was acting for. It is not a credential, and nothing is decided by it.
+	// requestedBy records on whose behalf the runtime requested the sandbox. It is informational, and is not used for
+	// authorisation.
 	RequestedBy *RequestedByApplyConfiguration `json:"requestedBy,omitempty"`
-	// declaredBy is the verified, pseudonymised user whose declaration was authorised (at most 256 characters). Only acquire writes it.
+	// declaredBy is the pseudonym of the verified user for whom the mount was authorised (at most 256 characters). Only acquire
+	// sets it.
 	DeclaredBy *string `json:"declaredBy,omitempty"`
-	// maxInstances is how many instances of this claim's sandbox its session may hold, copied from the ToolRegistry
-	// (at least 1). Unset means that there is no such limit. Only acquire writes it.
+	// maxInstances is how many instances of this sandbox the session may have (at least 1). Acquire copies it from the
+	// ToolRegistry, and nothing else sets it. If unset, there is no such limit.
 	MaxInstances *int32 `json:"maxInstances,omitempty"`
-	// connections are the Connections bound to the class's roles (at most 16). Only acquire writes them.
+	// connections are the Connections bound to the class's roles (at most 16). Only acquire sets them.
 	Connections []ConnectionBindingApplyConfiguration `json:"connections,omitempty"`
-	// enrolment makes the claim an interactive sign-in for one Connection and user. Only the enrolment endpoint writes it.
+	// enrolment makes the claim an interactive sign-in for one Connection and user. Only the enrol subresource sets it.
 	Enrolment *EnrolmentApplyConfiguration `json:"enrolment,omitempty"`
-	// metadata is what the caller chose to find the claim by: at most 64 entries, with 8 KiB in all.
+	// metadata holds key-value pairs that the caller can search for later (at most 64 entries, and 8 KiB in total).
 	Metadata map[string]string `json:"metadata,omitempty"`
-	// suspendAtEnd suspends the sandbox at its endAt or when it is idle, instead of ending it, if its class has a workspace.
+	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. It has an effect only
+	// if the class has a workspace.
 	SuspendAtEnd *bool `json:"suspendAtEnd,omitempty"`
-	// autoResume lets a request with the sandbox's token resume it.
+	// autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.
 	AutoResume *bool `json:"autoResume,omitempty"`
-	// requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire writes it.
+	// requireNoEgress records that the sandbox had neither Connections nor egress when it was acquired. Only acquire sets it.
 	RequireNoEgress *bool `json:"requireNoEgress,omitempty"`
-	// publicPreviews lets everybody who knows the claim's UID open its previews. Only acquire writes it, if the class allows that.
+	// publicPreviews lets anyone who knows the claim's UID open its previews. Only acquire sets it, and only if the class allows
+	// public previews.
 	PublicPreviews *bool `json:"publicPreviews,omitempty"`
 }
 

@@ -15,48 +15,52 @@ import (
 // SandboxClaimStatusApplyConfiguration represents a declarative configuration of the SandboxClaimStatus type for use
 // with apply.
 //
-// SandboxClaimStatus is what the server and its controller report of a claim.
+// SandboxClaimStatus is the observed state of a claim.
 type SandboxClaimStatusApplyConfiguration struct {
 	// observedGeneration is the generation that the controller last acted on.
 	ObservedGeneration *int64 `json:"observedGeneration,omitempty"`
 	// phase is Pending, Queued, Bound, Completed or Failed; empty until the controller has first seen the claim.
 	Phase *sandboxv1alpha1.Phase `json:"phase,omitempty"`
-	// addresses has a host:port for each port of the class, by the port's name. It is set while the claim is Bound.
+	// addresses maps the name of each port of the class to a host:port. It is set while the claim is Bound.
 	Addresses map[string]string `json:"addresses,omitempty"`
 	// sandboxName is the name of the Sandbox that the claim is bound to.
 	SandboxName *string `json:"sandboxName,omitempty"`
 	// sandboxUID distinguishes that Sandbox from an earlier one of the same name.
 	SandboxUID *types.UID `json:"sandboxUID,omitempty"`
-	// queuedAt is when the claim was created. Claims are admitted in this order, and by UID where it is the same.
+	// queuedAt is when the claim was created. Claims are admitted in this order, with the UID as a tie-breaker.
 	QueuedAt *v1.MicroTime `json:"queuedAt,omitempty"`
 	// boundAt is when the claim first became Bound; unset if it never was.
 	BoundAt *v1.MicroTime `json:"boundAt,omitempty"`
-	// wokenAt is when the claim was last acquired while it was suspended. It waits for a place by this time, and not by queuedAt.
+	// wokenAt is when the claim was last acquired while suspended. A resuming claim is queued by this time instead of queuedAt.
 	WokenAt *v1.MicroTime `json:"wokenAt,omitempty"`
-	// lastUsedAt is when the claim was last used. A claim that is not used for too long is deleted, unless lastUsedAt is unset.
+	// lastUsedAt is when the claim was last used. The idle timeout counts from this time. A claim without lastUsedAt never becomes
+	// idle.
 	LastUsedAt *v1.MicroTime `json:"lastUsedAt,omitempty"`
-	// releaseAt is when the claim is deleted because its conversation has ended; unset while the conversation goes on.
+	// releaseAt is when the claim will be deleted because it was released. It is unset unless a release is scheduled.
 	ReleaseAt *v1.MicroTime `json:"releaseAt,omitempty"`
-	// releasedAt is when the release was last asked for. A use that began earlier, and is reported later, does not cancel it.
+	// releasedAt is when a release was last requested. A use that began before this time does not cancel the release, even if it is
+	// reported afterwards.
 	ReleasedAt *v1.MicroTime `json:"releasedAt,omitempty"`
-	// keepUntil is the time before which the claim is not idle. A suspension clears it.
+	// keepUntil keeps the claim from becoming idle before this time. Suspending the sandbox clears it.
 	KeepUntil *v1.Time `json:"keepUntil,omitempty"`
-	// endAt is when the claim ends or is suspended, even if it is in use. It wins over keepUntil. A suspension clears it.
+	// endAt is when the claim ends or is suspended, even if it is in use. It takes precedence over keepUntil. Suspending the
+	// sandbox clears it.
 	EndAt *v1.Time `json:"endAt,omitempty"`
-	// stop is set while the sandbox is about to end or to be suspended, because a caller asked for that or its endAt has passed.
+	// stop is set while the sandbox is about to end or be suspended, because a caller requested that or endAt has passed.
 	Stop *StopApplyConfiguration `json:"stop,omitempty"`
 	// variables are the sandbox's own environment variables, encrypted with the server's key.
 	Variables *SealedVariablesApplyConfiguration `json:"variables,omitempty"`
-	// wait is the lease of the acquire that waits for the claim, or is expected to ask again. When it expires, a Queued claim is deleted. Without a lease, it stays.
+	// wait is the lease held by an acquire that is waiting for the claim or is expected to retry. A Queued claim is deleted when
+	// its lease expires. A claim without a lease stays queued.
 	Wait *WaitLeaseApplyConfiguration `json:"wait,omitempty"`
 	// replaces is the UID of the failed claim that this one replaces.
 	Replaces *types.UID `json:"replaces,omitempty"`
-	// viewAddress is an enrolment's live view, host:port, while it is Bound.
+	// viewAddress is the host:port of an enrolment's live view. It is set while the enrolment is Bound.
 	ViewAddress *string `json:"viewAddress,omitempty"`
-	// expiresAt is when an enrolment ends if its session was not stored.
+	// expiresAt is when an enrolment fails if no browser session has been stored by then.
 	ExpiresAt *v1.MicroTime `json:"expiresAt,omitempty"`
-	// volumeSubPath is the directory of the claim's /workspace on the workspace volume. It is a report: a scratch directory changes
-	// when the Sandbox is replaced.
+	// volumeSubPath is the directory on the workspace volume that the sandbox mounts. It is informational: a scratch directory
+	// changes when the Sandbox is replaced.
 	VolumeSubPath *string `json:"volumeSubPath,omitempty"`
 	// lastSyncedVersion names the ProjectVersion that this claim's work was last promoted to.
 	LastSyncedVersion *string `json:"lastSyncedVersion,omitempty"`
@@ -66,8 +70,8 @@ type SandboxClaimStatusApplyConfiguration struct {
 	SyncError *string `json:"syncError,omitempty"`
 	// lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
-	// conditions are Ready; ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable on a claim that acquire wrote; and the
-	// Sandbox's EgressResolved and IsolationWeakened.
+	// conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can
+	// also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

@@ -14,7 +14,8 @@ import (
 // SandboxClassApplyConfiguration represents a declarative configuration of the SandboxClass type for use
 // with apply.
 //
-// SandboxClass says how to run a sandbox's image. It is namespaced, so that a tenant can define its own.
+// SandboxClass is a template for sandboxes: their image, resources, filesystem and network access. It is namespaced, so that a
+// tenant can define its own.
 type SandboxClassApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata.

@@ -13,44 +13,49 @@ import (
 // SandboxClassSpecApplyConfiguration represents a declarative configuration of the SandboxClassSpec type for use
 // with apply.
 //
-// SandboxClassSpec says how to run an image. Unless it has toolServer, it says nothing about the image's tools or the protocol on its ports.
+// SandboxClassSpec defines how to run a sandbox's image. Unless toolServer is set, the image decides which tools and protocols
+// its ports serve.
 type SandboxClassSpecApplyConfiguration struct {
 	// image is the container image (at most 1024 characters).
 	Image *string `json:"image,omitempty"`
 	// imagePullPolicy is Always, IfNotPresent (the default) or Never.
 	ImagePullPolicy *v1.PullPolicy `json:"imagePullPolicy,omitempty"`
-	// imagePullSecrets name Secrets of the sandbox's namespace with which the image is pulled (at most 16).
+	// imagePullSecrets name Secrets in the sandbox's namespace that are used to pull the image (at most 16).
 	ImagePullSecrets []v1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
 	// args are the image's arguments (at most 64, each at most 4096 characters).
 	Args []string `json:"args,omitempty"`
-	// env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are refused.
-	// They are public, so put no secret here: whoever may view the namespace's Sandboxes can read them, and a ClusterSandboxClass's are
+	// env are literal environment variables (at most 64, each value at most 8192 characters). The proxy variables are not allowed.
+	// Do not put secrets here: anyone who may view the namespace's Sandboxes can read them, and those of a ClusterSandboxClass are
 	// copied into every namespace that uses it.
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
-	// user is who the sandbox's processes run as. Unset means the user ID 65532.
+	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532.
 	User *ClassUserApplyConfiguration `json:"user,omitempty"`
-	// userNamespace is Auto, Always or Never: whether the pod gets a user namespace of its own. Unset means the server's --user-namespaces.
+	// userNamespace controls whether the pod gets its own user namespace: Auto, Always or Never. Defaults to the server's
+	// --user-namespaces.
 	UserNamespace *sandboxv1alpha1.UserNamespaceMode `json:"userNamespace,omitempty"`
-	// workingDir is the absolute path of the folder in which programs start (at most 1024 characters). Unset means the image's own, or with
-	// toolServer the workspace, else the first scratch volume, else /tmp.
+	// workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's
+	// working directory. With toolServer, it defaults to the first of these that exists: the workspace, the first scratch volume,
+	// /tmp.
 	WorkingDir *string `json:"workingDir,omitempty"`
-	// ports are what a ToolRegistry handler addresses by name (1 to 8). Immutable.
+	// ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.
 	Ports []ClassPortApplyConfiguration `json:"ports,omitempty"`
-	// toolServer runs the tool server sandbox-tools in place of the image's own program, so that any image answers commands and file
-	// requests by MCP. args must be empty with it.
+	// toolServer runs the built-in tool server, sandbox-tools, instead of the image's entrypoint. It lets any image run commands
+	// and serve files over the Model Context Protocol (MCP). args must be empty if it is set.
 	ToolServer *ToolServerApplyConfiguration `json:"toolServer,omitempty"`
-	// readiness is the readiness probe of a sandbox. Unset means a TCP connection to the first port, or with toolServer its /healthz.
+	// readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz
+	// if toolServer is set.
 	Readiness *ReadinessApplyConfiguration `json:"readiness,omitempty"`
-	// filesystem says what the sandbox may write to.
+	// filesystem defines where the sandbox may write.
 	Filesystem *FilesystemApplyConfiguration `json:"filesystem,omitempty"`
-	// suspendIdle suspends an idle sandbox instead of deleting its claim: the pod goes, and the next acquire wakes it at the same address with its files. It
-	// needs filesystem.workspace.
+	// suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the
+	// sandbox at the same address with its workspace files. It requires filesystem.workspace.
 	SuspendIdle *bool `json:"suspendIdle,omitempty"`
-	// resources are the container's. limits must set cpu and memory unless the class is trusted.
+	// resources are the container's requests and limits. limits must set cpu and memory unless the class is trusted.
 	Resources *v1.ResourceRequirements `json:"resources,omitempty"`
-	// trusted makes resources.limits optional and changes nothing else: the class runs first-party code.
+	// trusted marks a class that runs first-party code. Its only effect is to make resources.limits optional.
 	Trusted *bool `json:"trusted,omitempty"`
-	// runtimeClassName names a RuntimeClass; unset means the cluster's default. It is not checked to exist.
+	// runtimeClassName names the pod's RuntimeClass. If unset, the cluster's default runtime is used. The server does not check
+	// that the RuntimeClass exists.
 	RuntimeClassName *string `json:"runtimeClassName,omitempty"`
 	// nodeSelector restricts the nodes that a sandbox may run on (at most 64 labels).
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
@@ -64,11 +69,11 @@ type SandboxClassSpecApplyConfiguration struct {
 	PodLabels map[string]string `json:"podLabels,omitempty"`
 	// podAnnotations are added to the pod (at most 32, and 8 KiB). Their keys must be among the server's --class-pod-keys.
 	PodAnnotations map[string]string `json:"podAnnotations,omitempty"`
-	// egress is what a sandbox may reach. Unset means nothing, not even DNS.
+	// egress defines what a sandbox may reach in the cluster. If unset, it can reach nothing there, not even DNS.
 	Egress *EgressApplyConfiguration `json:"egress,omitempty"`
-	// mounts are the roles that a claim may mount at the workspace (at most 64). Unset offers a scratch mount only.
+	// mounts are the mount roles that a claim may use for the workspace (at most 64). If unset, only scratch is allowed.
 	Mounts []ClassMountApplyConfiguration `json:"mounts,omitempty"`
-	// connections are the roles that a sandbox offers for Connections (at most 16).
+	// connections are the roles to which an AgentRuntime or a ToolRegistry can bind Connections (at most 16).
 	Connections []ClassConnectionApplyConfiguration `json:"connections,omitempty"`
 	// view names the port that serves the sandbox's live view.
 	View *ViewApplyConfiguration `json:"view,omitempty"`

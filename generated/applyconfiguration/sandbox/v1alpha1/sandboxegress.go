@@ -8,7 +8,7 @@ package v1alpha1
 // SandboxEgressApplyConfiguration represents a declarative configuration of the SandboxEgress type for use
 // with apply.
 //
-// SandboxEgress has a Sandbox's Connections as they were when it was created.
+// SandboxEgress is a snapshot of a Sandbox's Connections, taken when the Sandbox was created.
 type SandboxEgressApplyConfiguration struct {
 	// proxy names the egress proxy's Deployment and Service. Sandboxes with the same Connections share it.
 	Proxy *string `json:"proxy,omitempty"`
@@ -18,9 +18,9 @@ type SandboxEgressApplyConfiguration struct {
 	Connections []BoundConnectionApplyConfiguration `json:"connections,omitempty"`
 	// sessions has an entry for each role to which a Connection with browserSession is bound.
 	Sessions []BoundSessionApplyConfiguration `json:"sessions,omitempty"`
-	// args are the session arguments of these roles, rendered.
+	// args are the rendered session.args of those roles.
 	Args []string `json:"args,omitempty"`
-	// env are their variables.
+	// env are the environment variables of the Connections.
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
 }
 

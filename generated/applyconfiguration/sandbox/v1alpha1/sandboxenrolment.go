@@ -8,7 +8,7 @@ package v1alpha1
 // SandboxEnrolmentApplyConfiguration represents a declarative configuration of the SandboxEnrolment type for use
 // with apply.
 //
-// SandboxEnrolment makes a Sandbox that of an enrolment.
+// SandboxEnrolment marks a Sandbox that runs an enrolment.
 type SandboxEnrolmentApplyConfiguration struct {
 	// args are the class's enrolment.args, rendered.
 	Args []string `json:"args,omitempty"`

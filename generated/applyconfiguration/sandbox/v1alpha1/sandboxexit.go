@@ -12,17 +12,17 @@ import (
 // SandboxExitApplyConfiguration represents a declarative configuration of the SandboxExit type for use
 // with apply.
 //
-// SandboxExit says how a pod that runs once has ended.
+// SandboxExit describes how the pod of an agent or an enrolment ended.
 type SandboxExitApplyConfiguration struct {
 	// code is the agent's exit code; unset if the pod was lost.
 	Code *int32 `json:"code,omitempty"`
 	// reason is Exited or Disrupted.
 	Reason *string `json:"reason,omitempty"`
-	// message is for people.
+	// message is a human-readable explanation.
 	Message *string `json:"message,omitempty"`
-	// startedAt is when the agent's container began, if that is known.
+	// startedAt is when the agent's container started, if that is known.
 	StartedAt *v1.Time `json:"startedAt,omitempty"`
-	// at is when it ended, or was found to be lost.
+	// at is when the pod ended, or was found to be lost.
 	At *v1.Time `json:"at,omitempty"`
 }
 

@@ -14,8 +14,9 @@ import (
 // SandboxKeyApplyConfiguration represents a declarative configuration of the SandboxKey type for use
 // with apply.
 //
-// SandboxKey records a key for callers outside the cluster. The key acts as its AgentRuntime's ServiceAccount, at the gateway only, and opens all
-// sandboxes of that runtime. Deleting the object or the runtime revokes it. Creating one also needs the verb acquire on the runtime.
+// SandboxKey is an API key for callers outside the cluster. The key is accepted only by the gateway, where it acts as its
+// AgentRuntime's ServiceAccount and gives access to all sandboxes of that runtime. Deleting the SandboxKey or the runtime
+// revokes it. Creating one also requires the verb acquire on the runtime.
 type SandboxKeyApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. A key's name is a DNS-1123 label.

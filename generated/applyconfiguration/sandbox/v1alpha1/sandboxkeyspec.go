@@ -14,9 +14,9 @@ import (
 //
 // SandboxKeySpec describes a key.
 type SandboxKeySpecApplyConfiguration struct {
-	// agentRuntimeRef names the AgentRuntime, in the key's namespace, whose sandboxes the key opens.
+	// agentRuntimeRef names the AgentRuntime, in the key's namespace, to whose sandboxes the key gives access.
 	AgentRuntimeRef *AgentRuntimeReferenceApplyConfiguration `json:"agentRuntimeRef,omitempty"`
-	// hash is the SHA-256 of the key, as 64 hexadecimal digits. The key itself is stored nowhere.
+	// hash is the SHA-256 of the key, as 64 hexadecimal digits. The key itself is not stored.
 	Hash *string `json:"hash,omitempty"`
 	// expiresAt is when the key stops working. Unset means never.
 	ExpiresAt *v1.Time `json:"expiresAt,omitempty"`

@@ -16,7 +16,7 @@ import (
 type SandboxKeyStatusApplyConfiguration struct {
 	// createdBy is the user who created the key.
 	CreatedBy *string `json:"createdBy,omitempty"`
-	// agentRuntimeUID keeps the key from opening a later AgentRuntime of the same name.
+	// agentRuntimeUID is the runtime's UID. It keeps the key from working for a later AgentRuntime of the same name.
 	AgentRuntimeUID *types.UID `json:"agentRuntimeUID,omitempty"`
 }
 

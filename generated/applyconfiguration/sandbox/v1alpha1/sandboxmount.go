@@ -8,13 +8,13 @@ package v1alpha1
 // SandboxMountApplyConfiguration represents a declarative configuration of the SandboxMount type for use
 // with apply.
 //
-// SandboxMount binds a workspace directory.
+// SandboxMount selects a directory of the workspace volume to mount.
 type SandboxMountApplyConfiguration struct {
 	// role is scratch (the default), session, or a configured mount role (a DNS label).
 	Role *string `json:"role,omitempty"`
-	// id says which directory of a configured role is mounted (at most 253 characters). It is not set with scratch or session.
+	// id selects the directory within a configured role (at most 253 characters). It is not set for scratch or session.
 	ID *string `json:"id,omitempty"`
-	// path is the directory, relative to the workspace's content, that role and id resolved to (at most 1024 characters).
+	// path is the directory that role and id resolved to, relative to the workspace's content (at most 1024 characters).
 	Path *string `json:"path,omitempty"`
 	// mustExist makes the claim fail with MountNotFound if the directory does not exist.
 	MustExist *bool `json:"mustExist,omitempty"`

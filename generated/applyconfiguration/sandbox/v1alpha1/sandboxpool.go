@@ -14,15 +14,16 @@ import (
 // SandboxPoolApplyConfiguration represents a declarative configuration of the SandboxPool type for use
 // with apply.
 //
-// SandboxPool keeps free Sandboxes: they already run, and no claim has them yet. An acquire that finds one is answered at once. Free
-// Sandboxes count towards their AgentRuntime's maxConcurrent, and give way to claims that wait for a place.
+// SandboxPool keeps Sandboxes running in advance, so that an acquire can return immediately. A Sandbox is free until a claim is
+// bound to it. Free Sandboxes count towards their AgentRuntime's maxConcurrent, and give way to claims that are waiting for
+// capacity.
 type SandboxPoolApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. A pool's name is a DNS-1123 label, because it becomes a label of its pods.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec says for which sandbox the pool is, and how many stand free.
+	// spec defines which sandbox the pool serves, and its size.
 	Spec *SandboxPoolSpecApplyConfiguration `json:"spec,omitempty"`
-	// status is what the server reports.
+	// status is the observed state of the pool.
 	Status *SandboxPoolStatusApplyConfiguration `json:"status,omitempty"`
 }
 

@@ -8,20 +8,21 @@ package v1alpha1
 // SandboxPoolSpecApplyConfiguration represents a declarative configuration of the SandboxPoolSpec type for use
 // with apply.
 //
-// SandboxPoolSpec says for which sandbox a pool is, and how many stand free.
+// SandboxPoolSpec defines which sandbox a pool serves, and its size.
 type SandboxPoolSpecApplyConfiguration struct {
 	// agentRuntimeRef names the AgentRuntime, in the pool's namespace, whose claims get the pool's Sandboxes. It is immutable.
 	AgentRuntimeRef *AgentRuntimeReferenceApplyConfiguration `json:"agentRuntimeRef,omitempty"`
-	// sandbox is a name in spec.sandboxes of the runtime's ToolRegistry: the first part of the handles of the claims that the pool serves.
-	// It is immutable. Each sandbox of a runtime can have one pool.
+	// sandbox is a name in spec.sandboxes of the runtime's ToolRegistry. The pool serves the claims whose handle begins with this
+	// name. Each sandbox of a runtime can have one pool. It is immutable.
 	Sandbox *string `json:"sandbox,omitempty"`
-	// agentRef names an Agent whose sessions get the pool's Sandboxes, in place of agentRuntimeRef and sandbox. Its tier must have the mode Claim. It is
-	// immutable.
+	// agentRef names an Agent whose sessions get the pool's Sandboxes. Set it instead of agentRuntimeRef and sandbox. The Agent's
+	// TrustTier must have the mode Claim. It is immutable.
 	AgentRef *AgentReferenceApplyConfiguration `json:"agentRef,omitempty"`
-	// replicas is how many Sandboxes stand free at least: 0 to 1000, by default 1.
+	// replicas is the minimum number of free Sandboxes: 0 to 1000. Defaults to 1.
 	Replicas *int32 `json:"replicas,omitempty"`
-	// maxReplicas makes the pool follow its use (at least replicas, at most 1000): as many stand free as claims for this sandbox were
-	// created in the last minute, but never fewer than replicas and never more than maxReplicas. Unset means always replicas.
+	// maxReplicas makes the pool scale with demand (at least replicas, at most 1000). The pool keeps one free Sandbox for each
+	// claim created for this sandbox in the last minute, within the range from replicas to maxReplicas. If unset, the size is
+	// always replicas.
 	MaxReplicas *int32 `json:"maxReplicas,omitempty"`
 }
 

@@ -12,17 +12,17 @@ import (
 // SandboxPoolStatusApplyConfiguration represents a declarative configuration of the SandboxPoolStatus type for use
 // with apply.
 //
-// SandboxPoolStatus is what the server reports of a pool.
+// SandboxPoolStatus is the observed state of a pool.
 type SandboxPoolStatusApplyConfiguration struct {
 	// replicas is how many free Sandboxes the pool has.
 	Replicas *int32 `json:"replicas,omitempty"`
-	// readyReplicas is how many of them are Ready, and fit a claim that is created now.
+	// readyReplicas is how many free Sandboxes are Ready and would match a new claim.
 	ReadyReplicas *int32 `json:"readyReplicas,omitempty"`
-	// failures is how many free Sandboxes have failed one after another. The pause before the next one grows with it.
+	// failures is how many free Sandboxes have failed in a row. The delay before the next attempt grows with it.
 	Failures *int32 `json:"failures,omitempty"`
-	// selector selects the pods of the pool's Sandboxes, also of those that claims have by now.
+	// selector selects the pods of the pool's Sandboxes, including those that have since been bound to claims.
 	Selector *string `json:"selector,omitempty"`
-	// conditions has Ready, which says what the pool waits for while too few Sandboxes stand free.
+	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes.
 	Conditions []v1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

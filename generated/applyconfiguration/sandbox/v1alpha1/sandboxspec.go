@@ -13,12 +13,12 @@ import (
 // SandboxSpecApplyConfiguration represents a declarative configuration of the SandboxSpec type for use
 // with apply.
 //
-// SandboxSpec says what is built, and for whom.
+// SandboxSpec defines a Sandbox's pod, and whom it is for.
 type SandboxSpecApplyConfiguration struct {
 	// agentRuntimeRef names the AgentRuntime, in the Sandbox's namespace, that it belongs to. It counts towards the runtime's
 	// maxConcurrent, and only the runtime's pods may connect to it.
 	AgentRuntimeRef *AgentRuntimeReferenceApplyConfiguration `json:"agentRuntimeRef,omitempty"`
-	// sandbox is its name in the runtime's ToolRegistry; empty for a claim without a handle.
+	// sandbox is the sandbox's name in the runtime's ToolRegistry. It is empty for a claim without a handle.
 	Sandbox *string `json:"sandbox,omitempty"`
 	// poolName names the SandboxPool that it was created for; empty if it was created for a claim.
 	PoolName *string `json:"poolName,omitempty"`
@@ -26,29 +26,31 @@ type SandboxSpecApplyConfiguration struct {
 	ClassRef *ClassReferenceApplyConfiguration `json:"classRef,omitempty"`
 	// class is a copy of the class, made when the Sandbox was created. A later change of the class does not change the Sandbox.
 	Class *SandboxClassSpecApplyConfiguration `json:"class,omitempty"`
-	// toolsImage is the image of the init container, as the server's --tools-image was when the Sandbox was created; empty if the class needs
-	// none.
+	// toolsImage is the init container's image: the server's --tools-image at the time the Sandbox was created. It is empty if the
+	// class does not need it.
 	ToolsImage *string `json:"toolsImage,omitempty"`
 	// workspace is the directory that it mounts; unset if the class has no filesystem.workspace.
 	Workspace *SandboxWorkspaceApplyConfiguration `json:"workspace,omitempty"`
-	// egress has its Connections; unset if it has none.
+	// egress holds the Sandbox's Connections. It is unset if there are none.
 	Egress *SandboxEgressApplyConfiguration `json:"egress,omitempty"`
-	// claimRef names the claim that the Sandbox is bound to; unset while it is free. It is set once, and never changed or cleared: no other
-	// claim gets a used sandbox.
+	// claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. It is set once and never
+	// changed or cleared, so a used sandbox never goes to another claim.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
-	// agentRef names the Agent whose session it runs, in place of agentRuntimeRef, sandbox and classRef. Such a Sandbox has no Service, nobody may connect
-	// to it, and its pod runs once.
+	// agentRef names the Agent whose session the Sandbox runs. It is set instead of agentRuntimeRef, sandbox and classRef. Such a
+	// Sandbox has no Service, accepts no connections, and runs its pod only once.
 	AgentRef *AgentReferenceApplyConfiguration `json:"agentRef,omitempty"`
-	// agent is what its container starts; set with agentRef.
+	// agent describes what the container runs. It is set together with agentRef.
 	Agent *SandboxAgentApplyConfiguration `json:"agent,omitempty"`
-	// enrolment is set if a person signs in to its Connection in it. Such a Sandbox has no AgentRuntime and no Service, the server alone may connect to
-	// it, and its pod runs once.
+	// enrolment is set if the Sandbox runs an enrolment. Such a Sandbox has no AgentRuntime and no Service, accepts connections
+	// only from the server, and runs its pod only once.
 	Enrolment *SandboxEnrolmentApplyConfiguration `json:"enrolment,omitempty"`
-	// operatingMode is Running (also if it is unset) or Suspended: then it has no pod, and keeps its files and its Service.
+	// operatingMode is Running or Suspended. Unset means Running. A suspended Sandbox has no pod, but keeps its files and its
+	// Service.
 	OperatingMode *sandboxv1alpha1.OperatingMode `json:"operatingMode,omitempty"`
-	// shutdownTime is when its session or its enrolment expires. If no server runs then, the kubelet ends the pod a minute later.
+	// shutdownTime is when the Sandbox's agent session or enrolment expires. If the server is down at that time, the kubelet stops
+	// the pod a minute later.
 	ShutdownTime *v1.Time `json:"shutdownTime,omitempty"`
-	// terminationGracePeriodSeconds is how long its pod gets to end when it is suspended; unset means 10.
+	// terminationGracePeriodSeconds is how long the pod has to shut down when the Sandbox is suspended. Defaults to 10.
 	TerminationGracePeriodSeconds *int64 `json:"terminationGracePeriodSeconds,omitempty"`
 }
 

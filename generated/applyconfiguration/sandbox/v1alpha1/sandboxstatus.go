@@ -15,33 +15,35 @@ import (
 // SandboxStatusApplyConfiguration represents a declarative configuration of the SandboxStatus type for use
 // with apply.
 //
-// SandboxStatus is what the server reports of a Sandbox.
+// SandboxStatus is the observed state of a Sandbox.
 type SandboxStatusApplyConfiguration struct {
 	// phase is Pending, Ready, Suspended, Finished or Failed.
 	Phase *sandboxv1alpha1.SandboxPhase `json:"phase,omitempty"`
-	// addresses has a host:port for each port of the class, by the port's name. It stays the same when the pod is replaced.
+	// addresses maps the name of each port of the class to a host:port. The addresses stay the same when the pod is replaced.
 	Addresses map[string]string `json:"addresses,omitempty"`
-	// podName is the name of its pod. A pod that replaces another has another name.
+	// podName is the name of the current pod. A replacement pod has a different name.
 	PodName *string `json:"podName,omitempty"`
-	// podUID is set before the pod of an agent may be scheduled. From then on, the agent may have run.
+	// podUID is the UID of an agent's pod. It is recorded before the pod can be scheduled, so the agent cannot have run while it is
+	// unset.
 	PodUID *types.UID `json:"podUID,omitempty"`
-	// startedAt is when the browser of an enrolment began.
+	// startedAt is when an enrolment's browser started.
 	StartedAt *v1.Time `json:"startedAt,omitempty"`
-	// exit says how the pod of an agent or an enrolment ended.
+	// exit describes how the pod of an agent or an enrolment ended.
 	Exit *SandboxExitApplyConfiguration `json:"exit,omitempty"`
 	// nodeName is the node that its pod runs on.
 	NodeName *string `json:"nodeName,omitempty"`
-	// podIPs are the addresses by which its egress proxy knows it; unset if it has no Connections.
+	// podIPs are the pod's addresses, by which the egress proxy identifies it. They are unset if the Sandbox has no Connections.
 	PodIPs []string `json:"podIPs,omitempty"`
 	// egressAddress is the address at which its pod expects the egress proxy; unset if it has no Connections.
 	EgressAddress *string `json:"egressAddress,omitempty"`
 	// readyAt is when it was first Ready; unset if it never was.
 	ReadyAt *v1.MicroTime `json:"readyAt,omitempty"`
-	// restarts is how often the container of its current pod has been restarted; unset until that pod was ready.
+	// restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.
 	Restarts *int32 `json:"restarts,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
-	// conditions are Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts. The claim has copies of them, but not of PodUnconfirmed.
+	// conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and
+	// PodUnconfirmed, which is not.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

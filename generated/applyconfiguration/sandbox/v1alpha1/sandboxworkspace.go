@@ -13,17 +13,18 @@ type SandboxWorkspaceApplyConfiguration struct {
 	WorkspaceVolumeApplyConfiguration `json:""`
 	// role is scratch, session, or a configured mount role.
 	Role *string `json:"role,omitempty"`
-	// path is the directory, relative to the workspace's content. Empty means sandboxes/<name of the Sandbox>, which ends with it.
+	// path is the directory, relative to the workspace's content. Empty means sandboxes/<name of the Sandbox>, which is removed
+	// with the Sandbox.
 	Path *string `json:"path,omitempty"`
-	// readOnly says that the class gives the role ReadOnly access.
+	// readOnly is true if the class gives the role ReadOnly access.
 	ReadOnly *bool `json:"readOnly,omitempty"`
-	// mustExist refuses a missing directory, which is otherwise created.
+	// mustExist makes a missing directory an error. Otherwise the directory is created.
 	MustExist *bool `json:"mustExist,omitempty"`
-	// copyFrom is the project that a new directory begins as a copy of.
+	// copyFrom is the project that is copied into the directory when it is created.
 	CopyFrom *string `json:"copyFrom,omitempty"`
-	// maxFiles is how many files that project may have.
+	// maxFiles is the maximum number of files in that project.
 	MaxFiles *int64 `json:"maxFiles,omitempty"`
-	// maxBytes is how large it may be.
+	// maxBytes is the maximum size of that project.
 	MaxBytes *int64 `json:"maxBytes,omitempty"`
 }
 

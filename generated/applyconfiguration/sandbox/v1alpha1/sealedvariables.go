@@ -12,7 +12,7 @@ package v1alpha1
 type SealedVariablesApplyConfiguration struct {
 	// keyID names the server's key that encrypted them.
 	KeyID *string `json:"keyID,omitempty"`
-	// sealed has the names and the values.
+	// sealed holds the encrypted names and values.
 	Sealed []byte `json:"sealed,omitempty"`
 }
 

@@ -15,11 +15,11 @@ import (
 //
 // SessionBootstrap names the pod that has fetched a session.
 type SessionBootstrapApplyConfiguration struct {
-	// pod is its name.
+	// pod is the pod's name.
 	Pod *string `json:"pod,omitempty"`
 	// podUID distinguishes it from another pod of that name.
 	PodUID *types.UID `json:"podUID,omitempty"`
-	// bootstrappedAt is when it first did.
+	// bootstrappedAt is when the pod first fetched the session.
 	BootstrappedAt *v1.MicroTime `json:"bootstrappedAt,omitempty"`
 }
 

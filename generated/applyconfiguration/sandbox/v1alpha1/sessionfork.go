@@ -10,7 +10,8 @@ package v1alpha1
 //
 // SessionFork names the session whose files are copied.
 type SessionForkApplyConfiguration struct {
-	// sessionName is a session of the same Agent, user and scopes. The fork waits until it is suspended or has ended.
+	// sessionName names a session with the same Agent, user and scopes. The fork waits until that session is suspended or has
+	// ended.
 	SessionName *string `json:"sessionName,omitempty"`
 }
 

@@ -8,13 +8,16 @@ package v1alpha1
 // SessionInputApplyConfiguration represents a declarative configuration of the SessionInput type for use
 // with apply.
 //
-// SessionInput is what an agent is to do. Whoever may view the session can read it.
+// SessionInput is the task and the environment of an agent. Anyone who may view the session can read it.
 type SessionInputApplyConfiguration struct {
-	// task is what the agent finds in /var/run/omnia/session/task: at most 64 KiB, and 4 KiB in claim mode.
+	// task is the text that the agent finds in /var/run/omnia/session/task. The limit is 64 KiB, or 4 KiB if the TrustTier's mode
+	// is Claim.
 	Task *string `json:"task,omitempty"`
-	// configMapRef names a ConfigMap that has the task, by default under the key task. The caller needs get on it.
+	// configMapRef names a ConfigMap that holds the task. The key defaults to "task". The caller needs permission to get the
+	// ConfigMap.
 	ConfigMapRef *KeyReferenceApplyConfiguration `json:"configMapRef,omitempty"`
-	// env are variables for the agent (at most 64, and 64 KiB in all). None may begin with OMNIA_. One that the Agent sets keeps the Agent's value.
+	// env are environment variables for the agent (at most 64, and 64 KiB in total). Names may not begin with OMNIA_. If the Agent
+	// sets the same variable, the Agent's value wins.
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
 }
 

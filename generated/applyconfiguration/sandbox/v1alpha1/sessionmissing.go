@@ -12,11 +12,11 @@ import (
 // SessionMissingApplyConfiguration represents a declarative configuration of the SessionMissing type for use
 // with apply.
 //
-// SessionMissing counts the answers of session-api that it does not know a session.
+// SessionMissing counts the consecutive checks in which Omnia's session-api did not find a session.
 type SessionMissingApplyConfiguration struct {
-	// count is how many there were in a row.
+	// count is the number of consecutive checks.
 	Count *int32 `json:"count,omitempty"`
-	// lastTime is when the last one came.
+	// lastTime is the time of the last check.
 	LastTime *v1.MicroTime `json:"lastTime,omitempty"`
 }
 

@@ -13,17 +13,17 @@ import (
 // SessionOutcomeApplyConfiguration represents a declarative configuration of the SessionOutcome type for use
 // with apply.
 //
-// SessionOutcome says how a session ended.
+// SessionOutcome describes how a session ended.
 type SessionOutcomeApplyConfiguration struct {
 	// result is Succeeded, Failed, Expired, Revoked or Cancelled.
 	Result *sandboxv1alpha1.SessionResult `json:"result,omitempty"`
 	// reason is AgentReported, Exited, Disrupted, TTLReached, Deleted, the name of a revocation, or why the session could not start.
 	Reason *string `json:"reason,omitempty"`
-	// message is for people.
+	// message is a human-readable explanation.
 	Message *string `json:"message,omitempty"`
-	// exitCode is that of the agent, if it ended by itself.
+	// exitCode is the agent's exit code, if it exited on its own.
 	ExitCode *int32 `json:"exitCode,omitempty"`
-	// finishedAt is when it ended.
+	// finishedAt is when the session ended.
 	FinishedAt *v1.MicroTime `json:"finishedAt,omitempty"`
 	// usageReport is Pending, Recorded or Lost; unset if the agent never ran, or the server has no --usage-report-url.
 	UsageReport *sandboxv1alpha1.UsageReport `json:"usageReport,omitempty"`

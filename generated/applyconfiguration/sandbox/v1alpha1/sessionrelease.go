@@ -8,13 +8,13 @@ package v1alpha1
 // SessionReleaseApplyConfiguration represents a declarative configuration of the SessionRelease type for use
 // with apply.
 //
-// SessionRelease is an attestation service's promise of a token to the pod that proves what it is.
+// SessionRelease identifies a token that an attestation service releases to the pod once it has verified the pod's evidence.
 type SessionReleaseApplyConfiguration struct {
-	// id is the service's name for it.
+	// id is the identifier that the attestation service assigned.
 	ID *string `json:"id,omitempty"`
 	// nonce is what the pod's evidence must contain: 32 bytes in base64.
 	Nonce *string `json:"nonce,omitempty"`
-	// released says that the service has accepted the evidence.
+	// released is true once the attestation service has accepted the evidence.
 	Released *bool `json:"released,omitempty"`
 }
 

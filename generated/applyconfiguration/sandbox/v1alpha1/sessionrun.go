@@ -13,27 +13,27 @@ import (
 // SessionRunApplyConfiguration represents a declarative configuration of the SessionRun type for use
 // with apply.
 //
-// SessionRun is an Agent and its tier as they were judged.
+// SessionRun is a snapshot of an Agent and its TrustTier, taken when a session was accepted.
 type SessionRunApplyConfiguration struct {
-	// class is the pod that the two make.
+	// class describes the pod, and is derived from the Agent and the TrustTier.
 	Class *SandboxClassSpecApplyConfiguration `json:"class,omitempty"`
-	// agent is what its container starts.
+	// agent describes what the container runs.
 	Agent *SandboxAgentApplyConfiguration `json:"agent,omitempty"`
-	// trustTier is the tier's name.
+	// trustTier is the TrustTier's name.
 	TrustTier *string `json:"trustTier,omitempty"`
-	// mode is the tier's.
+	// mode is copied from the TrustTier.
 	Mode *sandboxv1alpha1.SessionMode `json:"mode,omitempty"`
-	// bootstrap is the Agent's.
+	// bootstrap is copied from the Agent.
 	Bootstrap *sandboxv1alpha1.AgentBootstrap `json:"bootstrap,omitempty"`
-	// scopes are those of the session's token.
+	// scopes are the scopes of the session's token.
 	Scopes []string `json:"scopes,omitempty"`
-	// model is the Agent's.
+	// model is copied from the Agent.
 	Model *AgentModelApplyConfiguration `json:"model,omitempty"`
-	// tools are the Agent's.
+	// tools are copied from the Agent.
 	Tools []AgentToolApplyConfiguration `json:"tools,omitempty"`
-	// idleTimeout is after how long without activity the session is suspended; unset if it never is.
+	// idleTimeout is how long the session may be inactive before it is suspended. If unset, it is never suspended for being idle.
 	IdleTimeout *v1.Duration `json:"idleTimeout,omitempty"`
-	// ttl is the session's, after it was cut.
+	// ttl is the session's ttl after maxSessionTTL was applied.
 	TTL *v1.Duration `json:"ttl,omitempty"`
 }
 

@@ -14,13 +14,13 @@ import (
 //
 // SessionToken describes a token.
 type SessionTokenApplyConfiguration struct {
-	// issuedAt is when it was minted.
+	// issuedAt is when the token was issued.
 	IssuedAt *v1.Time `json:"issuedAt,omitempty"`
-	// expiresAt is when it expires. Another is minted after 80% of its life.
+	// expiresAt is when the token expires. A new one is issued after 80% of its lifetime.
 	ExpiresAt *v1.Time `json:"expiresAt,omitempty"`
-	// spiffeID is its subject.
+	// spiffeID is the token's subject.
 	SpiffeID *string `json:"spiffeID,omitempty"`
-	// keyID names the server's key that has signed it; empty if it is from an outside broker.
+	// keyID names the server's key that signed the token. It is empty if the token came from an external broker.
 	KeyID *string `json:"keyID,omitempty"`
 }
 

@@ -14,12 +14,12 @@ import (
 // SovereigntyPolicyApplyConfiguration represents a declarative configuration of the SovereigntyPolicy type for use
 // with apply.
 //
-// SovereigntyPolicy says where the images, models, tools and nodes of all new AgentSessions may be.
+// SovereigntyPolicy restricts the images, model hosts, tool hosts and jurisdictions of all new AgentSessions.
 type SovereigntyPolicyApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. The name must be default.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec is the policy. A list that is unset allows all, and an empty one nothing.
+	// spec is the policy. An unset list allows everything, and an empty list allows nothing.
 	Spec *SovereigntyPolicySpecApplyConfiguration `json:"spec,omitempty"`
 }
 

@@ -12,17 +12,19 @@ import (
 // SovereigntyPolicySpecApplyConfiguration represents a declarative configuration of the SovereigntyPolicySpec type for use
 // with apply.
 //
-// SovereigntyPolicySpec is a policy.
+// SovereigntyPolicySpec defines a SovereigntyPolicy.
 type SovereigntyPolicySpecApplyConfiguration struct {
 	// mode is Enforce (the default) or Audit.
 	Mode *sandboxv1alpha1.SovereigntyMode `json:"mode,omitempty"`
-	// images are registries or repositories, with all that is below them, such as registry.example.com/agents (at most 256).
+	// images are the allowed registries or repositories, such as registry.example.com/agents (at most 256). Each includes
+	// everything below it.
 	Images []string `json:"images,omitempty"`
-	// modelHosts are the hosts of models, such as llm.example.com or *.example.com (at most 256).
+	// modelHosts are the allowed hosts of models, such as llm.example.com or `*.example.com` (at most 256).
 	ModelHosts []string `json:"modelHosts,omitempty"`
-	// toolHosts are the hosts of tools (at most 256). A Service is compared as <name>.<namespace>.svc, here and in modelHosts.
+	// toolHosts are the allowed hosts of tools (at most 256). Here and in modelHosts, a Service is matched as
+	// <name>.<namespace>.svc.
 	ToolHosts []string `json:"toolHosts,omitempty"`
-	// jurisdictions are those that a tier may have (at most 256).
+	// jurisdictions are the allowed jurisdictions of TrustTiers (at most 256).
 	Jurisdictions []string `json:"jurisdictions,omitempty"`
 }
 

@@ -12,11 +12,11 @@ import (
 // StopApplyConfiguration represents a declarative configuration of the Stop type for use
 // with apply.
 //
-// Stop says that a sandbox stops as soon as its work has been promoted. No use of the claim cancels it.
+// Stop records that a sandbox will stop as soon as its changes have been promoted. Using the claim does not cancel it.
 type StopApplyConfiguration struct {
-	// suspend is true if the sandbox is suspended, and false if the claim is deleted.
+	// suspend is true if the sandbox will be suspended, and false if the claim will be deleted.
 	Suspend *bool `json:"suspend,omitempty"`
-	// at is when it was decided.
+	// at is when the stop was decided.
 	At *v1.MicroTime `json:"at,omitempty"`
 }
 

@@ -8,20 +8,21 @@ package v1alpha1
 // ToolServerApplyConfiguration represents a declarative configuration of the ToolServer type for use
 // with apply.
 //
-// ToolServer says how the tool server runs in a sandbox.
+// ToolServer configures the tool server in a sandbox.
 type ToolServerApplyConfiguration struct {
-	// port is the name of the port at which it serves /mcp and /healthz. Unset means the first port.
+	// port names the port on which the tool server serves /mcp and /healthz. Defaults to the first port.
 	Port *string `json:"port,omitempty"`
-	// shell is the name or the absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is unset, or
-	// the image does not have it, /bin/sh runs them.
+	// shell is the name or absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is
+	// unset or missing from the image, /bin/sh is used.
 	Shell *string `json:"shell,omitempty"`
-	// maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). Of longer output, a command's
-	// result has the beginning and the end, and names a file with all of it. Unset means the last MiB of each stream, and no file.
+	// maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). If a command prints
+	// more, its result has the beginning and the end, and the path of a file with the full output. If unset, a result has the last
+	// MiB of each stream, and no file is written.
 	MaxOutputBytes *int32 `json:"maxOutputBytes,omitempty"`
-	// defaultTimeoutSeconds is when a command is killed if its call sets no timeout (1 to 3600). Unset means 60. Many MCP clients give up after
-	// 60 seconds, so a smaller value lets them receive the output.
+	// defaultTimeoutSeconds is how long a command may run if its call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients
+	// give up after 60 seconds, so a smaller value lets them receive the output.
 	DefaultTimeoutSeconds *int32 `json:"defaultTimeoutSeconds,omitempty"`
-	// publicPreviews lets everybody who knows a preview's address open it without a token, unless the acquire asks for privatePreviews.
+	// publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.
 	PublicPreviews *bool `json:"publicPreviews,omitempty"`
 }
 

@@ -14,7 +14,7 @@ import (
 // TrustTierApplyConfiguration represents a declarative configuration of the TrustTier type for use
 // with apply.
 //
-// TrustTier says how strongly agents are isolated, which scopes they may have, and how they get their session.
+// TrustTier defines how strongly agents are isolated, which scopes they may have, and how they receive their session.
 type TrustTierApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata.

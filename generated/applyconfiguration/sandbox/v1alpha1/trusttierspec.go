@@ -14,7 +14,7 @@ import (
 // TrustTierSpecApplyConfiguration represents a declarative configuration of the TrustTierSpec type for use
 // with apply.
 //
-// TrustTierSpec is a tier.
+// TrustTierSpec defines a TrustTier.
 type TrustTierSpecApplyConfiguration struct {
 	// runtimeClassName names a RuntimeClass; unset means the cluster's default.
 	RuntimeClassName *string `json:"runtimeClassName,omitempty"`
@@ -22,15 +22,17 @@ type TrustTierSpecApplyConfiguration struct {
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
 	// tolerations let an agent run on tainted nodes (at most 64).
 	Tolerations []v1.Toleration `json:"tolerations,omitempty"`
-	// maxSessionTTL cuts the ttl of sessions: 1m to 720h.
+	// maxSessionTTL caps the ttl of sessions: 1m to 720h.
 	MaxSessionTTL *metav1.Duration `json:"maxSessionTTL,omitempty"`
-	// jurisdiction says where its nodes are, such as EU, for the SovereigntyPolicy (at most 63 characters).
+	// jurisdiction is where the tier's nodes are located, such as EU (at most 63 characters). The SovereigntyPolicy checks it.
 	Jurisdiction *string `json:"jurisdiction,omitempty"`
-	// scopes are those that an Agent may hand out (at most 64). A * at the end stands for any text, as in tools:*. Unset allows all, and an empty list none.
+	// scopes are the scopes that an Agent may grant (at most 64). A trailing `*` matches any text, as in `tools:*`. If unset, all
+	// scopes are allowed. An empty list allows none.
 	Scopes []string `json:"scopes,omitempty"`
 	// mode is Direct (the default) or Claim.
 	Mode *sandboxv1alpha1.SessionMode `json:"mode,omitempty"`
-	// attestation gives a pod its token only after an attestation service has accepted its evidence. The server never sees that token.
+	// attestation gives a pod its token only after an attestation service has accepted the pod's evidence. The server never sees
+	// that token.
 	Attestation *bool `json:"attestation,omitempty"`
 }
 

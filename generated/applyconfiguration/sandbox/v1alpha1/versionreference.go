@@ -14,9 +14,9 @@ import (
 //
 // VersionReference names a ProjectVersion of the same namespace.
 type VersionReferenceApplyConfiguration struct {
-	// name is its name.
+	// name is the ProjectVersion's name.
 	Name *string `json:"name,omitempty"`
-	// uid is its UID.
+	// uid is the ProjectVersion's UID.
 	UID *types.UID `json:"uid,omitempty"`
 }
 

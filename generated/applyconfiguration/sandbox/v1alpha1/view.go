@@ -8,7 +8,7 @@ package v1alpha1
 // ViewApplyConfiguration represents a declarative configuration of the View type for use
 // with apply.
 //
-// View is a sandbox's live view.
+// View is a sandbox's live view: the page on which a person signs in during an enrolment.
 type ViewApplyConfiguration struct {
 	// port is the name of one of the class's ports.
 	Port *string `json:"port,omitempty"`

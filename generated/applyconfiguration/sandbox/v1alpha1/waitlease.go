@@ -12,7 +12,7 @@ import (
 // WaitLeaseApplyConfiguration represents a declarative configuration of the WaitLease type for use
 // with apply.
 //
-// WaitLease says until when somebody waits for a claim.
+// WaitLease records how long a caller is considered to be waiting for a claim.
 type WaitLeaseApplyConfiguration struct {
 	// renewTime is when the latest wait began.
 	RenewTime *v1.MicroTime `json:"renewTime,omitempty"`

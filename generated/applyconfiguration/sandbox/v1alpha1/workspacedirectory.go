@@ -14,15 +14,16 @@ import (
 // WorkspaceDirectoryApplyConfiguration represents a declarative configuration of the WorkspaceDirectory type for use
 // with apply.
 //
-// WorkspaceDirectory records what the handle of a session mounted last, and outlives its claim. So a sandbox that has ended is never
-// replaced by an empty one unnoticed. The server alone writes it. Deleting it removes the session's files, and never a project's.
+// WorkspaceDirectory records what a session last mounted for a handle. It outlives the claim, so that a sandbox that has ended
+// is never silently replaced by an empty one. Only the server writes it. Deleting it removes the session's files, but never a
+// project's.
 type WorkspaceDirectoryApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
-	// metadata is the object's metadata. It has the name of the handle's claim.
+	// metadata is the object's metadata. The name is the same as that of the handle's claim.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec says whose it is, and what was mounted.
+	// spec identifies the session and handle, and what they mounted.
 	Spec *WorkspaceDirectorySpecApplyConfiguration `json:"spec,omitempty"`
-	// status is what the server reports.
+	// status is the observed state of the record.
 	Status *WorkspaceDirectoryStatusApplyConfiguration `json:"status,omitempty"`
 }
 

@@ -8,19 +8,19 @@ package v1alpha1
 // WorkspaceDirectorySpecApplyConfiguration represents a declarative configuration of the WorkspaceDirectorySpec type for use
 // with apply.
 //
-// WorkspaceDirectorySpec says whose a WorkspaceDirectory is, and what was mounted.
+// WorkspaceDirectorySpec identifies a session and handle, and what they mounted.
 type WorkspaceDirectorySpecApplyConfiguration struct {
-	// agentRuntimeRef names the AgentRuntime, with which the record is deleted.
+	// agentRuntimeRef names the AgentRuntime. The record is deleted together with it.
 	AgentRuntimeRef *AgentRuntimeReferenceApplyConfiguration `json:"agentRuntimeRef,omitempty"`
-	// sessionID is the session.
+	// sessionID identifies the session.
 	SessionID *string `json:"sessionID,omitempty"`
-	// handle is the sandbox and its instance.
+	// handle identifies the sandbox within the session, in the form <sandbox>/<instance>.
 	Handle *string `json:"handle,omitempty"`
 	// mount is what the handle's latest claim mounted.
 	Mount *SandboxMountApplyConfiguration `json:"mount,omitempty"`
 	// declaredBy is the user who declared that mount.
 	DeclaredBy *string `json:"declaredBy,omitempty"`
-	// sessionPath is the session's directory below the workspace's content, if the handle ever mounted it.
+	// sessionPath is the session's directory, relative to the workspace's content. It is set if the handle has ever mounted it.
 	SessionPath *string `json:"sessionPath,omitempty"`
 }
 

@@ -13,17 +13,18 @@ import (
 // WorkspaceDirectoryStatusApplyConfiguration represents a declarative configuration of the WorkspaceDirectoryStatus type for use
 // with apply.
 //
-// WorkspaceDirectoryStatus is what the server reports of a WorkspaceDirectory.
+// WorkspaceDirectoryStatus is the observed state of a WorkspaceDirectory.
 type WorkspaceDirectoryStatusApplyConfiguration struct {
-	// claimUID is the UID of the claim that it was last written with.
+	// claimUID is the UID of the claim for which the record was last written.
 	ClaimUID *types.UID `json:"claimUID,omitempty"`
 	// previous is what the handle mounted before that claim. It is restored if the claim's mount is refused.
 	Previous *PreviousMountApplyConfiguration `json:"previous,omitempty"`
 	// endedAt is when the server found that the handle has no claim; unset while it has one.
 	EndedAt *v1.MicroTime `json:"endedAt,omitempty"`
-	// heldAt is when session-api last held the session, or could not tell. The retention counts from then. It is written about once a day.
+	// heldAt is when Omnia's session-api last confirmed that the session exists, or could not answer. The retention period counts
+	// from this time. It is updated about once a day.
 	HeldAt *v1.MicroTime `json:"heldAt,omitempty"`
-	// missing says how often in a row session-api did not know the session.
+	// missing counts how many times in a row Omnia's session-api did not find the session.
 	Missing *SessionMissingApplyConfiguration `json:"missing,omitempty"`
 }
 

@@ -8,7 +8,7 @@ package v1alpha1
 // WorkspaceMountApplyConfiguration represents a declarative configuration of the WorkspaceMount type for use
 // with apply.
 //
-// WorkspaceMount says where the workspace directory appears.
+// WorkspaceMount defines where the workspace directory is mounted.
 type WorkspaceMountApplyConfiguration struct {
 	// mountPath is an absolute path in the container (at most 1024 characters).
 	MountPath *string `json:"mountPath,omitempty"`

@@ -12,9 +12,9 @@ package v1alpha1
 type WorkspaceVolumeApplyConfiguration struct {
 	// claimName names the PersistentVolumeClaim.
 	ClaimName *string `json:"claimName,omitempty"`
-	// content is the directory of the workspace's content on the volume; empty if that is its root.
+	// content is the directory on the volume that holds the workspace's content. Empty means the volume's root.
 	Content *string `json:"content,omitempty"`
-	// shared says that pods on several nodes can write the volume at once (ReadWriteMany).
+	// shared is true if pods on several nodes can write to the volume at once (ReadWriteMany).
 	Shared *bool `json:"shared,omitempty"`
 }
 
