@@ -52,9 +52,13 @@ var neededSysctls = map[string]string{
 	"net.bridge.bridge-nf-call-ip6tables": "1",
 }
 
-// changedSysctls are what the cluster's programs change by themselves. They are put back by `down`.
+// linkLocalSysctl set to 1 gives new interfaces no IPv6 link-local address. Chromium aborts its requests whenever one of the machine's
+// addresses comes or goes, which would be at the start and the end of every pod.
+const linkLocalSysctl = "net.ipv6.conf.default.addr_gen_mode"
+
+// changedSysctls are what the cluster and its programs change besides. They are put back by `down`.
 var changedSysctls = []string{"kernel.panic", "kernel.panic_on_oops", "kernel.keys.root_maxkeys",
-	"kernel.keys.root_maxbytes", "vm.overcommit_memory", "vm.panic_on_oom", "net.ipv4.conf.all.route_localnet"}
+	"kernel.keys.root_maxbytes", "vm.overcommit_memory", "vm.panic_on_oom", "net.ipv4.conf.all.route_localnet", linkLocalSysctl}
 
 func sysctlFile(name string) string {
 	return filepath.Join("/proc/sys", strings.ReplaceAll(name, ".", "/"))

@@ -22,6 +22,11 @@ func allowForwarding() error {
 			return fmt.Errorf("this kernel cannot filter between pods on a bridge: %w", err)
 		}
 	}
+	if _, err := os.Stat(sysctlFile(linkLocalSysctl)); err == nil { // A kernel without IPv6 lacks it.
+		if err := writeSysctls(map[string]string{linkLocalSysctl: "1"}); err != nil {
+			return err
+		}
+	}
 	return writeSysctls(neededSysctls)
 }
 
