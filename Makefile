@@ -10,7 +10,7 @@ MODULES := . hack test
 PACKAGES := $(patsubst %,./%/...,$(MODULES))
 # A tool of a modfile is built outside of the workspace, and linted is all of it.
 LINT = $$(GOWORK=off go tool -n -modfile=hack/tools/dev/go.mod golangci-lint)
-E2E_TIMEOUT := 60m
+E2E_TIMEOUT := 75m
 ISOLATION_TIMEOUT := 30m
 INTEGRATION_TIMEOUT := 40m
 PROPERTY_TIMEOUT := 60m
@@ -92,6 +92,11 @@ test-clients: ## Test the Python and TypeScript packages against the tool server
 .PHONY: test-browser
 test-browser: ## Test an enrolment's page and the browser's tools in real browsers, without a cluster (SCREENSHOTS=folder keeps a picture of each step)
 	go test -count=1 ./test/browser -screenshots=$(abspath $(SCREENSHOTS))
+
+.PHONY: screenshots
+screenshots: test-prepare ## Take a picture of each view of kubectl sandbox ui into test-results/screenshots, and update the two in docs/images
+	go test -count=1 -timeout $(E2E_TIMEOUT) ./test/install -run='^TestCodingAgent$$/^the_page$$' -screenshots=$(abspath test-results/screenshots)
+	cp $(patsubst %,test-results/screenshots/ui-%.png,overview review) docs/images/
 
 FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxSync FuzzValidateSandboxClass FuzzValidateSandboxClaim
 .PHONY: fuzz

@@ -64,7 +64,7 @@ func Run(ctx context.Context, streams genericiooptions.IOStreams, args []string)
 func (p *plugin) main(ctx context.Context, args []string) int {
 	root := &cobra.Command{
 		Use:           "kubectl-sandbox",
-		Short:         "Get a sandbox, work in it, and find out what one waits for",
+		Short:         "Create, use and troubleshoot sandboxes",
 		Example:       "  kubectl sandbox init --image python:3.13-slim --apply\n  kubectl sandbox run -- python3 -c 'print(6*7)'",
 		Annotations:   map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl sandbox"},
 		Version:       version.Version,

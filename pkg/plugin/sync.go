@@ -23,9 +23,9 @@ var actionMarks = map[string]string{"Added": "A", "Changed": "M", "Removed": "D"
 
 // flagAdvice says in the plugin's flags what to do about a refused promotion. The server's message names the API's fields.
 var flagAdvice = map[string]string{
-	v1alpha1.ReasonConflicts:   "Add --keep-both to keep both files, or leave them out by --exclude.",
-	v1alpha1.ReasonPlanChanged: "Look at the changes again by --preview.",
-	v1alpha1.ReasonTooLarge:    "Leave large directories out by --exclude.",
+	v1alpha1.ReasonConflicts:   "Add --keep-both to keep both files, or leave them out with --exclude.",
+	v1alpha1.ReasonPlanChanged: "Look at the changes again with --preview.",
+	v1alpha1.ReasonTooLarge:    "Leave large directories out with --exclude.",
 }
 
 // promoteFunc is the client's Sync, Undo or Retry.
@@ -33,19 +33,19 @@ type promoteFunc func(*sandboxclient.Client, context.Context, string, v1alpha1.P
 
 func (p *plugin) syncCommand() *cobra.Command {
 	return p.promotionCommand((*sandboxclient.Client).Sync, &cobra.Command{
-		Use: "sync CLAIM", Short: "Promote what was changed in a sandbox into its project", ValidArgsFunction: p.complete(p.claimNames),
+		Use: "sync CLAIM", Short: "Promote a sandbox's changes into its project", ValidArgsFunction: p.complete(p.claimNames),
 	})
 }
 
 func (p *plugin) undoCommand() *cobra.Command {
 	return p.promotionCommand((*sandboxclient.Client).Undo, &cobra.Command{
-		Use: "undo VERSION", Short: "Take a promotion back; kubectl get pver lists them", ValidArgsFunction: p.complete(p.versionNames),
+		Use: "undo VERSION", Short: "Undo a promotion; kubectl get pver lists them", ValidArgsFunction: p.complete(p.versionNames),
 	})
 }
 
 func (p *plugin) retryVersionCommand() *cobra.Command {
 	return p.promotionCommand((*sandboxclient.Client).Retry, &cobra.Command{
-		Use: "retry-version VERSION", Short: "Try a promotion again that failed or was refused", ValidArgsFunction: p.complete(p.versionNames),
+		Use: "retry-version VERSION", Short: "Retry a failed or refused promotion", ValidArgsFunction: p.complete(p.versionNames),
 	})
 }
 
@@ -60,7 +60,7 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 	cmd.Flags().BoolVar(&how.Preview, "preview", false, "Only list what would change")
 	cmd.Flags().BoolVar(&withDiff, "diff", false, "With --preview, also print the changed lines")
 	cmd.Flags().StringVar(&how.Expect, "expect", "", "Change nothing unless the changes are still those of the preview with this `DIGEST`")
-	cmd.Flags().BoolVar(&keepBoth, "keep-both", false, "If a file was changed on both sides, keep the project's and put the other beside it")
+	cmd.Flags().BoolVar(&keepBoth, "keep-both", false, "If a file was changed on both sides, keep the project's version and save the other next to it")
 	cmd.Flags().StringArrayVar(&how.Exclude, "exclude", nil, "Leave out this `PATH`, or this name at any depth; may be repeated")
 	timeoutFlag(cmd, &timeout)
 	cmd.Long = cmd.Short + ".\n\nEach line is a path: A added, M changed, D removed, U changed on both sides, ! skipped."
@@ -154,9 +154,9 @@ func (p *plugin) printOutcome(s v1alpha1.SandboxSyncStatus, preview bool) error 
 	case !preview && s.Added+s.Changed+s.Removed+s.Conflicts == 0:
 		fmt.Fprintln(p.ErrOut, "Completed: no file had to be changed.")
 	case preview:
-		fmt.Fprintf(p.ErrOut, "Preview: %s.\nTo make exactly these changes, replace --preview by --expect %s\n", figures, printable(s.Digest))
+		fmt.Fprintf(p.ErrOut, "Preview: %s.\nTo make exactly these changes, replace --preview with --expect %s\n", figures, printable(s.Digest))
 	default:
-		fmt.Fprintf(p.ErrOut, "Completed: %s.\nTo take it back: kubectl sandbox undo %s -n %s\n", figures, s.Version, p.namespace)
+		fmt.Fprintf(p.ErrOut, "Completed: %s.\nTo undo it: kubectl sandbox undo %s -n %s\n", figures, s.Version, p.namespace)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (p *plugin) whyCommand() *cobra.Command {
 			return err
 		}),
 	}
-	cmd.Flags().StringVarP(&format, "output", "o", "", "json or yaml, in place of text")
+	cmd.Flags().StringVarP(&format, "output", "o", "", "Output format: json or yaml. The default is text")
 	return cmd
 }
 

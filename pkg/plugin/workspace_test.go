@@ -60,6 +60,8 @@ func TestWorkspaceCommands(t *testing.T) {
 		"sync a":                        {asIs, 0, "sync a" + plain, `^M  main.go\nCompleted: 0 added, 1 changed.*\n.*undo shop-2 -n agents\n$`},
 		"sync a --preview":              {asIs, 0, "sync a {true   []}", `^M  main.go\nPreview: .*\n.*--expect 9f\n$`},
 		"sync a --expect=":              {asIs, 1, "", "--expect is empty"},
+		"ui --listen 0.0.0.0:0":         {asIs, 1, "", "give a loopback address"},
+		"ui --listen :0":                {asIs, 1, "", "give a loopback address"},
 		"sync a --diff":                 {asIs, 1, "", "add --preview"},
 		"sync old --preview --diff":     {asIs, 1, "sync old {true   []}", "^error: fetching the diff .* too old"},
 		"sync many":                     {func(w *world) { w.promoted.Added = 300 }, 0, "sync many" + plain, "Not listed: 300 more"},

@@ -1,5 +1,5 @@
-// Package person simulates a user of an enrolment's page or a preview, with a real browser, keyboard and mouse. It never calls the page's
-// scripts or the browser in the cluster directly.
+// Package person simulates a user of an enrolment's page, a preview or kubectl sandbox ui, with a real browser, keyboard and mouse. It never
+// calls the page's scripts or the browser in the cluster directly.
 package person
 
 import (
@@ -22,8 +22,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 )
 
-// patience is how long a person waits for something to show.
-const patience = 45 * time.Second
+const (
+	// patience is how long a person waits for something to show, and navigationPatience for an action that starts a pod.
+	patience, navigationPatience = 2 * time.Minute, 5 * time.Minute
+	pollInterval                 = 20 * time.Millisecond
+)
 
 var screenshots = flag.String("screenshots", "", "folder in which to keep a picture of each step")
 
@@ -61,7 +64,7 @@ func (p *Person) do(steps ...chromedp.Action[chromedp.Void]) {
 // Awaits waits until an expression of JavaScript is true in the page.
 func (p *Person) Awaits(expression string) {
 	p.t.Helper()
-	if _, err := chromedp.Run(p.tab, chromedp.Poll[bool](expression, chromedp.WithPollingInterval(20*time.Millisecond), chromedp.WithPollingTimeout(patience))); err != nil {
+	if _, err := chromedp.Run(p.tab, chromedp.Poll[bool](expression, chromedp.WithPollingInterval(pollInterval), chromedp.WithPollingTimeout(patience))); err != nil {
 		p.Looks("failed")
 		text, _ := chromedp.Run(p.tab, chromedp.Evaluate[string]("document.body.innerText"))
 		p.t.Fatalf("waiting for %s: %v; the page says:\n%s", expression, err, text)

@@ -56,6 +56,7 @@ func All() []Scenario {
 			full: true, play: whenInstalled(part{streamsFlags, installed.streams})},
 		{ID: "e2b", About: "a create, a command and code by E2B's SDKs, on the default installation", own: true, realNode: true, full: true,
 			play: whenInstalled(part{[]string{fmt.Sprint("--pool=", poolSize)}, installed.e2b})},
+		{ID: "ui", About: "the first view of kubectl sandbox ui with 5,000 claims beside kubectl get, and how soon a change shows", own: true, play: playUI},
 		{ID: "session", About: "an agent session to Running in both modes, what its verdict costs, and its memory beside a claim's", own: true, play: playSession},
 		{ID: "enrolment", About: "a key press in an enrolment's view beside one sent to its pod, and the browser's size", own: true, realNode: true, full: true, play: playEnrolment},
 		{ID: "queue", About: "a freed slot to the next waiter Bound with a hundred claims Queued", play: playQueue},
