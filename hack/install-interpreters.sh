@@ -3,7 +3,7 @@
 set -o errexit -o nounset -o pipefail
 
 missing=()
-python3 -c 'import http.server' 2>/dev/null || missing+=(python3)
+python3 -c 'import http.server, ensurepip' 2>/dev/null || missing+=(python3 python3-venv)
 command -v node >/dev/null || missing+=(nodejs)
 command -v npm >/dev/null || missing+=(npm)
 if ((${#missing[@]})); then

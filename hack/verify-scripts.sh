@@ -16,7 +16,6 @@ install_python_tools() {
 		micromamba create --quiet --yes --prefix "$PWD/$python_env" --override-channels --channel conda-forge "${python_tools[@]}"
 		return
 	fi
-	python3 -c 'import ensurepip' 2>/dev/null || { apt-get update && apt-get install --yes --no-install-recommends python3-venv; }
 	python3 -m venv "$python_env"
 	"$python_env/bin/pip" install --quiet "${python_tools[@]}"
 }

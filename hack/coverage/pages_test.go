@@ -23,7 +23,7 @@ var (
 )
 
 func TestPages_RelativeLinksResolve(t *testing.T) {
-	for name, page := range pages(t, "README.md", "docs/*.md", "docs/*/*.md") {
+	for name, page := range pages(t, "*.md", "docs/*.md", "docs/*/*.md") {
 		assert.Empty(t, brokenLinks(repository, name, page), "%s links to a file or heading that does not exist: correct the link", name)
 	}
 }
