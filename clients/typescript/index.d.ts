@@ -101,8 +101,8 @@ export class Sandbox {
     readonly files: Files;
     /** @readonly */
     readonly pty: processes.Pty;
-    /** @readonly */
-    readonly codeContexts: CodeContexts;
+    /** @readonly @type {import("./code.js").CodeContexts} */
+    readonly codeContexts: import("./code.js").CodeContexts;
     /** Describes the sandbox. It does not count as use. */
     getInfo(): Promise<SandboxInfo>;
     /**

@@ -127,7 +127,7 @@ export class Sandbox {
     this.files = new Files(url, this.#front);
     /** @readonly */
     this.pty = new processes.Pty(this.#front);
-    /** @readonly */
+    /** @readonly @type {import("./code.js").CodeContexts} */
     this.codeContexts = new CodeContexts(this.#front);
   }
 
