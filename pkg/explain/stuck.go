@@ -39,7 +39,7 @@ func SessionIsStuck(session *v1alpha1.AgentSession, now time.Time) bool {
 	switch status := &session.Status; {
 	case session.DeletionTimestamp != nil:
 		return isOverdue(session.DeletionTimestamp.Time, now)
-	case session.Ended(), status.Phase == v1alpha1.SessionRunning, status.Phase == v1alpha1.SessionSuspended:
+	case session.Ended(), session.Spec.Suspend, status.Phase == v1alpha1.SessionRunning, status.Phase == v1alpha1.SessionSuspended:
 		return false
 	case status.ReadyAt != nil: // It is resuming, and its status does not say since when.
 		return waitsInVain(session, status.Conditions, now, now)

@@ -51,6 +51,9 @@ func TestSessionIsStuck(t *testing.T) {
 	} {
 		assert.Equal(t, tt.stuck, SessionIsStuck(&v1alpha1.AgentSession{Status: tt.status}, now), name)
 	}
+	held := &v1alpha1.AgentSession{Status: status{Phase: "Pending", Conditions: unreadySince(long, "SuspendRequested")}}
+	held.Spec.Suspend = true
+	assert.False(t, SessionIsStuck(held, now), "it was created suspended")
 }
 
 func TestPoolIsStuck(t *testing.T) {

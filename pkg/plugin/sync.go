@@ -139,8 +139,11 @@ func (p *plugin) printDiff(changes *diff.Diff) {
 			fmt.Fprintln(p.Out, diff.Visible(line.Text))
 		}
 	}
+	if changes.Unlisted > 0 {
+		fmt.Fprintf(p.ErrOut, "Not listed: %d more.\n", changes.Unlisted)
+	}
 	if hidden := changes.Hidden(); hidden > 0 {
-		fmt.Fprintf(p.ErrOut, "Changes that are not shown: %d, of which %d are not listed either.\n", hidden, changes.Unlisted)
+		fmt.Fprintf(p.ErrOut, "Changes whose content is not shown: %d.\n", hidden)
 	}
 }
 

@@ -33,7 +33,7 @@ func (c coder) opensPage() page {
 	address := strings.TrimSpace(lines.Text())
 	go func() { _, _ = io.Copy(io.Discard, rest) }()
 	p := page{c, visitor.Opens(c.t, address), address}
-	p.Resizes(1000, 640, "light")
+	p.Resizes(1000, 740, "light")
 	return p
 }
 
@@ -48,12 +48,13 @@ func (p page) shows(view string, texts ...string) {
 	p.Resizes(400, 800, "dark")
 	assert.Equal(p.t, "true", p.Reads("String(document.documentElement.scrollWidth <= 400)"), "%s fits a narrow window", view)
 	p.Looks("narrow-" + view)
-	p.Resizes(1000, 640, "light")
+	p.Resizes(1000, 740, "light")
 }
 
 func (p page) confirms(label string) {
 	p.t.Helper()
 	p.Toggles(label + "…")
+	p.Looks("confirm-" + label)
 	p.Chooses(label)
 }
 
@@ -135,7 +136,7 @@ sandbox.commands.run(sys.argv[2], background=True)`,
 	p.Types("3000")
 	p.Chooses("Create link")
 	assert.Regexp(p.t, `^http://3000-\w+\.previews\.localhost:8080/\?sandbox_preview=`, p.Reads(`document.querySelector(".notice a").href`))
-	p.Resizes(1000, 640, "light")
+	p.Resizes(1000, 740, "light")
 }
 
 func (p page) reviews(claim string) {
@@ -190,7 +191,7 @@ func (p page) changesNothing(admin page, claim string) {
 	p.Chooses("Projects")
 	p.Sees("needs the right create on projectversions/undo")
 	p.opensSandbox(claim)
-	p.shows("viewer", "needs the right create on sandboxclaims/sync", "sandboxclaims/proxy", ":7083")
+	p.shows("viewer", "needs the right acquire on AgentRuntime shop", "sandboxclaims/proxy", ":7083")
 	assert.Equal(p.t, "0", p.Reads("String(document.forms.length)"))
 
 	version := admin.does("kubectl get sbclaim -n $NS $1 -o jsonpath={.status.lastSyncedVersion}", claim)

@@ -77,14 +77,15 @@ func (c *Console) addClaimButtons(ctx context.Context, page *detailPage, facts e
 	if claim.Status.Phase == v1alpha1.PhaseFailed {
 		add(button{Label: "Retry", Path: "/retry", Busy: "Waiting for a new sandbox…"}, mayAcquire)
 	}
-	if bound && facts.Class != nil && lifecycle.CanSuspend(facts.Class) {
-		add(button{Label: "Suspend", Path: "/suspend", Warning: "Its processes end. Only the files of its workspace are kept."}, mayTouch)
-	}
-	warning := "The sandbox ends after its runtime's grace period, unless it is used again."
+	promotes := ""
 	if claim.Spec.TargetPath != "" {
-		warning += " All its changes are then promoted into the project, including files that you left out of a review."
+		promotes = " All its changes are promoted into the project, including files that you left out of a review."
 	}
-	add(button{Label: "Release", Path: "/release", Warning: warning}, mayRelease)
+	if bound && facts.Class != nil && lifecycle.CanSuspend(facts.Class) {
+		add(button{Label: "Suspend", Path: "/suspend", Warning: "Its processes end. Only the files of its workspace are kept." + promotes}, mayTouch)
+	}
+	ends := "The sandbox ends after its runtime's grace period, unless it is used again."
+	add(button{Label: "Release", Path: "/release", Warning: ends + promotes}, mayRelease)
 	if bound {
 		page.Link = new(c.offer(ctx, button{Label: "Create link", Path: page.Path + "/link"}, claim, mayTouch))
 	}

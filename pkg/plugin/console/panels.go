@@ -98,14 +98,15 @@ func (c *Console) tail(ctx context.Context, namespace, pod, container string, li
 type process struct {
 	PID    int
 	Config struct {
-		Cmd, Cwd string
-		Args     []string
+		Cmd  string
+		Args []string
 	}
 }
 
-// Command returns the beginning of the command line.
+// Command returns the beginning of the command line. Without a program, it is a script for the class's shell.
 func (p process) Command() string {
-	return lifecycle.Clip(strings.Join(append([]string{p.Config.Cmd}, p.Config.Args...), " "), 500)
+	line := strings.Join(append([]string{p.Config.Cmd}, p.Config.Args...), " ")
+	return lifecycle.Clip(strings.TrimPrefix(line, " -c "), 500)
 }
 
 func (c *Console) processes(r *http.Request) (view, error) {

@@ -9,6 +9,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
@@ -50,8 +51,17 @@ func (c *Console) offer(ctx context.Context, b button, object metav1.Object, nee
 	}
 	if !c.may(ctx, action) {
 		b.Needs = fmt.Sprintf("%s on %s", needed.verb, needed.resource)
+	} else if claim, ok := object.(*v1alpha1.SandboxClaim); ok && !c.mayActFor(ctx, claim) {
+		b.Needs = "acquire on AgentRuntime " + claim.RuntimeName()
 	}
 	return b
+}
+
+// mayActFor makes the server's second check for every action on a claim.
+func (c *Console) mayActFor(ctx context.Context, claim *v1alpha1.SandboxClaim) bool {
+	return c.may(ctx, authorizationv1.ResourceAttributes{
+		Group: omniav1alpha1.GroupName, Verb: "acquire", Resource: "agentruntimes", Namespace: claim.Namespace, Name: claim.RuntimeName(),
+	})
 }
 
 // may reports whether the person has a right. If that is unknown, they may try.

@@ -77,7 +77,7 @@ func sessionRow(session *v1alpha1.AgentSession, now time.Time) row {
 		r.State, r.Reason = stateEnded, string(session.Status.Outcome.Result)
 	case session.Status.Phase == v1alpha1.SessionRunning:
 		r.State = stateRunning
-	case session.Status.Phase == v1alpha1.SessionSuspended:
+	case session.Status.Phase == v1alpha1.SessionSuspended, session.Spec.Suspend:
 		r.State = stateSuspended
 	default:
 		r.State = stateWaiting

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -37,7 +38,9 @@ func claimMoments(claim *v1alpha1.SandboxClaim, versions []*v1alpha1.ProjectVers
 	out := moments{{At: claim.CreationTimestamp.Time, Text: "Requested"}}
 	out.add(status.BoundAt, "Ready")
 	out.add(status.WokenAt, "Resumed")
-	out.add(status.LastUsedAt, "Last recorded use")
+	if status.BoundAt != nil {
+		out.add(status.LastUsedAt, "Last recorded use")
+	}
 	if status.ReleaseAt != nil {
 		out.add(status.ReleasedAt, "Released")
 	}
@@ -73,11 +76,20 @@ func timeline(out moments, ofPod, ofObject []corev1.Event) []moment {
 	for _, event := range slices.Backward(lifecycle.UsefulEvents(slices.Concat(ofPod, ofObject))) {
 		warning := event.Type == corev1.EventTypeWarning
 		if warning || event.InvolvedObject.Kind == "Pod" && slices.Contains(podMilestones, event.Reason) {
-			out = append(out, moment{At: lifecycle.LastSeen(&event), Text: event.Message, Warning: warning})
+			out = append(out, moment{At: lifecycle.LastSeen(&event), Text: eventText(&event), Warning: warning})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b moment) int { return a.At.Compare(b.At) })
+	out = slices.CompactFunc(out, func(a, b moment) bool { return a.Text == b.Text })
 	return out[max(0, len(out)-maxMoments):]
+}
+
+// eventText adds the container's name, which most of the kubelet's messages lack.
+func eventText(event *corev1.Event) string {
+	if _, container, found := strings.Cut(event.InvolvedObject.FieldPath, "{"); found && event.Reason != "Killing" {
+		return fmt.Sprintf("%s (%s)", event.Message, strings.TrimSuffix(container, "}"))
+	}
+	return event.Message
 }
 
 func (c *Console) eventsOf(ctx context.Context, object metav1.Object) ([]corev1.Event, error) {
