@@ -56,9 +56,6 @@ func TestCodingAgent(t *testing.T) {
 		"the manual on frameworks":           func(c coder) { c.connectsAFramework(node, ofNode) },
 		"the manual on packages":             func(c coder) { c.followsWithHosts("install-packages.md") },
 		"the manual on repositories":         func(c coder) { c.followsWithHosts("private-repository.md") },
-		"the manual on reviews":              func(c coder) { c.follows("review-work.md", "") },
-		"the manual on workspaces":           func(c coder) { c.follows("workspaces.md", "") },
-		"the manual on agent sessions":       func(c coder) { c.follows("agent-sessions.md", "") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -74,10 +74,16 @@ func (p person) follows(page, prepare string, replacements ...string) {
 	}
 }
 
-// followsQuickstart needs the release v0.0.1 in the person's folder.
-func (p person) followsQuickstart() {
+// followsTheManual follows the pages that need nothing but the default installation, with the release v0.0.1 from the person's folder.
+func (p person) followsTheManual() {
 	require.NoError(p.t, p.LoadDebianImage(p.t.Context()))
-	p.follows("quickstart.md", `ln -s "$OLDPWD/v0.0.1" dist`)
+	p.t.Run("quickstart.md", func(t *testing.T) { p.in(t).follows("quickstart.md", `ln -s "$OLDPWD/v0.0.1" dist`) })
+	for _, page := range []string{"review-work.md", "workspaces.md", "agent-sessions.md"} {
+		p.t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			p.in(t).follows(page, "")
+		})
+	}
 }
 
 // followsWithHosts follows a page that uses the git host or the package host, whose certificate authority is private.

@@ -49,7 +49,7 @@ func TestRelease(t *testing.T) {
 		for name, test := range map[string]func(person){"commands": person.works, "why": person.asksWhy, "the example": person.runsExample} {
 			t.Run(name, func(t *testing.T) { test(p.in(t).inits()) })
 		}
-		t.Run("the quickstart", func(t *testing.T) { p.in(t).followsQuickstart() })
+		t.Run("the manual", func(t *testing.T) { p.in(t).followsTheManual() })
 		t.Run("the gateway", func(t *testing.T) { p.in(t).usesGateway() })
 		streams.Wait()
 		if framework.Full() { // TestHA and test/formats have the short forms of an upgrade
