@@ -66,11 +66,11 @@ func run(t *testing.T, tests map[string]onClaim) {
 
 func TestValidateSandboxClaimIdentity(t *testing.T) {
 	run(t, map[string]onClaim{
-		"the specification's example: good": good(func(*claim) {}),
-		"a name of 55 characters: good":     good(named(characters(55))),
-		"a name of 56 characters":           bad(named(characters(56)), "metadata.name"),
-		"a name that begins with a digit":   bad(named("7up"), "metadata.name"),
-		"a name with a dot":                 bad(named("a.b"), "metadata.name"),
+		"a typical claim: good":           good(func(*claim) {}),
+		"a name of 55 characters: good":   good(named(characters(55))),
+		"a name of 56 characters":         bad(named(characters(56)), "metadata.name"),
+		"a name that begins with a digit": bad(named("7up"), "metadata.name"),
+		"a name with a dot":               bad(named("a.b"), "metadata.name"),
 		"a field's owner out of time": bad(func(c *claim) {
 			c.ManagedFields = []metav1.ManagedFieldsEntry{{Operation: "Update", FieldsType: "FieldsV1", Time: ptr.To(metav1.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC))}}
 		}, "metadata.managedFields[0].time"),
