@@ -7,7 +7,7 @@ spec:
   agentRef:
     name: coder
   # Without this line it runs for you. To name somebody else you need impersonate on users.sandbox.omnia.
-  user: bob@acme.eu
+  user: user@example.com
   scopes: ["tools:git"]
   ttl: 10m
   input:
