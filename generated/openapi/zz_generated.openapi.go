@@ -7387,7 +7387,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 					},
 					"diff": {
 						SchemaProps: spec.SchemaProps{
-							Description: "diff makes a preview offer the changed lines at projectversions/{name}/diff, once and to this caller only. The preview ends when they have been fetched, or after 30 seconds, so set waitSeconds to 0.",
+							Description: "diff makes a preview offer the changed lines at projectversions/{name}/diff, once and to this caller only. The preview ends when they have been fetched, or after 90 seconds, so set waitSeconds to 0.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

@@ -4,9 +4,7 @@ package diff
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	udiff "github.com/aymanbagabas/go-udiff"
@@ -20,6 +18,8 @@ const (
 	MaxFileSize = 512 << 10
 	// MaxBytes and MaxLines bound all patches together.
 	MaxBytes, MaxLines = 2 << 20, 20_000
+	// maxCompared bounds the time that a diff takes, because the namespace's promotions wait for it.
+	maxCompared = 32 << 20
 	// MaxEncoded bounds a diff as JSON, which can take six bytes for a character.
 	MaxEncoded = 48 << 20
 )
@@ -38,7 +38,7 @@ type Diff struct {
 	Digest string `json:"digest"`
 	// Files lists conflicts first, then the other changes, then skipped paths.
 	Files []File `json:"files,omitempty"`
-	// Unlisted is how many further paths are missing from Files.
+	// Unlisted is how many changes are missing from Files. Skipped paths that are missing do not count, because they change nothing.
 	Unlisted int `json:"unlisted,omitempty"`
 }
 
@@ -66,20 +66,23 @@ func (d *Diff) Hidden() int {
 	return hidden
 }
 
-// Budget tracks how much of MaxBytes and MaxLines the patches of one diff have used.
-type Budget struct{ bytes, lines int }
+// Budget tracks how much of the limits the patches of one diff have used.
+type Budget struct{ bytes, lines, compared int }
 
 // Patch compares two versions of a file. It returns their hunks, or the reason why they are omitted.
 func (b *Budget) Patch(before, after string) (patch, omitted string) {
 	if !isText(before) || !isText(after) {
 		return "", OmittedBinary
 	}
-	patch = strings.TrimPrefix(udiff.Unified("a", "b", before, after), "--- a\n+++ b\n")
-	used := Budget{bytes: b.bytes + len(patch), lines: b.lines + strings.Count(patch, "\n")}
-	if used.bytes > MaxBytes || used.lines > MaxLines {
+	if b.compared += len(before) + len(after); b.compared > maxCompared {
 		return "", OmittedOverLimit
 	}
-	*b = used
+	patch = strings.TrimPrefix(udiff.Unified("a", "b", before, after), "--- a\n+++ b\n")
+	bytes, lines := b.bytes+len(patch), b.lines+strings.Count(patch, "\n")
+	if bytes > MaxBytes || lines > MaxLines {
+		return "", OmittedOverLimit
+	}
+	b.bytes, b.lines = bytes, lines
 	return patch, ""
 }
 
@@ -122,17 +125,4 @@ func startAfter(header, sign string) (number int) {
 	_, rest, _ := strings.Cut(header, sign)
 	_, _ = fmt.Sscanf(rest, "%d", &number) // A malformed header only yields wrong numbers.
 	return number
-}
-
-// Visible escapes all characters of a line that could control a terminal, break the line, reverse its direction or hide in it. Tabs stay.
-func Visible(line string) string {
-	var out strings.Builder
-	for _, r := range line {
-		if r == '\t' || unicode.IsGraphic(r) {
-			out.WriteRune(r)
-		} else {
-			out.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
-		}
-	}
-	return out.String()
 }

@@ -44,4 +44,6 @@ func TestLines_AreNumberedOnBothSides(t *testing.T) {
 
 func TestVisible_EscapesWhatCouldDeceive(t *testing.T) {
 	assert.Equal(t, "\tgröße 日本"+`\x1b[2J\r\n\u202e\u200b\u009b\u2028`, Visible("\tgröße 日本\x1b[2J\r\n\u202e\u200b\u009b\u2028"))
+	assert.Equal(t, `"\U000e0100\u3164\u00a0"`, Visible("\"\U000e0100\u3164\u00a0\""), "these are graphic, but show nothing")
+	assert.Equal(t, []Segment{{`a\r`, false}, {`\r`, true}, {"b", false}}, Segments(`a\r`+"\rb"))
 }

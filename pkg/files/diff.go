@@ -34,34 +34,55 @@ func (p *promotion) diff(ctx context.Context, planned *plan) (*diff.Diff, error)
 	defer d.project.close()
 	defer d.source.close()
 
-	out := &diff.Diff{Digest: planned.Digest}
 	steps := listedSteps(planned)
-	for _, s := range steps[:min(len(steps), diff.MaxFiles)] {
-		out.Files = append(out.Files, d.describe(ctx, s))
+	listed := steps[:min(len(steps), diff.MaxFiles)]
+	// The smallest files come first, so that a large one cannot use up the budget and hide the rest.
+	described := map[*step]diff.File{}
+	for _, s := range slices.SortedStableFunc(slices.Values(listed), func(a, b *step) int { return cmp.Compare(a.size(), b.size()) }) {
+		described[s] = d.describe(ctx, s)
+	}
+	out := &diff.Diff{Digest: planned.Digest, Unlisted: len(steps) - len(listed)}
+	for _, s := range listed {
+		out.Files = append(out.Files, described[s])
 	}
 	for _, skipped := range planned.Skipped[:min(len(planned.Skipped), diff.MaxFiles-len(out.Files))] {
 		out.Files = append(out.Files, diff.File{Path: skipped.Path, Action: skipped.Action, Note: skipped.Note})
 	}
-	out.Unlisted = len(steps) + int(planned.SkippedCount) - len(out.Files)
 	return out, ctx.Err()
 }
 
-// listedSteps returns the conflicts, followed by the other steps that change a file or a link.
+// listedSteps returns the conflicts, the other steps that change a file or a link, and the directories that no other step implies.
 func listedSteps(planned *plan) []*step {
-	var conflicts, others []*step
+	parents := map[string]bool{}
 	for _, s := range planned.steps {
-		if s.Conflict != "" {
+		parents[path.Dir(s.Path)] = true
+	}
+	var conflicts, files, directories []*step
+	for _, s := range planned.steps {
+		switch {
+		case s.Conflict != "":
 			conflicts = append(conflicts, s)
-		} else if s.action() != "" {
-			others = append(others, s)
+		case s.action() != "":
+			files = append(files, s)
+		case !parents[s.Path]:
+			directories = append(directories, s)
 		}
 	}
-	return slices.Concat(conflicts, others)
+	return slices.Concat(conflicts, files, directories)
 }
+
+func (s *step) size() int64 { return max(s.Before.Size, s.After.Size) }
 
 func (d *differ) describe(ctx context.Context, s *step) diff.File {
 	file := diff.File{Path: s.Path, Action: s.action(), Note: s.remarks()}
-	if max(s.Before.Size, s.After.Size) > diff.MaxFileSize {
+	if file.Action == "" {
+		file.Action, file.Note = task.ActionAdded, "it is an empty directory"
+		if s.After.Kind == kindNone {
+			file.Action = task.ActionRemoved
+		}
+		return file
+	}
+	if s.size() > diff.MaxFileSize {
 		file.Omitted = diff.OmittedLarge
 		return file
 	}
@@ -76,6 +97,9 @@ func (d *differ) describe(ctx context.Context, s *step) diff.File {
 		return file
 	}
 	file.Patch, file.Omitted = d.budget.Patch(before, after)
+	if diff.HasHidden(file.Patch) {
+		file.Note = strings.TrimPrefix(file.Note+"; it has control characters or invisible ones, which are shown as escapes", "; ")
+	}
 	return file
 }
 

@@ -74,5 +74,16 @@ func TestDiff_TooManyFiles_CountsTheRest(t *testing.T) {
 	f.sh(f.work, "touch $(seq 1005); mkfifo pipe")
 	got := f.diff(task.Promote{Limits: task.Limits{Files: 2000, Bytes: 1 << 20, Changes: 2000}})
 	assert.Len(t, got.Files, diff.MaxFiles)
-	assert.Equal(t, 6, got.Unlisted)
+	assert.Equal(t, 5, got.Unlisted, "the pipe changes nothing")
+}
+
+func TestDiff_WhatCouldEscapeNotice_IsShown(t *testing.T) {
+	f := newFixture(t).copied("mkdir gone")
+	f.sh(f.work, `seq 19999 >.filler; printf '# a\rb\n' >payload; mkdir -p new/empty; rmdir gone`)
+	assert.Equal(t, []diff.File{
+		{Path: ".filler", Action: "Added", Omitted: diff.OmittedOverLimit},
+		{Path: "payload", Action: "Added", Patch: "@@ -0,0 +1 @@\n+# a\rb\n", Note: "it has control characters or invisible ones, which are shown as escapes"},
+		{Path: "gone", Action: "Removed", Note: "it is an empty directory"},
+		{Path: "new/empty", Action: "Added", Note: "it is an empty directory"},
+	}, f.diff(task.Promote{}).Files)
 }

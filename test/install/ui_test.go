@@ -167,6 +167,9 @@ func (p page) reviews(claim string) {
 
 	p.Chooses("Preview again")
 	p.shows("review-hostile", "+"+markup+`\x1b[2J`, "changed in the project too", "whose content is not shown: 1", "1 in conflict, 1 skipped")
+	assert.Equal(p.t, `\x1b`, p.Reads(`document.querySelector("mark").innerText`))
+	p.Chooses("Promote")
+	p.Sees("because some changes are not shown")
 	p.Toggles("Leave out README.md")
 	p.Toggles("Leave out blob")
 	p.Chooses("Promote")
@@ -185,7 +188,8 @@ func (p page) reviews(claim string) {
 
 // changesNothing is for somebody who has only the role view.
 func (p page) changesNothing(admin page, claim string) {
-	const state = `kubectl get -n $NS sbclaim/$1 ags/release-notes -o 'jsonpath={..resourceVersion}'; kubectl get -n $NS pver,agentrevocations -o name`
+	const state = `kubectl get -n $NS sbclaim/$1 ags/release-notes -o 'jsonpath={..phase} {..releaseAt} {..stop} {..suspend}'
+		kubectl get -n $NS pver,agentrevocations -o name`
 	before := admin.does(state, claim)
 	p.shows("viewer-overview", "You lack the right to list agentruntimes", "Pools")
 	p.Chooses("Projects")

@@ -246,7 +246,7 @@ type SandboxSyncSpec struct {
 	// +optional
 	WaitSeconds *int32 `json:"waitSeconds,omitempty"`
 	// diff makes a preview offer the changed lines at projectversions/{name}/diff, once and to this caller only. The preview ends when they
-	// have been fetched, or after 30 seconds, so set waitSeconds to 0.
+	// have been fetched, or after 90 seconds, so set waitSeconds to 0.
 	// +optional
 	Diff bool `json:"diff,omitempty"`
 }

@@ -24,7 +24,7 @@ const (
 	// Port is where a workspace pod offers a diff.
 	Port = 7084
 	// Patience is how long it waits for the server. The namespace's other promotions wait meanwhile.
-	Patience = 30 * time.Second
+	Patience = 90 * time.Second
 	// transferTimeout bounds one connection.
 	transferTimeout = 20 * time.Second
 )

@@ -168,3 +168,14 @@ func TestReached_OnlyOwnRequests_AndNoCommandFromAHostileHost(t *testing.T) {
 	}
 	assert.Equal(t, []string{"kubectl sandbox allow git.example.com -n agents --runtime my-agent --sandbox shell", "", "", "", ""}, commands)
 }
+
+func TestReached_ARequestIsListedWhileItIsOpen_AndOnlyOnceAfterwards(t *testing.T) {
+	const log = `{"msg": "open", "sandbox": "box", "host": "upload.example.com"}
+{"msg": "open", "sandbox": "box", "host": "slow.example.com"}
+{"msg": "request", "sandbox": "box", "host": "slow.example.com", "milliseconds": 3000}`
+	var listed []string
+	for _, r := range requestsOf(claimIn("Bound", "a", ""), &v1alpha1.Sandbox{ObjectMeta: metav1.ObjectMeta{Name: "box"}}, []byte(log)) {
+		listed = append(listed, r.Msg+" "+r.Host)
+	}
+	assert.Equal(t, []string{"open upload.example.com", "request slow.example.com"}, listed)
+}

@@ -22,7 +22,9 @@ const (
 	panelTimeout = 10 * time.Second
 	// maxPanelBytes bounds what a sandbox can make the page read.
 	maxPanelBytes = 1 << 20
-	logLines      = 200
+	// maxLogBytes is more than a kubelet keeps in one file. A lower limit would cut off the newest lines.
+	maxLogBytes = 16 << 20
+	logLines    = 200
 )
 
 // remark is a panel that only says why it has nothing to show.
@@ -78,6 +80,9 @@ func (c *Console) log(ctx context.Context, s *v1alpha1.Sandbox, container string
 	if err == nil && len(text) == 0 {
 		return remark("It has printed nothing."), nil
 	}
+	if cut := len(text) - maxPanelBytes; cut > 0 {
+		text = append([]byte("…"), text[cut:]...)
+	}
 	return view{Template: "log", Data: strings.TrimSuffix(string(text), "\n")}, err
 }
 
@@ -85,7 +90,7 @@ func (c *Console) log(ctx context.Context, s *v1alpha1.Sandbox, container string
 func (c *Console) tail(ctx context.Context, namespace, pod, container string, lines int64) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, panelTimeout)
 	defer cancel()
-	options := &corev1.PodLogOptions{Container: container, TailLines: &lines, LimitBytes: new(int64(maxPanelBytes))}
+	options := &corev1.PodLogOptions{Container: container, TailLines: &lines, LimitBytes: new(int64(maxLogBytes))}
 	stream, err := c.Pods.Pods(namespace).GetLogs(pod, options).Stream(ctx)
 	if err != nil {
 		return nil, err

@@ -39,6 +39,7 @@ type request struct {
 	Sandbox, Claim     string
 	Method, Host, Path string
 	Port, Status       int
+	Milliseconds       int64
 	Reason, Detail     string
 }
 
@@ -81,12 +82,25 @@ func (c *Console) proxyLog(ctx context.Context, s *v1alpha1.Sandbox) ([]byte, er
 func requestsOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, log []byte) (requests []request) {
 	for line := range bytes.Lines(log) {
 		var entry request
-		if json.Unmarshal(line, &entry) == nil && entry.Msg == "request" && entry.Sandbox == s.Name && (entry.Claim == "" || entry.Claim == claim.Name) {
-			requests = append(requests, entry)
+		if json.Unmarshal(line, &entry) != nil || entry.Sandbox != s.Name || entry.Claim != "" && entry.Claim != claim.Name {
+			continue
 		}
+		if entry.Milliseconds >= time.Second.Milliseconds() { // It was announced while it was open.
+			if i := slices.IndexFunc(requests, entry.ends); i >= 0 {
+				requests = slices.Delete(requests, i, i+1)
+			}
+		}
+		requests = append(requests, entry)
 	}
 	slices.SortStableFunc(requests, func(a, b request) int { return b.Time.Compare(a.Time) })
 	return requests[:min(len(requests), pageSize)]
+}
+
+// IsOpen reports whether this is the line that announces a request that has not ended.
+func (r request) IsOpen() bool { return r.Msg == "open" }
+
+func (r request) ends(other request) bool {
+	return other.IsOpen() && other.Method == r.Method && other.Host == r.Host && other.Path == r.Path
 }
 
 // remedy returns the command that allows a refused host. The sandbox chose the host, and a person will paste the command into a shell, so

@@ -64,6 +64,7 @@ func (c *Console) parseTemplates() *template.Template {
 		"url":   func(path string) string { return "/" + c.token + path },
 		"line":  diff.Visible,
 		"lines": visibleLines,
+		"parts": diff.Segments,
 		"age":   func(t time.Time) string { return duration.HumanDuration(max(0, c.Clock.Since(t))) },
 		"clock": func(t time.Time) string { return t.Local().Format("Jan 2 15:04:05") },
 		"scope": func() string { return c.Namespace },

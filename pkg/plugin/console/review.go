@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
 const (
@@ -24,8 +25,8 @@ const (
 	maxReviews = 20
 	reviewTTL  = 8 * time.Hour
 
-	// maxExcludedLength is the API's limit for one entry of exclude.
-	maxExcludedLength = 256
+	// These are the API's limits for exclude.
+	maxExcluded, maxExcludedLength = 32, 256
 
 	busyComparing = "Comparing files…"
 )
@@ -49,6 +50,8 @@ type subject struct {
 
 	source  metav1.Object
 	promote promoteFunc
+	// inherited is what the server leaves out if nothing else is given.
+	inherited []string
 }
 
 // review is a preview with its diff.
@@ -64,11 +67,14 @@ type review struct {
 
 // HasChanges reports whether applying the review would do anything.
 func (r *review) HasChanges() bool {
-	return r.Status.Added+r.Status.Changed+r.Status.Removed+r.Status.Conflicts > 0
+	return slices.ContainsFunc(r.Diff.Files, func(f diff.File) bool { return f.Action != task.ActionSkipped })
 }
 
 // Applied reports whether the review's changes are in the project.
 func (r *review) Applied() bool { return r.applied.Load() }
+
+// MaxExcluded returns how many paths can be left out.
+func (*review) MaxExcluded() int { return maxExcluded }
 
 // CanExclude reports whether the API accepts a path as an entry of exclude.
 func (*review) CanExclude(path string) bool {
@@ -88,17 +94,16 @@ func (c *Console) reviewVersion(r *http.Request) (outcome, error) {
 		return outcome{path: "/projects"}, err
 	}
 	of := subject{Project: version.Spec.Project, Back: "/projects", source: version}
-	var exclude []string
 	switch r.PathValue("kind") {
 	case "undo":
 		of.Heading, of.Verb, of.promote = fmt.Sprint("Undo version ", version.Spec.Number), "Undo", (*sandboxclient.Client).Undo
 	case "retry":
 		of.Heading, of.Verb, of.promote = fmt.Sprint("Retry version ", version.Spec.Number), "Promote", (*sandboxclient.Client).Retry
-		exclude = version.Spec.Exclude
+		of.inherited = version.Spec.Exclude
 	default:
 		return outcome{path: of.Back}, errors.New("a version can only be undone or retried")
 	}
-	return c.preview(r.Context(), exclude, of)
+	return c.preview(r.Context(), nil, of)
 }
 
 func (c *Console) call(ctx context.Context, of subject, how v1alpha1.PromotionOptions, option sandboxclient.SyncOption) (v1alpha1.SandboxSyncStatus, error) {
@@ -109,6 +114,9 @@ func (c *Console) call(ctx context.Context, of subject, how v1alpha1.PromotionOp
 
 // preview makes a new review, and leads to it.
 func (c *Console) preview(ctx context.Context, exclude []string, of subject) (outcome, error) {
+	if len(exclude) == 0 {
+		exclude = of.inherited
+	}
 	id := rand.Text()
 	made := &review{subject: of, Path: "/reviews/" + id, Exclude: exclude}
 	var err error
@@ -157,6 +165,9 @@ func (c *Console) submitReview(r *http.Request) (outcome, error) {
 func (c *Console) apply(r *http.Request, shown *review) (outcome, error) {
 	if shown.Applied() {
 		return outcome{path: "/projects", notice: notice{Text: "These changes were already applied."}}, nil
+	}
+	if shown.Diff.Hidden() > 0 && r.PostFormValue("unseen") != "accept" {
+		return outcome{path: shown.Path}, errors.New("nothing was changed, because some changes are not shown: leave them out, or tick the box to apply them")
 	}
 	how := v1alpha1.PromotionOptions{Expect: shown.Status.Digest, Exclude: shown.Exclude}
 	if r.PostFormValue("conflicts") == "keep" {

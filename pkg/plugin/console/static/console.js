@@ -37,7 +37,7 @@ function correspond(a, b) {
  */
 function patchChildren(shown, wanted) {
   let next = shown.firstChild;
-  for (const child of [...wanted.childNodes]) {
+  for (const child of Array.from(wanted.childNodes)) { // a copy, because nodes are moved out of it
     let match = next;
     while (match && child instanceof Element && child.hasAttribute("id") && !correspond(match, child)) match = match.nextSibling;
     if (!match || !correspond(match, child)) {
@@ -75,7 +75,7 @@ function patch(shown, wanted) {
     return;
   }
   if (shown.matches("[data-panel], form.search")) return; // Panels are refreshed separately, and the search belongs to the person.
-  for (const { name } of [...shown.attributes]) {
+  for (const name of shown.getAttributeNames()) {
     if (!wanted.hasAttribute(name) && name !== "open") shown.removeAttribute(name);
   }
   for (const { name, value } of wanted.attributes) {
@@ -165,5 +165,15 @@ document.addEventListener("keydown", (event) => {
     leaving = false;
     banner("busy", "");
     for (const open of document.querySelectorAll("details[open]")) open.removeAttribute("open");
+  }
+});
+
+// A review cannot leave out more paths than the API accepts.
+document.addEventListener("change", () => {
+  const most = Number(document.querySelector("[data-max-excluded]")?.getAttribute("data-max-excluded"));
+  const full = document.querySelectorAll("[name=exclude]:checked").length >= most;
+  for (const box of document.querySelectorAll("[name=exclude]:not(:checked)")) {
+    box.toggleAttribute("disabled", full);
+    box.closest("label")?.setAttribute("title", full ? `At most ${most} paths can be left out` : "");
   }
 });
