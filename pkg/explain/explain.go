@@ -5,6 +5,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -106,8 +107,13 @@ func (f Facts) details() (out []Detail) {
 		add("Image", "%s", f.Class.Image)
 		add("May reach", "%s", f.egress())
 	}
+	if f.Class != nil && f.reason() == v1alpha1.ReasonUnschedulable {
+		add("Requests", "cpu %s, memory %s", f.request(corev1.ResourceCPU), f.request(corev1.ResourceMemory))
+	}
 	if s := f.Sandbox; s != nil && s.AtRest() {
 		add("Pod", "none, while it is suspended")
+	} else if s != nil && s.Suspends() {
+		add("Pod", "%s, which is being stopped", s.Status.PodName)
 	} else if s != nil && s.Status.NodeName != "" {
 		add("Pod", "%s, on node %s", s.Status.PodName, s.Status.NodeName)
 	} else if s != nil {
@@ -138,6 +144,15 @@ func (f Facts) details() (out []Detail) {
 	return append(out, warnings(status.Conditions, f.Events, f.Now)...)
 }
 
+// request returns how much of a resource the scheduler must find. Kubernetes uses the limit if there is no request.
+func (f Facts) request(name corev1.ResourceName) string {
+	amount, requested := f.Class.Resources.Requests[name]
+	if !requested {
+		amount = f.Class.Resources.Limits[name]
+	}
+	return amount.String()
+}
+
 // suspendsNext reports whether the claim's next deadline, which is this far ahead, suspends its sandbox instead of ending it.
 func (f Facts) suspendsNext(left time.Duration) bool {
 	status := &f.Claim.Status
@@ -156,9 +171,10 @@ func warnings(conditions []metav1.Condition, events []corev1.Event, now time.Tim
 	for _, warning := range v1alpha1.Warnings(conditions) {
 		out = append(out, Detail{"Warning", warning.Type + ": " + warning.Message})
 	}
-	told := 0
+	told, said := 0, []string{v1alpha1.ReadyCondition(conditions).Message}
 	for _, event := range lifecycle.UsefulEvents(events) {
-		if event.Type == corev1.EventTypeWarning && told < maxWarnings {
+		if event.Type == corev1.EventTypeWarning && told < maxWarnings && !slices.Contains(said, event.Message) {
+			said = append(said, event.Message)
 			out = append(out, Detail{"Warning", fmt.Sprintf("%s ago, %s: %s", duration.HumanDuration(now.Sub(lifecycle.LastSeen(&event))), event.Reason, event.Message)})
 			told++
 		}

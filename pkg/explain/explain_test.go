@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
@@ -142,4 +143,18 @@ func TestClaim_WithSuspendIdle_SaysWhenItSleeps_AndHowToWakeIt(t *testing.T) {
 	got := Claim(f)
 	assert.Equal(t, Detail{"Pod", "none, while it is suspended"}, got.Details[len(got.Details)-1])
 	assert.Contains(t, got.Advice, "To resume it, acquire it")
+}
+
+func TestClaim_Unschedulable_NamesTheRequests_AndQuotesTheSchedulerOnce(t *testing.T) {
+	f := facts(v1alpha1.PhasePending, v1alpha1.ReasonUnschedulable)
+	f.Class = &v1alpha1.SandboxClassSpec{Resources: corev1.ResourceRequirements{
+		Requests: corev1.ResourceList{"cpu": resource.MustParse("500")},
+		Limits:   corev1.ResourceList{"cpu": resource.MustParse("600"), "memory": resource.MustParse("1Gi")},
+	}}
+	f.Events = []corev1.Event{{Type: corev1.EventTypeWarning, Message: "its own words"}}
+	details := Claim(f).Details
+	assert.Contains(t, details, Detail{"Requests", "cpu 500, memory 1Gi"})
+	for _, detail := range details {
+		assert.NotContains(t, detail.Text, "its own words")
+	}
 }

@@ -19,9 +19,9 @@ const (
 	MetaDisruption = ownMeta + "disruption"
 
 	// NewSandbox is added to the result of a tool call for which a sandbox was created.
-	NewSandbox = "This is a new sandbox: files and processes of an earlier one are gone."
+	NewSandbox = "This is a new sandbox: files and processes of any earlier one are gone."
 	// newSandboxWithMount takes its place if the sandbox's files outlive it.
-	newSandboxWithMount = "This is a new sandbox: processes of an earlier one are gone, and so are its files outside of the workspace."
+	newSandboxWithMount = "This is a new sandbox: processes of any earlier one are gone, and so are its files outside of the workspace."
 
 	// A call whose connection broke asks this often for the cause. The kubelet takes about a second to report a container's end.
 	causePolls, causePause = 8, 400 * time.Millisecond

@@ -75,8 +75,11 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 		if keepBoth {
 			how.Conflicts = v1alpha1.ConflictsKeepBoth
 		}
-		progress := p.newProgress()
+		progress, answers := p.newProgress(), 0
 		options := []sandboxclient.SyncOption{sandboxclient.AtMostOnce(), sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
+			if answers++; answers == 1 && s.Reason == v1alpha1.ReasonInLine { // Every version is created so, even with nothing ahead of it.
+				s.Message = "a pod is being started to compare the files"
+			}
 			progress.show(fmt.Sprintf("%s: %s", s.Phase, printable(cmp.Or(s.Message, s.Version))))
 		})}
 		var changes diff.Diff
@@ -118,13 +121,13 @@ func (p *plugin) printChange(action, path string, notes ...string) {
 	if quoted := strconv.Quote(path); quoted != `"`+path+`"` || strings.Contains(path, " ") { // with a space, a name could imitate a note
 		path = quoted
 	}
-	line := cmp.Or(actionMarks[action], "?") + "  " + path
+	parts := []string{cmp.Or(actionMarks[action], "?"), path}
 	for _, note := range notes {
 		if note != "" {
-			line += "  (" + printable(note) + ")"
+			parts = append(parts, "("+printable(note)+")")
 		}
 	}
-	fmt.Fprintln(p.Out, line)
+	fmt.Fprintln(p.Out, strings.Join(parts, "  "))
 }
 
 // printDiff prints each path as printChanges does, followed by its changed lines.

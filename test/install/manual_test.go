@@ -77,11 +77,12 @@ func (p person) follows(page, prepare string, replacements ...string) {
 // followsTheManual follows the pages that need nothing but the default installation, with the release v0.0.1 from the person's folder.
 func (p person) followsTheManual() {
 	require.NoError(p.t, p.LoadDebianImage(p.t.Context()))
-	p.t.Run("quickstart.md", func(t *testing.T) { p.in(t).follows("quickstart.md", `ln -s "$OLDPWD/v0.0.1" dist`) })
+	const withRelease = `ln -s "$OLDPWD/v0.0.1" dist`
+	p.t.Run("quickstart.md", func(t *testing.T) { p.in(t).follows("quickstart.md", withRelease) })
 	for _, page := range []string{"review-work.md", "workspaces.md", "agent-sessions.md"} {
 		p.t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			p.in(t).follows(page, "")
+			p.in(t).follows(page, withRelease)
 		})
 	}
 }
