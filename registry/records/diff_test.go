@@ -27,8 +27,8 @@ func (*failure) Object(int, runtime.Object) {}
 
 func (f *failure) Error(err error) { f.err = err }
 
-// diff calls the subresource for somebody who may create only that subresource. The first attempts to fetch the diff fail.
-func (r *replica) diff(ctx context.Context, version, may string, failures int) (string, error) {
+// diff calls the subresource for somebody who may create only that subresource. Time passes only if the pod offers no diff.
+func (r *replica) diff(ctx context.Context, version, may string, offered bool) (string, error) {
 	served := r.versions.Diff(authorizer.AuthorizerFunc(func(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
 		if a.GetVerb() == "create" && a.GetSubresource() == may {
 			return authorizer.DecisionAllow, "", nil
@@ -36,7 +36,7 @@ func (r *replica) diff(ctx context.Context, version, may string, failures int) (
 		return authorizer.DecisionNoOpinion, "", nil
 	}), nil, nil)
 	served.fetch = func(context.Context, *sandbox.ProjectVersion) (io.ReadCloser, error) {
-		if failures--; failures >= 0 {
+		if !offered {
 			return nil, errNoOfferYet
 		}
 		return io.NopCloser(strings.NewReader("the diff")), nil
@@ -56,7 +56,9 @@ func (r *replica) diff(ctx context.Context, version, may string, failures int) (
 		case <-done:
 			return true
 		default:
-			r.clock.Step(podInterval)
+			if !offered {
+				r.clock.Step(5 * time.Second)
+			}
 			return false
 		}
 	}, patience, time.Millisecond)
@@ -77,15 +79,15 @@ func TestDiff_OnlyForWhoRequestedIt_WhileTheyStillMay(t *testing.T) {
 	ofUndo := r.runs(r.starts(r.versions.Undo(), promoted, previewWithDiff))
 
 	for version, right := range map[string]string{ofSync: "sync", ofUndo: "undo"} {
-		text, err := r.diff(r.admin(), version, right, 0)
+		text, err := r.diff(r.admin(), version, right, true)
 		require.NoError(t, err)
 		assert.Equal(t, "the diff", text)
 
-		_, err = r.diff(r.admin(), version, "retry", 0)
+		_, err = r.diff(r.admin(), version, "retry", true)
 		assert.True(t, apierrors.IsForbidden(err), err)
 		require.ErrorContains(t, err, "/"+right)
 
-		_, err = r.diff(request.WithUser(r.admin(), &user.DefaultInfo{Name: "another"}), version, right, 0)
+		_, err = r.diff(request.WithUser(r.admin(), &user.DefaultInfo{Name: "another"}), version, right, true)
 		assert.True(t, apierrors.IsForbidden(err), err)
 	}
 }
@@ -93,16 +95,16 @@ func TestDiff_OnlyForWhoRequestedIt_WhileTheyStillMay(t *testing.T) {
 func TestDiff_IsNotThere_SaysWhetherToAskAgain(t *testing.T) {
 	r := alone(t)
 	version := r.starts(r.sync(), "x", previewWithDiff)
-	_, err := r.diff(r.admin(), version.Name, "sync", 0)
+	_, err := r.diff(r.admin(), version.Name, "sync", false)
 	assert.True(t, apierrors.IsTooManyRequests(err), "it waits in line: %v", err)
 
-	_, err = r.diff(r.admin(), r.runs(version), "sync", 1000)
+	_, err = r.diff(r.admin(), r.runs(version), "sync", false)
 	assert.True(t, apierrors.IsTooManyRequests(err), "its pod offers nothing: %v", err)
 
-	_, err = r.diff(r.admin(), r.ends(version.Name, sandbox.PromotionCompleted, 1), "sync", 0)
+	_, err = r.diff(r.admin(), r.ends(version.Name, sandbox.PromotionCompleted, 1), "sync", false)
 	assert.True(t, apierrors.IsResourceExpired(err), err)
 
-	_, err = r.diff(r.admin(), r.starts(r.sync(), "x", preview).Name, "sync", 0)
+	_, err = r.diff(r.admin(), r.starts(r.sync(), "x", preview).Name, "sync", false)
 	require.ErrorContains(t, err, "has no diff")
 
 	_, err = call(r.admin(), r.sync(), "x", asked{Diff: true}, 0)
