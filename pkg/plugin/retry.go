@@ -40,7 +40,8 @@ func (p *plugin) retryClaim(ctx context.Context, claim *v1alpha1.SandboxClaim, t
 	case claim.Status.Phase != v1alpha1.PhaseFailed:
 		return fmt.Errorf("claim %s has not failed, so it is left as it is: see kubectl sandbox why %[1]s -n %s", name, p.namespace)
 	case claim.Spec.Enrolment != nil:
-		return fmt.Errorf("claim %s is an enrolment: the person who started it must run kubectl sandbox enrol %s -n %s again", name, claim.Spec.Enrolment.Connection, p.namespace)
+		return fmt.Errorf("claim %s is an enrolment: the person who started it must run kubectl sandbox enrol %s -n %s again",
+			name, claim.Spec.Enrolment.Connection, p.namespace)
 	case !v1alpha1.WrittenByAcquire(claim.Status.Conditions):
 		return fmt.Errorf("claim %s was written by hand: delete it, and create it again", name)
 	}
