@@ -31,6 +31,8 @@ type Facts struct {
 	Siblings []v1alpha1.SandboxClaim // all claims of the runtime
 	Events   []corev1.Event          // of the Sandbox's pod
 	Now      time.Time
+	// ClassChanged is true if the class is known to differ from the Sandbox's copy.
+	ClassChanged bool
 }
 
 // Explanation is what a person is told about a claim or a session.
@@ -102,7 +104,11 @@ func (f Facts) details() (out []Detail) {
 	} else {
 		add("For", "AgentRuntime %s, session %s, handle %s", f.Claim.RuntimeName(), spec.SessionID, cmp.Or(spec.Handle, "<none>"))
 	}
-	add("Class", "%s", f.class())
+	if f.ClassChanged {
+		add("Class", "%s, which has changed since this sandbox was created", f.class())
+	} else {
+		add("Class", "%s", f.class())
+	}
 	if f.Class != nil {
 		add("Image", "%s", f.Class.Image)
 		add("May reach", "%s", f.egress())

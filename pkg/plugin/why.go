@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -65,6 +66,9 @@ func (p *plugin) facts(ctx context.Context, claim *v1alpha1.SandboxClaim) (expla
 	var ofClass error
 	if f.Class == nil {
 		f.Class, ofClass = p.class(ctx, claim.Spec.ClassRef)
+	} else if claim.Status.Phase == v1alpha1.PhasePending && claim.Spec.Enrolment == nil {
+		current, _ := p.class(ctx, claim.Spec.ClassRef) // The explanation is complete without it.
+		f.ClassChanged = current != nil && !equality.Semantic.DeepEqual(current, f.Class)
 	}
 	if claim.Spec.Enrolment != nil {
 		return f, errors.Join(ofPod, ofClass)
