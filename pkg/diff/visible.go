@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // Segment is a part of a line: either plain text, or the escapes of characters that cannot be seen.
@@ -25,7 +26,8 @@ func HasHidden(text string) bool {
 // Segments splits a line, so that its escapes can be shown differently from text that merely looks like one.
 func Segments(line string) (segments []Segment) {
 	for line != "" {
-		hidden := strings.IndexFunc(line, isHidden) == 0
+		first, _ := utf8.DecodeRuneInString(line)
+		hidden := isHidden(first)
 		end := strings.IndexFunc(line, func(r rune) bool { return isHidden(r) != hidden })
 		if end < 0 {
 			end = len(line)

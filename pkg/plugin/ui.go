@@ -100,6 +100,10 @@ func (c pageCommands) SessionFacts(ctx context.Context, session *v1alpha1.AgentS
 	return c.in(session.Namespace).sessionFacts(ctx, session)
 }
 
+func (c pageCommands) SandboxOf(ctx context.Context, holder client.Object, name string) (*v1alpha1.Sandbox, error) {
+	return c.in(holder.GetNamespace()).sandboxOf(ctx, holder, name)
+}
+
 func (c pageCommands) Retry(ctx context.Context, claim *v1alpha1.SandboxClaim) error {
 	return c.in(claim.Namespace).retryClaim(ctx, claim, time.Minute)
 }

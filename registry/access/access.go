@@ -31,11 +31,13 @@ type Review struct {
 	Name       string
 }
 
-// Require answers 403 with this message, unless the caller may do verb on the named object in the request's namespace.
+// Require answers 403 with this message, unless the caller may do verb on the named object in the request's namespace. The
+// resource may name a subresource, as in sandboxclaims/sync.
 func (r Review) Require(ctx context.Context, verb string, resource schema.GroupResource, name, message string) error {
 	caller, _ := request.UserFrom(ctx)
+	parent, subresource, _ := strings.Cut(resource.Resource, "/")
 	decision, _, err := r.Authorizer.Authorize(ctx, authorizer.AttributesRecord{
-		User: caller, Verb: verb, ResourceRequest: true, APIGroup: resource.Group, APIVersion: "*", Resource: resource.Resource,
+		User: caller, Verb: verb, ResourceRequest: true, APIGroup: resource.Group, APIVersion: "*", Resource: parent, Subresource: subresource,
 		Namespace: request.NamespaceValue(ctx), Name: name,
 	})
 	switch {

@@ -27,6 +27,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 const (
@@ -89,24 +90,16 @@ func (r *DiffREST) authorize(ctx context.Context, version *sandbox.ProjectVersio
 		return apierrors.NewForbidden(r.versions.DefaultQualifiedResource, version.Name,
 			errors.New("a diff is only for the user who requested the preview: request your own"))
 	}
-	needed := authorizer.AttributesRecord{
-		User: caller, Verb: "create", ResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: "*",
-		Namespace: version.Namespace, Resource: "sandboxclaims", Subresource: "sync", Name: claimOf(version).Name,
-	}
+	needed, source := "sandboxclaims/sync", claimOf(version).Name
 	if of := version.Spec.Of; of != nil {
-		needed.Resource, needed.Subresource, needed.Name = versionKind.plural, "retry", of.Name
+		needed, source = "projectversions/retry", of.Name
 		if string(version.Spec.Cause) == string(v1alpha1.CauseUndo) {
-			needed.Subresource = "undo"
+			needed = "projectversions/undo"
 		}
 	}
-	switch decision, _, err := r.authorizer.Authorize(ctx, needed); {
-	case decision == authorizer.DecisionAllow:
-		return nil
-	case err != nil:
-		return apierrors.NewInternalError(fmt.Errorf("checking whether you may read the diff: %w", err))
-	}
-	return apierrors.NewForbidden(r.versions.DefaultQualifiedResource, version.Name, fmt.Errorf(
-		"this diff needs the verb create on %s/%s: ask for the ClusterRole omnia-sandboxes:operator", needed.Resource, needed.Subresource))
+	review := access.Review{Authorizer: r.authorizer, Resource: r.versions.DefaultQualifiedResource, Name: version.Name}
+	return review.Require(ctx, "create", sandbox.Resource(needed), source,
+		fmt.Sprintf("this diff needs the verb create on %s: ask for the ClusterRole omnia-sandboxes:operator", needed))
 }
 
 func (r *DiffREST) serve(ctx context.Context, w http.ResponseWriter, version *sandbox.ProjectVersion) error {

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	maxExcluded       = 32
-	maxExcludedLength = 256
+	// MaxExcluded is how many paths a promotion can leave out, and MaxExcludedLength is how long each may be.
+	MaxExcluded       = 32
+	MaxExcludedLength = 256
 )
 
 var digest = regexp.MustCompile(`^[0-9a-f]{0,64}$`)
@@ -39,8 +40,8 @@ func ValidateSandboxSync(sync *sandbox.SandboxSync) field.ErrorList {
 	if spec.Version != "" {
 		errs = append(errs, invalid(at.Child("version"), spec.Version, apivalidation.NameIsDNSSubdomain(spec.Version, false))...)
 	}
-	if len(spec.Exclude) > maxExcluded {
-		return append(errs, field.TooMany(at.Child("exclude"), len(spec.Exclude), maxExcluded))
+	if len(spec.Exclude) > MaxExcluded {
+		return append(errs, field.TooMany(at.Child("exclude"), len(spec.Exclude), MaxExcluded))
 	}
 	for i, excluded := range spec.Exclude {
 		errs = append(errs, validateExcluded(excluded, at.Child("exclude").Index(i))...)
@@ -53,7 +54,7 @@ func validateExcluded(p string, at *field.Path) field.ErrorList {
 	if path.IsAbs(p) || p == "." || p != path.Clean(p) || isUnsafe(p) || slices.Contains([]byte(p), '*') {
 		return field.ErrorList{field.Invalid(at, p, "must be a name such as node_modules, or a path in the project such as web/dist, without *, ./, .. or a slash at its end")}
 	}
-	return validateLength(p, maxExcludedLength, at)
+	return validateLength(p, MaxExcludedLength, at)
 }
 
 // ValidateRecord checks a new WorkspaceDirectory or ProjectVersion. The server creates them from what was checked before.

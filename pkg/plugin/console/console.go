@@ -43,6 +43,8 @@ type Commands interface {
 	// ClaimFacts and SessionFacts return what can be read. The error names the rest.
 	ClaimFacts(context.Context, *v1alpha1.SandboxClaim) (explain.Facts, error)
 	SessionFacts(context.Context, *v1alpha1.AgentSession) (explain.SessionFacts, error)
+	// SandboxOf reads the Sandbox that a claim or a session names. It returns nil if there is none.
+	SandboxOf(ctx context.Context, holder client.Object, name string) (*v1alpha1.Sandbox, error)
 	// Retry replaces a Failed claim, and waits until the new one is Bound.
 	Retry(context.Context, *v1alpha1.SandboxClaim) error
 	// Link returns a preview link.

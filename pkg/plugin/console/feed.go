@@ -26,7 +26,8 @@ type feed[T client.Object] struct {
 	mu  sync.Mutex
 	err error
 	// failed is closed at the first error, so that nobody waits for objects that will not come.
-	failed chan struct{}
+	failed   chan struct{}
+	failOnce sync.Once
 }
 
 // listFirst makes an informer list before it watches. That is faster than a stream of initial events, and works without the right to watch.
@@ -72,17 +73,8 @@ func (f *feed[T]) setError(err error) {
 		f.changes.raise()
 	}
 	f.err = err
-	if err != nil && !isClosed(f.failed) {
-		close(f.failed)
-	}
-}
-
-func isClosed(channel chan struct{}) bool {
-	select {
-	case <-channel:
-		return true
-	default:
-		return false
+	if err != nil {
+		f.failOnce.Do(func() { close(f.failed) })
 	}
 }
 

@@ -19,10 +19,10 @@ import (
 const maxStuck = 10
 
 type overviewPage struct {
-	Stuck                      []stuckEntry
-	StuckClaims, StuckSessions int
-	Runtimes                   []*runtimeUse
-	Pools                      []poolRow
+	Stuck       []stuckEntry
+	StuckClaims int
+	Runtimes    []*runtimeUse
+	Pools       []poolRow
 	// Sessions counts the agent sessions by state.
 	Sessions map[string]int
 
@@ -30,9 +30,8 @@ type overviewPage struct {
 }
 
 type stuckEntry struct {
-	Kind, Path, Namespace, Name string
-	Cause                       string
-	Created                     time.Time
+	row
+	Kind, Cause string
 }
 
 // runtimeUse counts the sandboxes of an AgentRuntime.
@@ -74,7 +73,7 @@ func (c *Console) overview(r *http.Request) (view, error) {
 }
 
 func (p *overviewPage) addStuck(kind string, of row, cause string) {
-	p.Stuck = append(p.Stuck, stuckEntry{Kind: kind, Path: of.Path, Namespace: of.Namespace, Name: of.Name, Created: of.Created, Cause: cause})
+	p.Stuck = append(p.Stuck, stuckEntry{row: of, Kind: kind, Cause: cause})
 }
 
 func (p *overviewPage) addClaims(claims []*v1alpha1.SandboxClaim, now time.Time) {
@@ -101,7 +100,6 @@ func (p *overviewPage) addSessions(sessions []*v1alpha1.AgentSession, now time.T
 			p.addStuck("Agent session", summary, explain.Session(explain.SessionFacts{Session: session, Now: now}).Summary)
 		}
 	}
-	p.StuckSessions = p.Sessions[stateStuck]
 }
 
 func (p *overviewPage) addPools(pools []*v1alpha1.SandboxPool) {
@@ -121,8 +119,11 @@ func (p *overviewPage) addPools(pools []*v1alpha1.SandboxPool) {
 	}
 }
 
+// StuckSessions returns how many agent sessions are stuck.
+func (p *overviewPage) StuckSessions() int { return p.Sessions[stateStuck] }
+
 // HasMoreStuck reports whether the lists have stuck objects that the overview leaves out.
-func (p *overviewPage) HasMoreStuck() bool { return max(p.StuckClaims, p.StuckSessions) > maxStuck }
+func (p *overviewPage) HasMoreStuck() bool { return max(p.StuckClaims, p.StuckSessions()) > maxStuck }
 
 // countUse lists every runtime that may have sandboxes, and every one that a claim or a pool names.
 func countUse(runtimes []*omniav1alpha1.AgentRuntime, claims []*v1alpha1.SandboxClaim, pools []*v1alpha1.SandboxPool) []*runtimeUse {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
@@ -30,25 +29,13 @@ const (
 // remark is a panel that only says why it has nothing to show.
 func remark(text string) view { return view{Template: "remark", Data: text} }
 
-// sandboxOf reads the Sandbox that a claim or a session names. It returns nil if there is none.
-func (c *Console) sandboxOf(ctx context.Context, holder client.Object, name string) (*v1alpha1.Sandbox, error) {
-	if name == "" {
-		return nil, nil
-	}
-	s := &v1alpha1.Sandbox{}
-	if err := c.Objects.Get(ctx, client.ObjectKey{Namespace: holder.GetNamespace(), Name: name}, s); err != nil || !s.IsFor(holder) {
-		return nil, client.IgnoreNotFound(err)
-	}
-	return s, nil
-}
-
 // claimAndSandbox reads the claim that a request names, and its Sandbox if it has one.
 func (c *Console) claimAndSandbox(r *http.Request) (*v1alpha1.SandboxClaim, *v1alpha1.Sandbox, error) {
 	claim := &v1alpha1.SandboxClaim{}
 	if err := c.get(r, claim); err != nil {
 		return nil, nil, err
 	}
-	s, err := c.sandboxOf(r.Context(), claim, claim.Status.SandboxName)
+	s, err := c.Commands.SandboxOf(r.Context(), claim, claim.Status.SandboxName)
 	return claim, s, err
 }
 
@@ -65,7 +52,7 @@ func (c *Console) sessionLog(r *http.Request) (view, error) {
 	if err := c.get(r, session); err != nil {
 		return view{}, err
 	}
-	s, err := c.sandboxOf(r.Context(), session, session.Status.SandboxName)
+	s, err := c.Commands.SandboxOf(r.Context(), session, session.Status.SandboxName)
 	if err != nil {
 		return view{}, err
 	}

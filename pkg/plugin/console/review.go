@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
@@ -24,9 +25,6 @@ const (
 	// maxReviews and reviewTTL bound the diffs that are kept in memory.
 	maxReviews = 20
 	reviewTTL  = 8 * time.Hour
-
-	// These are the API's limits for exclude.
-	maxExcluded, maxExcludedLength = 32, 256
 
 	busyComparing = "Comparing files…"
 )
@@ -74,11 +72,11 @@ func (r *review) HasChanges() bool {
 func (r *review) Applied() bool { return r.applied.Load() }
 
 // MaxExcluded returns how many paths can be left out.
-func (*review) MaxExcluded() int { return maxExcluded }
+func (*review) MaxExcluded() int { return validation.MaxExcluded }
 
 // CanExclude reports whether the API accepts a path as an entry of exclude.
 func (*review) CanExclude(path string) bool {
-	return len(path) <= maxExcludedLength && !strings.Contains(path, "*")
+	return len(path) <= validation.MaxExcludedLength && !strings.Contains(path, "*")
 }
 
 func (c *Console) reviewClaim(r *http.Request, claim *v1alpha1.SandboxClaim) (outcome, error) {
