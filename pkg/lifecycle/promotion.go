@@ -80,7 +80,7 @@ var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 // created. A preview has no number, and changes no file.
 func NextVersion(namespace string, spec v1alpha1.ProjectVersionSpec, existing []v1alpha1.ProjectVersion, now time.Time) *v1alpha1.ProjectVersion {
 	version := &v1alpha1.ProjectVersion{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}, Spec: spec}
-	waiting := Progress{v1alpha1.PromotionWaiting, v1alpha1.ReasonInLine, "the promotion starts as soon as no other promotion is running in the namespace"}
+	waiting := Progress{v1alpha1.PromotionWaiting, v1alpha1.ReasonInLine, "it is queued: a namespace's promotions and previews run one at a time"}
 	if spec.AfterSandbox != "" {
 		waiting.Reason, waiting.Message = v1alpha1.ReasonWaitingForPod, "the promotion starts once the sandbox's pod has ended. If this persists, "+
 			"check the pod's node"

@@ -75,11 +75,8 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 		if keepBoth {
 			how.Conflicts = v1alpha1.ConflictsKeepBoth
 		}
-		progress, answers := p.newProgress(), 0
+		progress := p.newProgress()
 		options := []sandboxclient.SyncOption{sandboxclient.AtMostOnce(), sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
-			if answers++; answers == 1 && s.Reason == v1alpha1.ReasonInLine { // Every version is created so, even with nothing ahead of it.
-				s.Message = "a pod is being started to compare the files"
-			}
 			progress.show(fmt.Sprintf("%s: %s", s.Phase, printable(cmp.Or(s.Message, s.Version))))
 		})}
 		var changes diff.Diff
