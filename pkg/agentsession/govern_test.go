@@ -46,9 +46,10 @@ func TestGovern(t *testing.T) {
 		"a policy that allows it": {by: policy(rules{ModelHosts: []string{"*.example.com"}, ToolHosts: []string{"*.agents.svc"}}), want: "Pending Accepted"},
 		"empty lists: each violation, before the scopes": {by: policy(rules{Images: []string{}, ModelHosts: []string{}, ToolHosts: []string{}, Jurisdictions: []string{"EU"}}),
 			scopes: []string{"more"}, want: "Failed SovereigntyViolation: image .*; jurisdiction .*; host llm.example.com .*; host search.agents.svc of tool search"},
-		"a violation in Audit mode":    {by: policy(rules{Mode: v1alpha1.SovereigntyAudit, Images: []string{}}), want: "Pending Accepted"},
-		"a scope too many":             {by: unchanged, scopes: []string{"tools:git", "tools:deploy"}, want: "Failed ScopeEscalation: Agent coder has no scope tools:deploy: drop it, or add it there"},
-		"a scope that the tier denies": {by: func(g *Governance) { g.Tier.Spec.Scopes = []string{} }, scopes: []string{"tools:git"}, want: "Failed ScopeEscalation: TrustTier standard does not allow"},
+		"a violation in Audit mode": {by: policy(rules{Mode: v1alpha1.SovereigntyAudit, Images: []string{}}), want: "Pending Accepted"},
+		"a scope too many":          {by: unchanged, scopes: []string{"tools:git", "tools:deploy"}, want: "Failed ScopeEscalation: Agent coder has no scope tools:deploy: drop it, or add it there"},
+		"a scope that the tier denies": {by: func(g *Governance) { g.Tier.Spec.Scopes = []string{} }, scopes: []string{"tools:git"},
+			want: "Failed ScopeEscalation: TrustTier standard does not allow"},
 	} {
 		s := sessiontest.New("a")
 		s.Spec.Scopes = tt.scopes

@@ -49,7 +49,8 @@ func PrincipalOf(s *v1alpha1.AgentSession, review authenticationv1.TokenReviewSt
 	case !review.Authenticated:
 		return nil, refuses(v1alpha1.ReasonPrincipalUnverified, "the cluster does not accept the ID token in Secret %s: put a valid one there, and create another session", secret)
 	case s.Spec.User != "" && s.Spec.User != review.User.Username:
-		return nil, refuses(v1alpha1.ReasonPrincipalUnverified, "the ID token in Secret %s belongs to %s, not to %s: correct spec.user, or drop it", secret, review.User.Username, s.Spec.User)
+		return nil, refuses(v1alpha1.ReasonPrincipalUnverified, "the ID token in Secret %s belongs to %s, not to %s: correct spec.user, or drop it",
+			secret, review.User.Username, s.Spec.User)
 	}
 	return &v1alpha1.Principal{User: review.User.Username, Groups: review.User.Groups, VerifiedBy: v1alpha1.VerifiedByIDToken}, nil
 }

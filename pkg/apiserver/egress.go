@@ -57,8 +57,10 @@ func (o *EgressOptions) addFlags(fs *pflag.FlagSet) {
 	fs.Func("egress-allowed-cidr",
 		"Private address range, as a `CIDR`, that the hosts of Connections may resolve to. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Allowed))
 	fs.Func("egress-denied-cidr", "Public addresses, as a `CIDR`, that no Connection may reach, such as the cluster's own. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Denied))
-	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What happens to a sandbox whose NetworkPolicy is still not enforced after 30 seconds. Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
-	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: Always, Never or Auto. With Auto, they wait unless a daily probe finds that the cluster enforces it from a pod's start.")
+	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What happens to a sandbox whose NetworkPolicy is still not enforced after 30 seconds. "+
+		"Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
+	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: "+
+		"Always, Never or Auto. With Auto, they wait unless a daily probe finds that the cluster enforces it from a pod's start.")
 	fs.Func("insecure-egress-test-hosts",
 		"For tests only: `NAME=ADDRESS` makes egress proxies resolve the host to this address, and allows the address. Repeat the flag for each host.", o.addTestHost)
 	fs.BoolVar(&o.AnyUser, "egress-any-user", o.AnyUser, "Let the cluster assign the user ID of egress proxies, as OpenShift requires.")

@@ -143,7 +143,8 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	own.StringArrayVar(&o.IgnoredWebhooks, "ignore-webhook", o.IgnoredWebhooks,
 		"Name of an admission webhook that is not called for this server's kinds, such as one that only the control plane can reach. "+
 			"Repeat the flag for each webhook.")
-	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "The sandbox-tools image, which gives sandboxes their tool server, and prepares, removes and promotes the files of workspaces. It must be pullable in every namespace.")
+	own.StringVar(&o.ToolsImage, "tools-image", o.ToolsImage, "The sandbox-tools image, which gives sandboxes their tool server, "+
+		"and prepares, removes and promotes the files of workspaces. It must be pullable in every namespace.")
 	own.Float32Var(&o.HostQPS, "kube-api-qps", o.HostQPS, "Maximum requests per second from the controllers to the host cluster.")
 	own.IntVar(&o.HostBurst, "kube-api-burst", o.HostBurst, "Maximum burst of requests from the controllers to the host cluster.")
 	o.Election.AddFlags(own)

@@ -49,7 +49,8 @@ func (o *WorkspaceOptions) addFlags(fs *pflag.FlagSet) {
 		"Keep a workspace's content at the root of its volume instead of at <workspace>/<namespace>/. Changing this flag does not move existing files.")
 	fs.StringVar(&o.MountRoles, "sandbox-mount-roles", o.MountRoles, "Mount roles that an acquire may declare: a JSON list of {name, path, mustExist, minRole}.")
 	fs.DurationVar(&o.CheckInterval, "mount-check-interval", o.CheckInterval, "How often the directories of declared mounts are checked for symbolic links.")
-	fs.StringVar(&o.Issuer, "delegation-issuer", o.Issuer, "Issuer of the delegation tokens that name the user of a declared mount. If unset, the user is the caller.")
+	fs.StringVar(&o.Issuer, "delegation-issuer", o.Issuer,
+		"Issuer of the delegation tokens that name the user of a declared mount. If unset, the user is the caller.")
 	fs.StringVar(&o.JWKS, "delegation-jwks", o.JWKS, "URL of the signing keys (JWKS) of --delegation-issuer.")
 	fs.DurationVar(&o.SessionRetention, "session-retention", o.SessionRetention,
 		"How long a session's WorkspaceDirectory and files are kept after its last claim, if there is no session-api to ask whether the session still exists. "+

@@ -181,7 +181,8 @@ func judgeServices(services []corev1.Service, ranges []networkingv1.ServiceCIDR,
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) {
 		if count := byNamespace[namespace]; count >= manyServices {
-			check.Warning = fmt.Sprintf(`Namespace %s has or allows %d Services. From about 2,000 Services, their environment variables make other pods in the namespace fail with `+
+			check.Warning = fmt.Sprintf(`Namespace %s has or allows %d Services. `+
+				`From about 2,000 Services, their environment variables make other pods in the namespace fail with `+
 				`"argument list too long": set enableServiceLinks: false in those pods.`, namespace, count)
 			break
 		}

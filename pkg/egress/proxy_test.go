@@ -44,7 +44,8 @@ func TestRequest(t *testing.T) {
 		"a missing Secret": {func(c *rules.Connection) { c.Credentials[0].Secret.Key = "other" }, "https://" + api,
 			"502 CredentialMissing: Secret tracker does not exist, or has no key other", ""},
 		"a certificate that is not trusted": {func(c *rules.Connection) { c.CABundle = "" }, "https://" + api,
-			"502 HostNotTrusted: tls: failed to verify certificate: x509: certificate signed by unknown authority: if the host uses a private certificate authority, add it to the Connection's caBundle", api + ".:443"},
+			"502 HostNotTrusted: tls: failed to verify certificate: x509: certificate signed by unknown authority: " +
+				"if the host uses a private certificate authority, add it to the Connection's caBundle", api + ".:443"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {

@@ -78,7 +78,8 @@ func TestRefuse(t *testing.T) {
 func TestRefuse_ClassNotFound_SaysHowTheNamespaceGetsIt(t *testing.T) {
 	for kind, want := range map[v1alpha1.ClassKind]string{
 		v1alpha1.SandboxClassKind: "there is no SandboxClass shell in namespace team-a: create it, then delete the claim and create it again",
-		v1alpha1.ClusterSandboxClassKind: "there is no ClusterSandboxClass shell for namespace team-a: create it, or make its namespaceSelector match the namespace, " +
+		v1alpha1.ClusterSandboxClassKind: "there is no ClusterSandboxClass shell for namespace team-a: " +
+			"create it, or make its namespaceSelector match the namespace, " +
 			"then delete the claim and create it again",
 	} {
 		got, _ := Refuse(admission(func(in *Admission) {

@@ -48,9 +48,10 @@ func TestEnrolment(t *testing.T) {
 		changes changes
 		want    string
 	}{
-		"new: its Sandbox is created":        {0, changes{fresh}, `^create Pending Creating.* expires 03:05 again 5m0s$`},
-		"no proxy: Pending":                  {5*minute + almost, nil, `^Pending WaitingForEgressProxy: no replica expires 03:05 again 1s$`},
-		"no proxy for 5m: unschedulable":     {5 * minute, nil, `^Failed EnrolmentUnschedulable: the browser did not start within 5m0s; last reported: WaitingForEgressProxy: no replica again 2m0s$`},
+		"new: its Sandbox is created": {0, changes{fresh}, `^create Pending Creating.* expires 03:05 again 5m0s$`},
+		"no proxy: Pending":           {5*minute + almost, nil, `^Pending WaitingForEgressProxy: no replica expires 03:05 again 1s$`},
+		"no proxy for 5m: unschedulable": {5 * minute, nil,
+			`^Failed EnrolmentUnschedulable: the browser did not start within 5m0s; last reported: WaitingForEgressProxy: no replica again 2m0s$`},
 		"no Sandbox for 5m: unschedulable":   {5 * minute, changes{fresh}, `^Failed EnrolmentUnschedulable: .* last reported: nothing`},
 		"it runs without a view: Pending":    {6 * minute, changes{runs}, `^Pending PodNotReady: not ready yet expires 03:05 again 11m0s$`},
 		"the view answers: Bound":            {2 * minute, changes{runs, answers}, `^Bound SandboxReady.* at 10.0.0.1:8081 expires 03:11 again 15m0s$`},

@@ -398,17 +398,19 @@ func TestPoolOf(t *testing.T) {
 		class           *v1alpha1.SandboxClassSpec
 		reason, message string
 	}{
-		"all there":           {runtime, registry(asIs), class, "", ""},
-		"no runtime":          {nil, nil, class, v1alpha1.ReasonAgentRuntimeNotFound, "AgentRuntime agents/my-agent does not exist: create it"},
-		"it forbids":          {&omniav1alpha1.AgentRuntime{}, registry(asIs), class, v1alpha1.ReasonSandboxesDisabled, "spec.sandbox.enabled"},
-		"no ToolRegistry":     {runtime, nil, class, v1alpha1.ReasonUnknownSandbox, "ToolRegistry tools does not exist (AgentRuntime my-agent refers to it)"},
-		"not declared":        {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Name = "browser" }), class, v1alpha1.ReasonUnknownSandbox, "ToolRegistry agents/tools does not declare sandbox shell"},
-		"no class":            {runtime, registry(asIs), nil, v1alpha1.ReasonClassNotFound, "there is no ClusterSandboxClass small"},
-		"a workspace":         {runtime, registry(asIs), withWorkspace, "", ""},
-		"no scratch mount":    {runtime, registry(asIs), offering("project"), v1alpha1.ReasonNotPoolable, "add it to the class's spec.mounts"},
-		"a target path":       {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.TargetPath = "a" }), class, v1alpha1.ReasonNotPoolable, "created for a specific claim"},
-		"its own scratch":     {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Workspace = "scratch" }), class, "", ""},
-		"a session directory": {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Workspace = "session" }), class, v1alpha1.ReasonNotPoolable, "created for a specific claim"},
+		"all there":        {runtime, registry(asIs), class, "", ""},
+		"no runtime":       {nil, nil, class, v1alpha1.ReasonAgentRuntimeNotFound, "AgentRuntime agents/my-agent does not exist: create it"},
+		"it forbids":       {&omniav1alpha1.AgentRuntime{}, registry(asIs), class, v1alpha1.ReasonSandboxesDisabled, "spec.sandbox.enabled"},
+		"no ToolRegistry":  {runtime, nil, class, v1alpha1.ReasonUnknownSandbox, "ToolRegistry tools does not exist (AgentRuntime my-agent refers to it)"},
+		"not declared":     {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Name = "browser" }), class, v1alpha1.ReasonUnknownSandbox, "ToolRegistry agents/tools does not declare sandbox shell"},
+		"no class":         {runtime, registry(asIs), nil, v1alpha1.ReasonClassNotFound, "there is no ClusterSandboxClass small"},
+		"a workspace":      {runtime, registry(asIs), withWorkspace, "", ""},
+		"no scratch mount": {runtime, registry(asIs), offering("project"), v1alpha1.ReasonNotPoolable, "add it to the class's spec.mounts"},
+		"a target path": {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.TargetPath = "a" }), class,
+			v1alpha1.ReasonNotPoolable, "created for a specific claim"},
+		"its own scratch": {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Workspace = "scratch" }), class, "", ""},
+		"a session directory": {runtime, registry(func(s *omniav1alpha1.RegistrySandbox) { s.Workspace = "session" }), class,
+			v1alpha1.ReasonNotPoolable, "created for a specific claim"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pool := PoolOf(poolOf(1).Object, tt.runtime, tt.registry, Classes{small: tt.class})

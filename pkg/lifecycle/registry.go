@@ -23,8 +23,8 @@ type Registry struct {
 // fault is why a sandbox or a handler of a registry cannot work.
 type fault struct{ reason, message string }
 
-// SandboxesValid gives the condition that says whether a registry's sandboxes can work. It gives false if the registry
-// has no sandboxes, and no handler that names one: then it does not have the condition.
+// SandboxesValid returns the condition that reports whether a registry's sandboxes can work. It returns false if the registry
+// has neither sandboxes nor a handler that names one, in which case the condition does not apply.
 func SandboxesValid(in Registry) (metav1.Condition, bool) {
 	spec := &in.ToolRegistry.Spec
 	namesSandbox := func(h omniav1alpha1.RegistryHandler) bool { return h.Sandbox != nil }

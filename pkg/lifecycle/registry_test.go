@@ -72,7 +72,8 @@ func TestSandboxesValid(t *testing.T) {
 		"no such class": {shell(func(s *omniav1alpha1.RegistrySandbox) { s.ClassRef.Name = "tiny" }), omniav1alpha1.ReasonClassNotFound,
 			[]string{"sandbox shell: there is no SandboxClass tiny in namespace agents: create it, or name another"}},
 		"a class of that name of the other kind: there is no fallback": {shell(func(s *omniav1alpha1.RegistrySandbox) { s.ClassRef.Kind = "ClusterSandboxClass" }), omniav1alpha1.ReasonClassNotFound,
-			[]string{"sandbox shell: there is no ClusterSandboxClass small for namespace agents: create it, or make its namespaceSelector match the namespace, or name another"}},
+			[]string{"sandbox shell: there is no ClusterSandboxClass small for namespace agents: " +
+				"create it, or make its namespaceSelector match the namespace, or name another"}},
 		"a cluster's class without its kind: there is no fallback": {func(in *Registry) { in.ToolRegistry.Spec.Sandboxes[1].ClassRef.Kind = "" }, omniav1alpha1.ReasonClassNotFound,
 			[]string{"sandbox browser: there is no SandboxClass large in namespace agents"}},
 		"a kind of class that there is none of": {shell(func(s *omniav1alpha1.RegistrySandbox) { s.ClassRef.Kind = "Pod" }), omniav1alpha1.ReasonClassNotFound, []string{"there is no Pod small"}},

@@ -47,7 +47,7 @@ func releaseGrace(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRunt
 	return runtime.ReleaseGrace()
 }
 
-// UseIsWritten says whether to write that a sandbox is in use: at most once in half an idle timeout, but always if that
+// UseIsWritten reports whether a use of a sandbox must be recorded: at most once per half idle timeout, but always if it
 // cancels a scheduled release.
 func UseIsWritten(lastUsedAt, releaseAt *metav1.MicroTime, idleTimeout time.Duration, now time.Time) bool {
 	return releaseAt != nil || lastUsedAt == nil || !now.Before(lastUsedAt.Add(idleTimeout/2))

@@ -53,7 +53,7 @@ func Withdraw(claim *v1alpha1.SandboxClaim, seen, now time.Time) (due bool, afte
 	return left <= 0, max(left, 0)
 }
 
-// Withdrawable says whether a claim may be deleted when nobody waits for it: it was never given a sandbox and mounts
+// Withdrawable reports whether a claim may be deleted when nobody waits for it: it was never given a sandbox and mounts
 // nothing. A sandbox may be ready soon, or in use, and a claim that mounts something is acquired with mustExist.
 func Withdrawable(claim *v1alpha1.SandboxClaim) bool {
 	waiting := claim.Status.Phase == "" || claim.Status.Phase == v1alpha1.PhaseQueued

@@ -36,7 +36,8 @@ func (w Wanted) Accept(claim *v1alpha1.SandboxClaim) (Wanted, *Refusal) {
 		return w, refuse(v1alpha1.StatusReasonMountNotGranted, "claim %s mounts %s, but was not created by acquire: delete the claim", claim.Name, Describe(has))
 	case w.Declared && !same(w.Mount, has):
 		return w, refuse(v1alpha1.StatusReasonDeclarationMismatch,
-			"claim %s mounts %s, not %s: declare the same mount, use another handle or session, or wait until it has ended", claim.Name, withPath(has), withPath(w.Mount))
+			"claim %s mounts %s, not %s: declare the same mount, use another handle or session, or wait until it has ended",
+			claim.Name, withPath(has), withPath(w.Mount))
 	case w.Declared || byHand:
 		return w, nil
 	}

@@ -173,7 +173,8 @@ func TestCreate_NeedsARightForWhatItNames(t *testing.T) {
 		spec, right, says string
 		principal         *sandbox.Principal
 	}{
-		"user":      {"user: ann", "impersonate users/ann", "ask for the verb impersonate on users.sandbox.omnia/ann", &sandbox.Principal{User: "ann", VerifiedBy: "trustedCreators"}},
+		"user": {"user: ann", "impersonate users/ann", "ask for the verb impersonate on users.sandbox.omnia/ann",
+			&sandbox.Principal{User: "ann", VerifiedBy: "trustedCreators"}},
 		"secret":    {"user: ann, userAssertionRef: {name: id}", "get secrets/id", "you may not get Secret agents/id", nil},
 		"configmap": {"input: {configMapRef: {name: task}}", "get configmaps/task", "get ConfigMap agents/task", &sandbox.Principal{User: "bob", Groups: []string{"dev"}, VerifiedBy: "requester"}},
 	} {

@@ -63,7 +63,8 @@ func runsTheSample(t *testing.T) {
 	})
 	assert.Equal(t, v1alpha1.ReasonAgentReported, s.Status.Outcome.Reason)
 	assert.Regexp(t, `fix-4790 +coder +user@example.com +Completed +Succeeded`, w.kubectl("get ags"+in))
-	assert.Contains(t, w.kubectl("logs deploy/sample-tool"+in), "spiffe://cluster.local/ns/"+w.namespace+"/agent/coder/session/fix-4790 for user@example.com: tools:git")
+	assert.Contains(t, w.kubectl("logs deploy/sample-tool"+in),
+		"spiffe://cluster.local/ns/"+w.namespace+"/agent/coder/session/fix-4790 for user@example.com: tools:git")
 	assert.Equal(t, 1, strings.Count(w.kubectl("exec -n sample-usage deploy/receiver -- /session ledger"), string(s.UID)))
 
 	tool, receiver := w.serviceURL(w.namespace, "sample-tool"), w.serviceURL("sample-usage", "receiver")

@@ -157,7 +157,8 @@ func TestEnrolment_TheLeaderIsKilledMidway_ItCompletes_AndStoresOnlyOnce(t *test
 	status, pod := w.enrols("ann")
 	err := w.asPerson("bob").SandboxV1alpha1().RESTClient().Get().AbsPath(status.ViewPath).Do(ctx).Error()
 	require.ErrorContains(t, err, "only the person who is signing in")
-	require.ErrorContains(t, w.Sandbox.SandboxV1alpha1().RESTClient().Get().AbsPath(status.ViewPath).Do(ctx).Error(), "only the person", "not by cluster-admin either")
+	require.ErrorContains(t, w.Sandbox.SandboxV1alpha1().RESTClient().Get().AbsPath(status.ViewPath).Do(ctx).Error(),
+		"only the person", "not by cluster-admin either")
 
 	browser := w.asPod(pod)
 	leader, other := w.leader()

@@ -64,7 +64,8 @@ func (p *Person) do(steps ...chromedp.Action[chromedp.Void]) {
 // Awaits waits until an expression of JavaScript is true in the page.
 func (p *Person) Awaits(expression string) {
 	p.t.Helper()
-	if _, err := chromedp.Run(p.tab, chromedp.Poll[bool](expression, chromedp.WithPollingInterval(pollInterval), chromedp.WithPollingTimeout(patience))); err != nil {
+	poll := chromedp.Poll[bool](expression, chromedp.WithPollingInterval(pollInterval), chromedp.WithPollingTimeout(patience))
+	if _, err := chromedp.Run(p.tab, poll); err != nil {
 		p.Looks("failed")
 		text, _ := chromedp.Run(p.tab, chromedp.Evaluate[string]("document.body.innerText"))
 		p.t.Fatalf("waiting for %s: %v; the page says:\n%s", expression, err, text)

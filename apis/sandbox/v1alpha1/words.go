@@ -9,13 +9,15 @@ import (
 const (
 	LabelAgentRuntime = "omnia.altairalabs.ai/sandbox-agent-runtime" // the value of spec.agentRuntimeRef.name.
 	LabelSession      = "omnia.altairalabs.ai/sandbox-session"       // a claim's spec.sessionID.
-	LabelSandboxUID   = "sandbox.omnia/uid"                          // the Sandbox's UID, on its pod and its other objects. The NetworkPolicy selects the pod by it.
-	LabelPool         = "sandbox.omnia/pool"                         // the SandboxPool that the Sandbox was created for, if any.
-	LabelAgent        = "sandbox.omnia/agent"                        // on the Sandbox of an Agent and on its objects: the Agent's name.
-	LabelEnrolment    = "sandbox.omnia/enrolment"                    // on the Sandbox of an enrolment and on its objects: the name of its claim.
-	LabelVolume       = "sandbox.omnia/volume"                       // on every pod that mounts the workspace volume. If only one node can mount it, these pods are scheduled together.
-	LabelEgress       = "sandbox.omnia/egress"                       // on the objects of a Sandbox with Connections: the name of its egress proxy.
-	LabelEgressProxy  = "sandbox.omnia/egress-proxy"                 // on the objects and pods of an egress proxy: its name.
+	// the Sandbox's UID, on its pod and its other objects. The NetworkPolicy selects the pod by it.
+	LabelSandboxUID = "sandbox.omnia/uid"
+	LabelPool       = "sandbox.omnia/pool"      // the SandboxPool that the Sandbox was created for, if any.
+	LabelAgent      = "sandbox.omnia/agent"     // on the Sandbox of an Agent and on its objects: the Agent's name.
+	LabelEnrolment  = "sandbox.omnia/enrolment" // on the Sandbox of an enrolment and on its objects: the name of its claim.
+	// on every pod that mounts the workspace volume. If only one node can mount it, these pods are scheduled together.
+	LabelVolume      = "sandbox.omnia/volume"
+	LabelEgress      = "sandbox.omnia/egress"       // on the objects of a Sandbox with Connections: the name of its egress proxy.
+	LabelEgressProxy = "sandbox.omnia/egress-proxy" // on the objects and pods of an egress proxy: its name.
 )
 
 // Finalizers that the server sets and removes.
@@ -154,7 +156,8 @@ const (
 	ReasonMountNotGranted       = "MountNotGranted"       // the claim mounts a configured role, but was not created by acquire.
 	ReasonMountNotPermitted     = "MountNotPermitted"     // the class does not declare the mount's role.
 	ReasonMountNotFound         = "MountNotFound"         // the mount has mustExist, and its directory does not exist.
-	ReasonInvalidMount          = "InvalidMount"          // the directory's path contains a symbolic link, or another claim mounts a parent or a subdirectory of it.
+	// the directory's path contains a symbolic link, or another claim mounts a parent or a subdirectory of it.
+	ReasonInvalidMount          = "InvalidMount"
 	ReasonVolumeNotWritable     = "VolumeNotWritable"     // user 65532 cannot write to the workspace volume.
 	ReasonVolumeFull            = "VolumeFull"            // the workspace volume has no space left.
 	ReasonTooLarge              = "TooLarge"              // the project exceeds a limit; the message names its largest directories.
@@ -183,8 +186,9 @@ const (
 
 // Condition types of ProjectVersions.
 const (
-	ConditionComplete       = "Complete"       // true once the phase is Completed.
-	ConditionPodUnconfirmed = "PodUnconfirmed" // true on a Sandbox and its Final version if one of its pods was removed before the node confirmed that it had stopped.
+	ConditionComplete = "Complete" // true once the phase is Completed.
+	// true on a Sandbox and its Final version if one of its pods was removed before the node confirmed that it had stopped.
+	ConditionPodUnconfirmed = "PodUnconfirmed"
 )
 
 // Reasons of a ProjectVersion. The reason can also be TooLarge, VolumeFull or VolumeNotWritable.
@@ -225,12 +229,13 @@ const (
 	ReasonAssertionPending   = "AssertionPending"   // Provisioning: the Secret of userAssertionRef cannot be read.
 	ReasonInputPending       = "InputPending"       // Provisioning: the ConfigMap with the task cannot be read.
 	ReasonWaitingForSnapshot = "WaitingForSnapshot" // Provisioning: the session to fork is still running.
-	ReasonTokenPending       = "TokenPending"       // the broker or the attestation service has not issued a token, or the Secrets cannot be created in the namespace.
-	ReasonBootstrapping      = "Bootstrapping"      // Provisioning: the pod has not fetched the session yet.
-	ReasonRunning            = "Running"            // Running: the agent is running.
-	ReasonIdle               = "Idle"               // Suspended: no activity was reported for its idleTimeout.
-	ReasonBeingForked        = "BeingForked"        // Suspended: its files are being copied for a fork.
-	ReasonResuming           = "Resuming"           // Suspended: its new pod is not ready yet. A suspended claim that was just acquired also has this reason.
+	// the broker or the attestation service has not issued a token, or the Secrets cannot be created in the namespace.
+	ReasonTokenPending  = "TokenPending"
+	ReasonBootstrapping = "Bootstrapping" // Provisioning: the pod has not fetched the session yet.
+	ReasonRunning       = "Running"       // Running: the agent is running.
+	ReasonIdle          = "Idle"          // Suspended: no activity was reported for its idleTimeout.
+	ReasonBeingForked   = "BeingForked"   // Suspended: its files are being copied for a fork.
+	ReasonResuming      = "Resuming"      // Suspended: its new pod is not ready yet. A suspended claim that was just acquired also has this reason.
 )
 
 // Reasons of the Ready condition of an AgentSession that has ended. If its Sandbox failed, the reason is that of the Sandbox.
@@ -248,9 +253,10 @@ const (
 	ReasonInputInvalid                = "InputInvalid"                // Failed: the ConfigMap's task is too large, or is not text.
 	ReasonTaskTooLargeForClaim        = "TaskTooLargeForClaim"        // Failed: the task is larger than 4 KiB, and the TrustTier's mode is Claim.
 	ReasonTemplateNotBootstrapCapable = "TemplateNotBootstrapCapable" // Failed: the TrustTier's mode is Claim, but the Agent's bootstrap is None.
-	ReasonRestored                    = "Restored"                    // Failed: it was restored from an export or a backup of an earlier session, so it was not run again.
-	ReasonForkMismatch                = "ForkMismatch"                // Failed: the session to fork is gone, has no files, or has another Agent, user or scopes.
-	ReasonAttestationFailed           = "AttestationFailed"           // Failed: the server has no attestation service, or the service refused.
+	// Failed: it was restored from an export or a backup of an earlier session, so it was not run again.
+	ReasonRestored          = "Restored"
+	ReasonForkMismatch      = "ForkMismatch"      // Failed: the session to fork is gone, has no files, or has another Agent, user or scopes.
+	ReasonAttestationFailed = "AttestationFailed" // Failed: the server has no attestation service, or the service refused.
 )
 
 // Reasons that only the outcome of an AgentSession has.
@@ -282,34 +288,41 @@ const (
 	StatusReasonMaxInstances         metav1.StatusReason = "MaxInstances"         // 403: the session has reached the sandbox's maxInstances.
 	StatusReasonMaxWaiting           metav1.StatusReason = "MaxWaiting"           // 429: too many claims of the runtime are waiting for a sandbox.
 	StatusReasonUnknownSandbox       metav1.StatusReason = "UnknownSandbox"       // 422: the handle names a sandbox that the ToolRegistry does not declare.
-	StatusReasonSandboxEnded         metav1.StatusReason = "SandboxEnded"         // 410: the claim does not exist, and either mustExist is set or its mount must be declared again.
-	StatusReasonDeclarationMismatch  metav1.StatusReason = "DeclarationMismatch"  // 409: the handle's claim already exists with a different mount or different settings.
-	StatusReasonSandboxFailed        metav1.StatusReason = "SandboxFailed"        // 409: the claim failed; the message is its Ready message.
+	// 410: the claim does not exist, and either mustExist is set or its mount must be declared again.
+	StatusReasonSandboxEnded metav1.StatusReason = "SandboxEnded"
+	// 409: the handle's claim already exists with a different mount or different settings.
+	StatusReasonDeclarationMismatch metav1.StatusReason = "DeclarationMismatch"
+	StatusReasonSandboxFailed       metav1.StatusReason = "SandboxFailed" // 409: the claim failed; the message is its Ready message.
 )
 
 // Reasons of an acquire whose mount is refused.
 const (
-	StatusReasonDelegationRefused  metav1.StatusReason = "DelegationRefused"  // 403: the user is not verified, or may not declare the mount; the message names the check that failed.
-	StatusReasonUnknownMountRole   metav1.StatusReason = "UnknownMountRole"   // 422: neither the server nor the Workspace has the role.
-	StatusReasonInvalidMountRole   metav1.StatusReason = "InvalidMountRole"   // 422: the Workspace's role has an invalid path.
-	StatusReasonMountNotGranted    metav1.StatusReason = "MountNotGranted"    // 403: the handle's claim mounts a role other than scratch, but was not created by acquire.
+	// 403: the user is not verified, or may not declare the mount; the message names the check that failed.
+	StatusReasonDelegationRefused metav1.StatusReason = "DelegationRefused"
+	StatusReasonUnknownMountRole  metav1.StatusReason = "UnknownMountRole" // 422: neither the server nor the Workspace has the role.
+	StatusReasonInvalidMountRole  metav1.StatusReason = "InvalidMountRole" // 422: the Workspace's role has an invalid path.
+	// 403: the handle's claim mounts a role other than scratch, but was not created by acquire.
+	StatusReasonMountNotGranted    metav1.StatusReason = "MountNotGranted"
 	StatusReasonMountNotPermitted  metav1.StatusReason = "MountNotPermitted"  // 403: the class does not declare the role.
 	StatusReasonNoWorkspaceStorage metav1.StatusReason = "NoWorkspaceStorage" // 403: the namespace has no workspace volume.
 	StatusReasonMountNotFound      metav1.StatusReason = "MountNotFound"      // 404: the directory does not exist.
-	StatusReasonInvalidMount       metav1.StatusReason = "InvalidMount"       // 409: the path contains a symbolic link, or another claim mounts a parent or a subdirectory of it.
-	StatusReasonMaxDirectories     metav1.StatusReason = "MaxDirectories"     // 403: the namespace has too many WorkspaceDirectories.
+	// 409: the path contains a symbolic link, or another claim mounts a parent or a subdirectory of it.
+	StatusReasonInvalidMount   metav1.StatusReason = "InvalidMount"
+	StatusReasonMaxDirectories metav1.StatusReason = "MaxDirectories" // 403: the namespace has too many WorkspaceDirectories.
 )
 
 // Reasons of an acquire whose Connections are refused. A waiting claim fails with the same reasons.
 const (
-	StatusReasonConnectionNotFound         metav1.StatusReason = "ConnectionNotFound"         // 422: a bound Connection does not exist.
-	StatusReasonConnectionRequired         metav1.StatusReason = "ConnectionRequired"         // 422: the class requires a role that is not bound.
-	StatusReasonConnectionsConflict        metav1.StatusReason = "ConnectionsConflict"        // 409: two bound Connections name the same host, or give a variable different values.
-	StatusReasonConnectionVariableReserved metav1.StatusReason = "ConnectionVariableReserved" // 409: the class sets one of the Connection's variables, or uses the directory of HOME that the variable points into.
-	StatusReasonConnectionKindNotAccepted  metav1.StatusReason = "ConnectionKindNotAccepted"  // 422: the role does not accept a browser session; for enrol, the Connection has no browserSession.
-	StatusReasonNotEnrolled                metav1.StatusReason = "NotEnrolled"                // 409: nobody has signed in, or the session has ended.
-	StatusReasonUserNotVerified            metav1.StatusReason = "UserNotVerified"            // 403: a perUser Connection or an enrolment needs a verified user, or the claim is another user's.
-	StatusReasonInvalidClass               metav1.StatusReason = "InvalidClass"               // 422: an argument of the class cannot be rendered.
+	StatusReasonConnectionNotFound  metav1.StatusReason = "ConnectionNotFound"  // 422: a bound Connection does not exist.
+	StatusReasonConnectionRequired  metav1.StatusReason = "ConnectionRequired"  // 422: the class requires a role that is not bound.
+	StatusReasonConnectionsConflict metav1.StatusReason = "ConnectionsConflict" // 409: two bound Connections name the same host, or give a variable different values.
+	// 409: the class sets one of the Connection's variables, or uses the directory of HOME that the variable points into.
+	StatusReasonConnectionVariableReserved metav1.StatusReason = "ConnectionVariableReserved"
+	// 422: the role does not accept a browser session; for enrol, the Connection has no browserSession.
+	StatusReasonConnectionKindNotAccepted metav1.StatusReason = "ConnectionKindNotAccepted"
+	StatusReasonNotEnrolled               metav1.StatusReason = "NotEnrolled"     // 409: nobody has signed in, or the session has ended.
+	StatusReasonUserNotVerified           metav1.StatusReason = "UserNotVerified" // 403: a perUser Connection or an enrolment needs a verified user, or the claim is another user's.
+	StatusReasonInvalidClass              metav1.StatusReason = "InvalidClass"    // 422: an argument of the class cannot be rendered.
 )
 
 // Reasons of a refused enrol, besides those for Connections.
@@ -329,7 +342,8 @@ const (
 	StatusReasonTargetPathNotGranted metav1.StatusReason = "TargetPathNotGranted" // 403: the claim was not created by acquire.
 	StatusReasonNotUndoable          metav1.StatusReason = "NotUndoable"          // 409: the version changed nothing, or is being deleted.
 	StatusReasonNotRetriable         metav1.StatusReason = "NotRetriable"         // 409: the version is not a failed or refused promotion.
-	StatusReasonMaxPromotions        metav1.StatusReason = "MaxPromotions"        // 429: the namespace has too many waiting promotions, or too many ProjectVersions.
+	// 429: the namespace has too many waiting promotions, or too many ProjectVersions.
+	StatusReasonMaxPromotions metav1.StatusReason = "MaxPromotions"
 )
 
 // Reasons of a refused acquire or touch that asks for more than a plain sandbox.

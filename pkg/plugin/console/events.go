@@ -38,8 +38,8 @@ func (s *signal) raise() {
 	s.raised = make(chan struct{})
 }
 
-// serveEvents tells a page when to refresh itself. Each event says whether the cluster can be reached. With the parameter of, changes count
-// only for the claim or the session with that key.
+// serveEvents tells a page when to refresh itself. Each event reports whether the cluster is reachable. If the query parameter "of"
+// is set, only changes to the claim or the session with that key trigger an event.
 func (c *Console) serveEvents(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	key := r.FormValue("of")
