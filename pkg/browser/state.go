@@ -77,7 +77,7 @@ func restore(root context.Context, state *browsersession.State) error {
 
 // inOrigin evaluates a function in an empty page of an origin. The site gets no request, and none of its scripts runs.
 func inOrigin[T any](root context.Context, origin, function string, argument any) (result T, err error) {
-	ctx, cancel := context.WithTimeout(root, commandTimeout)
+	ctx, cancel := context.WithTimeout(root, loadTimeout) // the navigation may have to start a renderer process
 	defer cancel()
 	paused := chromedp.Events(ctx, fetch.RequestPaused)
 	go func() {

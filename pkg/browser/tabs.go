@@ -208,7 +208,12 @@ func (t *tabs) show() error {
 	}
 	quality := int64(pictureQuality)
 	_, _ = call(one.ctx, page.StopScreencast, cdp.Empty{}) // a new one begins with a picture, even if the page does not paint
-	_, err := call(one.ctx, page.StartScreencast, page.StartScreencastParams{Format: page.StartScreencastFormatJpeg, Quality: &quality})
+	_, err := call(one.ctx, page.StartScreencast, page.StartScreencastParams{
+		Format: page.StartScreencastFormatJpeg, Quality: &quality,
+		// Chromium drops pictures while three are unacknowledged. Without the last one, the view would stay out of date
+		// until the page paints again.
+		SendLastFrame: new(true),
+	})
 	return err
 }
 

@@ -29,6 +29,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -73,7 +74,7 @@ func newWorld(t *testing.T) *world {
 		return authority.Issue(hello.ServerName, time.Now())
 	}}
 	site.StartTLS()
-	t.Cleanup(site.Close)
+	waittest.CloseAtEnd(t, site)
 	proxy := httptest.NewServer(http.HandlerFunc(func(answer http.ResponseWriter, r *http.Request) {
 		if r.Host != doubles.ForumHost+":443" || w.refusals.Add(-1) >= 0 {
 			http.Error(answer, "HostNotAllowed", http.StatusForbidden)
@@ -81,7 +82,7 @@ func newWorld(t *testing.T) *world {
 		}
 		tunnel(answer, site.Listener.Addr().String())
 	}))
-	t.Cleanup(proxy.Close)
+	waittest.CloseAtEnd(t, proxy)
 	w.env = []string{"HTTPS_PROXY=" + proxy.URL, "SSL_CERT_FILE=" + w.write("bundle.crt", keys.PEM(authority.Certificate)), "TMPDIR=" + w.dir}
 	return w
 }
@@ -121,7 +122,13 @@ func (w *world) start(args ...string) *process {
 	go func() { _ = p.Wait(); close(p.ended) }()
 	w.Cleanup(func() {
 		_ = p.Process.Signal(syscall.SIGTERM)
-		<-p.ended
+		select {
+		case <-p.ended:
+		case <-time.After(waittest.Patience):
+			w.Error("sandbox-browser does not end after SIGTERM")
+			_ = p.Process.Kill()
+			waittest.Receive(w, p.ended)
+		}
 		if w.Failed() {
 			w.Logf("sandbox-browser ended with %s:\n%s", p.ProcessState, &p.log)
 		}
@@ -158,11 +165,7 @@ func (w *world) ready(p *process) *process {
 // result waits for the end, and gives the exit code and the termination message.
 func (w *world) result(p *process) string {
 	w.Helper()
-	select {
-	case <-p.ended:
-	case <-time.After(time.Minute):
-		w.Fatal("it does not end")
-	}
+	waittest.Receive(w, p.ended)
 	message, err := os.ReadFile(p.terminationLog)
 	require.NoError(w, err)
 	return strings.TrimSpace(fmt.Sprint(p.ProcessState.ExitCode(), " ", string(message)))
@@ -183,10 +186,15 @@ func (w *world) enrol(startURL string, args ...string) *enrolment {
 	endpoint := httptest.NewTLSServer(http.HandlerFunc(func(answer http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPut && r.Header.Get("Authorization") == "Bearer "+grantToken {
 			e.stored <- body
-			http.Error(answer, "the server's own words", <-e.answers)
+			select {
+			case code := <-e.answers:
+				http.Error(answer, "the server's own words", code)
+			case <-w.Context().Done():
+				http.Error(answer, "the test has ended", http.StatusGone)
+			}
 		}
 	}))
-	w.Cleanup(endpoint.Close)
+	waittest.CloseAtEnd(w, endpoint)
 	certificate := seal.ViewCertificate("uid")
 	key, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
 	require.NoError(w, err)
@@ -200,7 +208,7 @@ func (w *world) enrol(startURL string, args ...string) *enrolment {
 			http.Error(answer, err.Error(), http.StatusBadGateway)
 		}
 	}))
-	w.Cleanup(func() { server.CloseClientConnections(); server.Close() })
+	waittest.CloseAtEnd(w, server)
 	e.page = server.URL + "/proxy/view/"
 	return e
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 )
 
@@ -33,7 +35,8 @@ func (w *world) tools(args ...string) agent {
 // call gives a tool's text, or the type of its picture.
 func (a agent) call(tool, arguments string) string {
 	a.Helper()
-	result, err := a.session.CallTool(a.Context(), &mcp.CallToolParams{Name: tool, Arguments: json.RawMessage(arguments)})
+	params := &mcp.CallToolParams{Name: tool, Arguments: json.RawMessage(arguments)}
+	result, err := a.session.CallTool(waittest.Context(a), params)
 	require.NoError(a, err)
 	if picture, ok := result.Content[0].(*mcp.ImageContent); ok {
 		return picture.MIMEType
@@ -41,10 +44,21 @@ func (a agent) call(tool, arguments string) string {
 	return map[bool]string{true: "error: "}[result.IsError] + result.Content[0].(*mcp.TextContent).Text
 }
 
+// readsUntil reads the page until it matches a pattern, unless the last answer does already, and returns that answer.
+func (a agent) readsUntil(pattern, answer string) string {
+	a.Helper()
+	wanted, deadline := regexp.MustCompile(pattern), time.Now().Add(waittest.Patience)
+	for !wanted.MatchString(answer) && time.Now().Before(deadline) {
+		answer = a.call("read_page", `{}`)
+	}
+	return answer
+}
+
 func TestTools_AnAgentReadsClicksAndTypes(t *testing.T) {
 	w := newWorld(t)
 	w.forum.Page("/long", strings.Repeat("word ", 5000)+"<p hidden>unseen</p>the end")
 	a := w.tools("-signed-out-prefixes=https://other.example.com/," + doubles.ForumSignIn)
+	pageReacts := map[string]bool{"click": true, "go_back": true, "answer_dialog": true, "press_key": true}
 	for _, step := range [][3]string{
 		{"navigate", `{"url":"https://forum.example.com/"}`, `(?s)^URL: .*/login\nThe browser is signed out.*kubectl sandbox enrol forum.*\[1\] text "Name".*\[4\] submit "Sign in"`},
 		{"click", `{"ref":6}`, `(?s)^URL: .*/help\n.*Any name will do`},
@@ -66,7 +80,13 @@ func TestTools_AnAgentReadsClicksAndTypes(t *testing.T) {
 		{"navigate", `{"url":"file:///etc/passwd"}`, `^error: give a URL`},
 		{"navigate", `{"url":"javascript:document.cookie"}`, `^error: give a URL`},
 	} {
-		assert.Regexp(t, step[2], a.call(step[0], step[1]), "%s %s", step[0], step[1])
+		answer := a.call(step[0], step[1])
+		if pageReacts[step[0]] && !strings.HasPrefix(step[2], "^error") {
+			// A tool waits only briefly for the page to begin its reaction. On a slow machine, an agent reads again.
+			assert.Regexp(t, "^(URL: |error: the page does not answer)", answer, "%s %s", step[0], step[1])
+			answer = a.readsUntil(step[2], answer)
+		}
+		assert.Regexp(t, step[2], answer, "%s %s", step[0], step[1])
 	}
 }
 
@@ -76,7 +96,10 @@ func TestTools_ACallIsCancelledWhileItWaits_ItDoesNotClick(t *testing.T) {
 	w.forum.Page("/shop", `<a href=/wait>Wait</a> <a href=/pay>Pay</a>`)
 	w.forum.HandleFunc("/wait", func(out http.ResponseWriter, _ *http.Request) {
 		close(loading)
-		<-loaded
+		select {
+		case <-loaded:
+		case <-t.Context().Done():
+		}
 		out.WriteHeader(http.StatusNoContent) // the page stays
 	})
 	w.forum.HandleFunc("/pay", func(http.ResponseWriter, *http.Request) { clicked <- struct{}{} })
@@ -100,16 +123,16 @@ func TestTools_ACallIsCancelledWhileItWaits_ItDoesNotClick(t *testing.T) {
 		}()
 		return answered
 	}
-	require.Contains(t, <-begin(1, "navigate", `{"url":"https://forum.example.com/shop"}`), "Pay")
+	require.Contains(t, waittest.Receive(t, begin(1, "navigate", `{"url":"https://forum.example.com/shop"}`)), "Pay")
 	first := begin(2, "click", `{"ref":1}`)
-	<-loading
+	waittest.Receive(t, loading)
 	second := begin(3, "click", `{"ref":2}`)
 	require.Eventually(t, func() bool { // the cancellation may overtake its call
 		post(`{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":3}}`)
 		return len(second) > 0
-	}, 20*time.Second, 10*time.Millisecond)
+	}, waittest.Patience, 10*time.Millisecond)
 	close(loaded)
-	<-first
-	assert.Contains(t, <-begin(4, "press_key", `{"key":"Escape"}`), "/shop")
+	waittest.Receive(t, first)
+	assert.Contains(t, waittest.Receive(t, begin(4, "press_key", `{"key":"Escape"}`)), "/shop")
 	assert.Empty(t, clicked)
 }

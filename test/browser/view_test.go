@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -16,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/person"
 )
@@ -62,7 +64,7 @@ func TestView_APersonSignsIn_AndAnotherBrowserIsSignedIn(t *testing.T) {
 	p.Sees("Your session is stored")
 	require.Equal(t, "0", w.result(e.process))
 
-	tools := w.tools("-state-file=" + w.write("state.json", <-e.stored))
+	tools := w.tools("-state-file=" + w.write("state.json", waittest.Receive(t, e.stored)))
 	assert.Contains(t, tools.call("navigate", `{"url":"https://forum.example.com/"}`), "Welcome, Zoë\nYour language is Deutsch.")
 }
 
@@ -100,6 +102,38 @@ func TestView_WindowsDialogsAndOtherHosts_AreShownAndLeft(t *testing.T) {
 	p.Sees("#scrolled")
 }
 
+// Chromium drops pictures while earlier ones are unacknowledged, and a page that has come to rest paints no more.
+func TestView_ThePagePaintsWhileTheProgramIsStalled_ItsLastPictureIsShown(t *testing.T) {
+	w := newWorld(t)
+	stalled, painted := make(chan struct{}), make(chan struct{})
+	w.forum.Page("/fades", `<body style="background: black"><script>onload = async () => {
+		await fetch("/stalled");
+		for (const color of ["red", "green", "blue", "red", "green", "blue", "#fbf7ee"]) {
+			document.body.style.background = color;
+			await new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve, 100)));
+		}
+		fetch("/painted");
+	}</script>`)
+	w.forum.HandleFunc("/stalled", func(http.ResponseWriter, *http.Request) {
+		select {
+		case <-stalled:
+		case <-t.Context().Done():
+		}
+	})
+	w.forum.HandleFunc("/painted", func(http.ResponseWriter, *http.Request) { close(painted) })
+	e := w.enrol("https://" + doubles.ForumHost + "/fades")
+	w.ready(e.process)
+	p := person.Opens(w, e.page)
+	p.Awaits(`(c => c.width === c.parentNode.clientWidth)(document.querySelector("canvas"))`)
+
+	require.NoError(t, e.Process.Signal(syscall.SIGSTOP))
+	t.Cleanup(func() { _ = e.Process.Signal(syscall.SIGCONT) })
+	close(stalled)
+	waittest.Receive(t, painted)
+	require.NoError(t, e.Process.Signal(syscall.SIGCONT))
+	p.SeesSite("/fades")
+}
+
 func TestView_IsNobodysButThePages(t *testing.T) {
 	w := newWorld(t)
 	e := w.enrol(doubles.ForumSignIn)
@@ -116,12 +150,13 @@ func TestView_IsNobodysButThePages(t *testing.T) {
 	for _, first := range []string{`{"key":"guessed"}`, `{"id":1,"call":"done","accept":true}`, `{`} {
 		socket, _, err := websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(e.page, "http")+"socket", http.Header{"Origin": {"null"}}) //nolint:bodyclose // the socket is its body
 		require.NoError(t, err)
+		require.NoError(t, socket.SetReadDeadline(time.Now().Add(waittest.Patience)))
 		require.NoError(t, socket.WriteMessage(websocket.TextMessage, []byte(first)))
 		_, said, err := socket.ReadMessage()
 		require.NoError(t, err)
 		assert.Contains(t, string(said), "this page belongs to another enrolment")
 		_, _, err = socket.ReadMessage()
-		require.Error(t, err, "it is closed")
+		require.ErrorAs(t, err, new(*websocket.CloseError), "it is closed")
 		require.NoError(t, socket.Close())
 	}
 	assert.Empty(t, e.stored)
@@ -138,7 +173,7 @@ func TestEnrolment_Stopped_ASessionOnItsWayIsStored_AndOtherwiseThePageSaysSo(t 
 	e, p = w.open(doubles.ForumSignIn)
 	p.Presses("Done")
 	p.Presses("Store anyway")
-	<-e.stored
+	waittest.Receive(t, e.stored)
 	require.NoError(t, e.Process.Signal(syscall.SIGTERM))
 	e.answers <- http.StatusConflict // as after an answer that was lost
 	p.Sees("Your session is stored")
