@@ -39,12 +39,31 @@ func addCommand(ctx context.Context, to promises, program string, path []string)
 		return err
 	}
 	name := strings.Join(append([]string{filepath.Base(program)}, path...), " ")
-	for _, sub := range to.addHelp(name, string(text)) {
+	subs := to.addHelp(name, string(text))
+	if len(path) == 0 && len(subs) == 0 && strings.Contains(string(text), "\nUsage:\n") {
+		if subs, err = completedCommands(ctx, program); err != nil {
+			return err
+		}
+	}
+	for _, sub := range subs {
 		if err := addCommand(ctx, to, program, append(slices.Clone(path), sub)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// completedCommands returns the commands that a cobra program offers for completion. The help of Kubernetes' servers
+// lists none.
+func completedCommands(ctx context.Context, program string) ([]string, error) {
+	text, err := output(exec.CommandContext(ctx, program, "__complete", ""))
+	var names []string
+	for line := range strings.Lines(string(text)) {
+		if name, _, described := strings.Cut(line, "\t"); described && name != "help" && name != "completion" {
+			names = append(names, name)
+		}
+	}
+	return names, err
 }
 
 var (

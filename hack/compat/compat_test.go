@@ -6,8 +6,11 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -110,16 +113,99 @@ func TestDiffGo(t *testing.T) {
 	assert.ElementsMatch(t, []string{"go: pkg/a.I.B: added", "go: pkg/a.Old: removed", "go: pkg/gone: removed"}, changes(diffGo(released, offered)))
 }
 
-func TestJudge(t *testing.T) {
-	found := []breakage{{"commands: p --x: removed", "command lines"}}
-	assert.ErrorContains(t, judge(found, nil), "commands: p --x: removed\n    This would break command lines")
-	assert.NoError(t, judge(found, []string{found[0].change}))
-	assert.ErrorContains(t, judge(nil, []string{found[0].change}), "lists a change that was not found")
+func TestOfModules_OnlyWhatIndexExportsCanBeImported(t *testing.T) {
+	got := ofModules(map[string]string{
+		"index": `export * from "./errors.js";
+export { Pty } from "./process.js";
+export type Options = {
+    session?: string;
+} & Settings;
+`,
+		"errors": "export class Limit {\n}\n",
+		"process": `export function start({ cwd }: {
+    cwd?: string;
+}): void;
+export class Pty {
+}
+export type PtyOptions = {
+    rows?: number;
+};
+`,
+	})
+	assert.Equal(t, promises{
+		"export Limit": "", "export Pty": "", "export Options": "", "Limit": "class", "Pty": "class",
+		"Options": "type", "Options.session": "", "Options.&Settings": "", "PtyOptions": "type", "PtyOptions.rows": "",
+	}, got)
 }
 
-func TestReadExceptions_WithoutAReason_IsRefused(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "exceptions.yaml")
-	require.NoError(t, os.WriteFile(file, []byte("- changes: [x]"), 0o644))
-	_, err := readExceptions(file)
-	assert.ErrorContains(t, err, "exception 1 has no reason")
+func TestAddRoutes(t *testing.T) {
+	file, err := parser.ParseFile(token.NewFileSet(), "p.go", `package p
+var actions = map[string]func(){"end": nil, "link": nil}
+func register() {
+	for name := range actions {
+		mux.Handle("POST /api/"+name+"/{session}", nil)
+	}
+	for _, end := range []string{"", "/{$}"} {
+		mux.Handle("/mcp/{session}"+end, nil)
+	}
+	const service = "/process.Process/"
+	add(service+"Start", "GET /files", "/tmp/file", "GET /"+unknown())
+	if r.URL.Query().Get("path") == "" {
+		use(r.Header.Get("Omnia-Session"))
+	}
+}`, 0)
+	require.NoError(t, err)
+	got := promises{}
+	got.addRoutes("g", []*ast.File{file})
+	assert.ElementsMatch(t, []string{
+		"g POST /api/end/{}", "g POST /api/link/{}", "g /mcp/{}", "g /mcp/{}/{$}", "g /process.Process/Start",
+		"g GET /files", "g parameter path", "g header Omnia-Session",
+	}, slices.Collect(maps.Keys(got)))
+}
+
+func TestCompareWithReleases_EachRecordIsChecked(t *testing.T) {
+	withCommands := func(names ...string) offer {
+		return offer{promises: map[string]promises{"commands": parsePromises(strings.Join(names, "\n"))}}
+	}
+	folder := t.TempDir()
+	require.NoError(t, withCommands("both", "old").write(filepath.Join(folder, "aaaaaaa")))
+	require.NoError(t, withCommands("both", "new").write(filepath.Join(folder, "bbbbbbb")))
+	releases, err := readReleases(folder)
+	require.NoError(t, err)
+
+	assert.Empty(t, compareWithReleases(releases, withCommands("both", "old", "new", "added")))
+	assert.Equal(t, []breakage{
+		{"aaaaaaa", "commands: both: removed", "command lines"},
+		{"aaaaaaa", "commands: old: removed", "command lines"},
+		{"bbbbbbb", "commands: both: removed", "command lines"},
+		{"bbbbbbb", "commands: new: removed", "command lines"},
+	}, compareWithReleases(releases, withCommands()))
+
+	require.NoError(t, os.Remove(filepath.Join(folder, "bbbbbbb", "tools.txt")))
+	_, err = readReleases(folder)
+	assert.ErrorContains(t, err, "reading the record of release bbbbbbb", "a part of a record is missing")
+}
+
+func TestJudge_AnExceptionHoldsOnlyForItsReleases(t *testing.T) {
+	const change = "commands: p --x: removed"
+	found := []breakage{{"old", change, "command lines"}, {"new", change, "command lines"}}
+	since := func(releases ...string) []exception {
+		return []exception{{Releases: releases, Changes: []string{change}}}
+	}
+	assert.ErrorContains(t, judge(found, nil), change+"\n    This would break command lines written for old")
+	assert.ErrorContains(t, judge(found, since("old")), "written for new")
+	assert.NoError(t, judge(found, since("old", "new")))
+	assert.ErrorContains(t, judge(found[:1], since("old", "new")), "lists a change that was not found since new")
+}
+
+func TestReadExceptions_WithoutAReasonOrARelease_IsRefused(t *testing.T) {
+	for text, want := range map[string]string{
+		"- {changes: [x], releases: [f463fdf]}": "exception 1 has no reason",
+		"- {changes: [x], reason: harmless}":    "exception 1 has no releases",
+	} {
+		file := filepath.Join(t.TempDir(), "exceptions.yaml")
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+		_, err := readExceptions(file)
+		assert.ErrorContains(t, err, want)
+	}
 }

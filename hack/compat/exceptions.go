@@ -9,20 +9,25 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// breakage is a change that breaks programs.
+// breakage is a change that breaks programs which were written against a release.
 type breakage struct {
-	change string
-	users  string
+	release string
+	change  string
+	users   string
 }
 
-// exception accepts changes, each in the words in which the check reports it.
+// exception accepts changes since some releases, each in the words in which the check reports it.
 type exception struct {
-	Changes []string `json:"changes"`
-	Reason  string   `json:"reason"`
+	Releases []string `json:"releases"`
+	Changes  []string `json:"changes"`
+	Reason   string   `json:"reason"`
 }
 
-// readExceptions returns the changes that are accepted.
-func readExceptions(file string) ([]string, error) {
+func (e exception) accepts(b breakage) bool {
+	return slices.Contains(e.Releases, b.release) && slices.Contains(e.Changes, b.change)
+}
+
+func readExceptions(file string) ([]exception, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
@@ -31,30 +36,45 @@ func readExceptions(file string) ([]string, error) {
 	if err := yaml.UnmarshalStrict(text, &exceptions); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", file, err)
 	}
-	var changes []string
 	for i, e := range exceptions {
-		if e.Reason == "" {
-			return nil, fmt.Errorf("%s: exception %d has no reason: say why it breaks no program, or why that is accepted", file, i+1)
+		switch {
+		case e.Reason == "":
+			return nil, fmt.Errorf(
+				"%s: exception %d has no reason: say why it breaks no program, or why that is accepted", file, i+1)
+		case len(e.Releases) == 0:
+			return nil, fmt.Errorf("%s: exception %d has no releases: list the commits that it concerns", file, i+1)
 		}
-		changes = append(changes, e.Changes...)
 	}
-	return changes, nil
+	return exceptions, nil
 }
 
 // judge returns an error that names each breakage without an exception, and each exception without a breakage.
-func judge(found []breakage, excepted []string) error {
+func judge(found []breakage, exceptions []exception) error {
 	var errs []error
 	for _, b := range found {
-		if !slices.Contains(excepted, b.change) {
-			errs = append(errs, fmt.Errorf("%s\n    This would break %s that use it", b.change, b.users))
+		if !slices.ContainsFunc(exceptions, func(e exception) bool { return e.accepts(b) }) {
+			errs = append(errs, fmt.Errorf("%s\n    This would break %s written for %s", b.change, b.users, b.release))
 		}
 	}
 	if len(errs) > 0 {
-		errs = append(errs, fmt.Errorf("keep what the last release offered, or list the change with its reason in %s and on the upgrade page", exceptionsFile))
+		errs = append(errs, fmt.Errorf("keep what these releases offered, or list the change with its releases "+
+			"and its reason in %s and on the upgrade page", exceptionsFile))
 	}
-	for _, change := range excepted {
-		if !slices.ContainsFunc(found, func(b breakage) bool { return b.change == change }) {
-			errs = append(errs, fmt.Errorf("%s lists a change that was not found: remove %q", exceptionsFile, change))
+	for _, e := range exceptions {
+		errs = append(errs, e.checkUsed(found))
+	}
+	return errors.Join(errs...)
+}
+
+// checkUsed returns an error unless each of the exception's changes was found for each of its releases.
+func (e exception) checkUsed(found []breakage) error {
+	var errs []error
+	for _, release := range e.Releases {
+		for _, change := range e.Changes {
+			if !slices.ContainsFunc(found, func(b breakage) bool { return b.release == release && b.change == change }) {
+				errs = append(errs, fmt.Errorf("%s lists a change that was not found since %s: remove %q",
+					exceptionsFile, release, change))
+			}
 		}
 	}
 	return errors.Join(errs...)

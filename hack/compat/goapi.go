@@ -9,6 +9,7 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -19,8 +20,8 @@ import (
 
 const (
 	module = "github.com/altairalabs/omnia-sandboxes"
-	// goRecord has the types of the released packages, in the form that apidiff compares.
-	goRecord = recordFolder + "/go.exportdata.gz"
+	// goRecord is the file of a record that has the types of the released packages, in the form that apidiff compares.
+	goRecord = "go.exportdata.gz"
 )
 
 var publicPackages = []string{"./apis/...", "./generated/...", "./pkg/client"}
@@ -48,21 +49,17 @@ func loadGo(ctx context.Context, root string) ([]*types.Package, error) {
 	return out, nil
 }
 
-func recordGo(ctx context.Context, root string) error {
-	loaded, err := loadGo(ctx, root)
-	if err != nil {
-		return err
-	}
+func writeGoRecord(folder string, loaded []*types.Package) error {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	if err := errors.Join(gcexportdata.WriteBundle(w, token.NewFileSet(), loaded), w.Close()); err != nil {
 		return fmt.Errorf("writing the Go API: %w", err)
 	}
-	return os.WriteFile(goRecord, packed.Bytes(), 0o644)
+	return os.WriteFile(filepath.Join(folder, goRecord), packed.Bytes(), 0o644)
 }
 
-func compareGo(ctx context.Context, root string) ([]breakage, error) {
-	packed, err := os.ReadFile(goRecord)
+func readGoRecord(folder string) ([]*types.Package, error) {
+	packed, err := os.ReadFile(filepath.Join(folder, goRecord))
 	if err != nil {
 		return nil, err
 	}
@@ -74,18 +71,14 @@ func compareGo(ctx context.Context, root string) ([]breakage, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", goRecord, err)
 	}
-	offered, err := loadGo(ctx, root)
-	if err != nil {
-		return nil, err
-	}
-	return diffGo(released, offered), nil
+	return released, nil
 }
 
 func diffGo(released, offered []*types.Package) []breakage {
 	var out []breakage
 	for _, old := range released {
 		path := strings.TrimPrefix(old.Path(), module+"/")
-		add := func(change string) { out = append(out, breakage{"go: " + path + change, "Go programs"}) }
+		add := func(change string) { out = append(out, breakage{change: "go: " + path + change, users: "Go programs"}) }
 		i := slices.IndexFunc(offered, func(p *types.Package) bool { return p.Path() == old.Path() })
 		if i < 0 {
 			add(": removed")

@@ -1,8 +1,9 @@
-// Command compat checks that programs which were written against the last release keep working. It compares what this tree offers them with
-// the record in hack/compat/released. Additions pass. A removal or a change fails, unless exceptions.yaml lists it.
+// Command compat checks that programs which were written against any release keep working. It compares what this tree
+// offers them with the record of each release, in hack/compat/released/COMMIT. Additions pass. A removal or a change
+// fails, unless exceptions.yaml lists it for that release.
 //
-//	go run ./hack/compat                  check this tree
-//	go run ./hack/compat -record FOLDER   replace the record by that of the release that is checked out in FOLDER
+//	go run ./hack/compat                               check this tree
+//	go run ./hack/compat -record COMMIT -from FOLDER   add the record of a release that is checked out in FOLDER
 //
 // It sees names, types and defaults, and not behaviour.
 package main
@@ -17,18 +18,22 @@ import (
 )
 
 const (
-	recordFolder   = "hack/compat/released"
+	recordsFolder  = "hack/compat/released"
 	exceptionsFile = "hack/compat/exceptions.yaml"
 )
 
 func main() {
-	release := flag.String("record", "", "record the release that is checked out in this folder, instead of checking")
+	commit := flag.String("record", "", "record the release with this short commit hash, instead of checking")
+	folder := flag.String("from", "", "folder with a clean checkout of the release that is recorded")
 	flag.Parse()
 	var err error
-	if *release != "" {
-		err = record(context.Background(), *release)
-	} else {
+	switch {
+	case *commit == "" && *folder == "":
 		err = check(context.Background())
+	case !commitHash.MatchString(*commit) || *folder == "":
+		err = errors.New("to record a release, give its commit and its checkout: -record c1ed730 -from /tmp/c1ed730")
+	default:
+		err = record(context.Background(), *commit, *folder)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -36,25 +41,20 @@ func main() {
 	}
 }
 
-func record(ctx context.Context, folder string) error {
-	root, err := filepath.Abs(folder)
+func record(ctx context.Context, commit, checkout string) error {
+	folder := filepath.Join(recordsFolder, commit)
+	if _, err := os.Stat(folder); err == nil {
+		return fmt.Errorf("%s exists: what a release has promised does not change", folder)
+	}
+	offered, err := readTree(ctx, checkout)
 	if err != nil {
 		return err
 	}
-	for _, s := range surfaces {
-		offered, err := s.read(ctx, root)
-		if err != nil {
-			return fmt.Errorf("reading the surface %s: %w", s.name, err)
-		}
-		if err := os.WriteFile(s.recordFile(), []byte(offered.String()), 0o644); err != nil {
-			return err
-		}
-	}
-	return recordGo(ctx, root)
+	return offered.write(folder)
 }
 
 func check(ctx context.Context) error {
-	root, err := os.Getwd()
+	releases, err := readReleases(recordsFolder)
 	if err != nil {
 		return err
 	}
@@ -62,15 +62,9 @@ func check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The Go API comes first: if it does not compile, the programs do not either, and its error says more.
-	found, err := compareGo(ctx, root)
+	offered, err := readTree(ctx, ".")
 	if err != nil {
 		return err
 	}
-	var unread error
-	for _, s := range surfaces {
-		breaks, err := s.compareWithRecord(ctx, root)
-		found, unread = append(found, breaks...), errors.Join(unread, err)
-	}
-	return errors.Join(unread, judge(found, excepted))
+	return judge(compareWithReleases(releases, offered), excepted)
 }

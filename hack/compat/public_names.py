@@ -4,7 +4,10 @@ import importlib
 import inspect
 import re
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
+
+# The special methods that with, async with, for and async for call.
+PROTOCOLS = ("__enter__", "__exit__", "__aenter__", "__aexit__", "__iter__", "__next__", "__aiter__", "__anext__")
 
 
 def parameters(name: str, function: Callable[..., object]) -> Iterator[tuple[str, str]]:
@@ -18,17 +21,27 @@ def parameters(name: str, function: Callable[..., object]) -> Iterator[tuple[str
         yield f"{name}.{parameter.name}", how
 
 
-def members(name: str, cls: type) -> Iterator[tuple[str, str]]:
-    yield name, "class, derived from " + ", ".join(base.__name__ for base in cls.__bases__)
+def members(name: str, cls: type, exported: Collection[str], outer: tuple[type, ...] = ()) -> Iterator[tuple[str, str]]:
+    """List the members of a class. A class that is not exported is listed below the member that leads to it."""
+    source = inspect.getsource(cls)
     # Attributes of instances exist only as annotations, or as assignments in the source.
-    assigned = re.findall(r"\bself\.([a-z]\w*)", inspect.getsource(cls))
+    assigned = re.findall(r"\bself\.([a-z]\w*)", source)
+    constructed = dict(re.findall(r"\bself\.([a-z]\w*) = (\w+)\(", source))
     for member in {*vars(cls), *vars(cls).get("__annotations__", {}), *assigned}:
-        if member.startswith("_") and member not in ("__init__", "__enter__", "__exit__"):
+        # Programs cannot call the constructor of a class that is not exported.
+        if member.startswith("_") and member not in PROTOCOLS and (member != "__init__" or outer):
             continue
-        yield f"{name}.{member}", ""
         value = getattr(cls, member, None)
+        yield f"{name}.{member}", "async" if inspect.iscoroutinefunction(value) else ""
+        path, leads_to = f"{name}.{member}", constructed.get(member, "")
         if inspect.isfunction(value) or inspect.ismethod(value):
-            yield from parameters(f"{name}.{member}", value)
+            yield from parameters(path, value)
+            path, leads_to = f"{path}.()", str(inspect.signature(value).return_annotation)
+        inner = vars(sys.modules[cls.__module__]).get(leads_to)
+        if leads_to in exported or not inspect.isclass(inner) or inner in (cls, *outer):
+            continue
+        if inner.__module__.split(".")[0] == cls.__module__.split(".")[0]:
+            yield from members(path, inner, exported, (*outer, cls))
 
 
 def public_names(package: str) -> Iterator[tuple[str, str]]:
@@ -36,7 +49,8 @@ def public_names(package: str) -> Iterator[tuple[str, str]]:
     for name in module.__all__:
         value = getattr(module, name)
         if inspect.isclass(value):
-            yield from members(name, value)
+            yield name, "class, derived from " + ", ".join(base.__name__ for base in value.__bases__)
+            yield from members(name, value, module.__all__)
             continue
         yield name, ""
         if inspect.isfunction(value):

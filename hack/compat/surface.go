@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,6 +22,7 @@ var surfaces = []surface{
 	{"commands", "command lines", readCommands},
 	{"chart", "Helm values", readChart},
 	{"tools", "agents and MCP clients", readTools},
+	{"routes", "HTTP clients and E2B's SDKs", readRoutes},
 	{"python", "Python programs", readPython},
 	{"typescript", "TypeScript programs", readTypeScript},
 }
@@ -52,24 +52,14 @@ func parsePromises(text string) promises {
 	return out
 }
 
-func (s surface) recordFile() string { return filepath.Join(recordFolder, s.name+".txt") }
-
-func (s surface) compareWithRecord(ctx context.Context, root string) ([]breakage, error) {
-	recorded, err := os.ReadFile(s.recordFile())
-	if err != nil {
-		return nil, err
-	}
-	offered, err := s.read(ctx, root)
-	if err != nil {
-		return nil, fmt.Errorf("reading the surface %s: %w", s.name, err)
-	}
-	return s.compare(parsePromises(string(recorded)), offered), nil
-}
+func (s surface) recordFile(folder string) string { return filepath.Join(folder, s.name+".txt") }
 
 // compare returns what has been removed or changed, and the new required parts of what existed before.
 func (s surface) compare(released, offered promises) []breakage {
 	var out []breakage
-	add := func(name, how string) { out = append(out, breakage{s.name + ": " + name + ": " + how, s.users}) }
+	add := func(name, how string) {
+		out = append(out, breakage{change: s.name + ": " + name + ": " + how, users: s.users})
+	}
 	for _, name := range slices.Sorted(maps.Keys(released)) {
 		now, exists := offered[name]
 		_, hadWhole := released[wholeOf(name)]
