@@ -13,8 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
@@ -28,7 +30,20 @@ const (
 	browserState = `{"cookies":[{"name":"id","value":"of a test"}]}`
 )
 
-// testSeal has sealed the fixtures' browser sessions, and protects nothing.
+// What the fixtures have from format 3 on.
+const (
+	// toolsHandle has the tool server. One claim of it runs, and another is suspended.
+	toolsHandle      = "tools/default"
+	runningSession   = "running"
+	suspendedSession = "suspended"
+	keyName          = "throwaway"
+	// variable is sealed into both claims. variableOf returns its value.
+	variable = "GREETING"
+)
+
+func variableOf(session string) string { return "sealed for " + session }
+
+// testSeal has sealed the fixtures' browser sessions, variables and tokens, and protects nothing.
 var testSeal = keys.Seal([]byte("a test key that protects nothing"))
 
 // fixture is the stored data of one format.
@@ -46,6 +61,15 @@ type surroundings struct {
 	Host []unstructured.Unstructured `json:"host"`
 	// Volume has the workspace volume. Git would keep neither its modes and times nor its empty folders.
 	Volume []volumeEntry `json:"volume,omitempty"`
+	// Credentials are what a caller has kept. They open nothing but the fixture.
+	Credentials credentials `json:"throwawayCredentials,omitzero"`
+}
+
+type credentials struct {
+	// Key is the text of the SandboxKey, which stores only its hash.
+	Key string `json:"key"`
+	// SandboxToken was issued to that key, for the claim of runningSession.
+	SandboxToken string `json:"sandboxToken"`
 }
 
 type volumeEntry struct {
@@ -82,6 +106,16 @@ func open(t *testing.T, name string) *fixture {
 	return f
 }
 
+// resources returns the resources of which the fixture has objects, sorted.
+func (f *fixture) resources() []string {
+	found := sets.New[string]()
+	for key := range f.etcd {
+		resource, _, _ := strings.Cut(key, "/")
+		found.Insert(resource)
+	}
+	return sets.List(found)
+}
+
 // stored decodes the objects of a resource.
 func stored[T any](t *testing.T, f *fixture, resource string) []T {
 	t.Helper()
@@ -94,4 +128,16 @@ func stored[T any](t *testing.T, f *fixture, resource string) []T {
 		}
 	}
 	return all
+}
+
+// storedClaim is the claim that a session's handle had when the fixture was written.
+func storedClaim(t *testing.T, f *fixture, session, handle string) v1alpha1.SandboxClaim {
+	t.Helper()
+	for _, claim := range stored[v1alpha1.SandboxClaim](t, f, "sandboxclaims") {
+		if claim.Spec.SessionID == session && claim.Spec.Handle == handle {
+			return claim
+		}
+	}
+	t.Fatalf("%s has no claim of the session %q and the handle %q", f.name, session, handle)
+	return v1alpha1.SandboxClaim{}
 }

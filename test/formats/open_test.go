@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
@@ -66,16 +65,32 @@ func TestStoredObjects_DecodedAndEncodedAgain_KeepEveryField(t *testing.T) {
 	}
 }
 
-func TestFormat2_HasAnObjectOfEveryKindThatItStored(t *testing.T) {
-	resources := sets.New[string]()
-	for key := range open(t, "format-2").etcd {
-		resource, _, _ := strings.Cut(key, "/")
-		resources.Insert(resource)
+func TestFixtures_HaveAnObjectOfEveryKindThatTheirFormatStored(t *testing.T) {
+	format1 := []string{"clustersandboxclasses", "sandboxclaims", "sandboxclasses"}
+	format2 := slices.Concat(format1, []string{
+		"agentrevocations", "agents", "agentsessions", "connections", "connectionsessions", "projectversions",
+		"sandboxes", "sandboxpools", "sovereigntypolicies", "trusttiers", "workspacedirectories",
+	})
+	format3 := slices.Concat(format2, []string{"sandboxkeys"})
+	kinds := map[string][]string{"format-1": format1, "format-2": format2, "format-3": format3}
+	for _, f := range fixtures(t) {
+		assert.ElementsMatch(t, kinds[f.name], f.resources(), f.name)
 	}
-	assert.Equal(t, []string{
-		"agentrevocations", "agents", "agentsessions", "clustersandboxclasses", "connections", "connectionsessions", "projectversions",
-		"sandboxclaims", "sandboxclasses", "sandboxes", "sandboxpools", "sovereigntypolicies", "trusttiers", "workspacedirectories",
-	}, sets.List(resources))
+}
+
+func TestSealedVariables_OpenWithTheirKey_OnlyForTheirClaim(t *testing.T) {
+	f := open(t, "format-3")
+	for _, session := range []string{runningSession, suspendedSession} {
+		claim := storedClaim(t, f, session, toolsHandle)
+		ring := keys.Ring{{1}, testSeal} // as after a rotation
+		sealed := (*keys.SealedVariables)(claim.Status.Variables)
+		variables, err := ring.OpenVariables(sealed, claim.Namespace, claim.Name)
+		require.NoError(t, err, session)
+		assert.Equal(t, map[string]string{variable: variableOf(session)}, variables)
+
+		_, err = ring.OpenVariables(sealed, claim.Namespace, "another")
+		assert.Error(t, err, session)
+	}
 }
 
 func TestSealedSession_OpensWithItsKey_OnlyForItsOwner(t *testing.T) {

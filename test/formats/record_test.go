@@ -19,83 +19,22 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-var recordAs = flag.String("record", "", "have this tree's server write a new fixture of this name, such as format-3")
+var recordAs = flag.String("record", "", "have this tree's server write a new fixture of this name, such as format-4")
 
-// world is a server, and the namespace of a fixture.
-type world struct {
-	*framework.Cluster
-	t         *testing.T
-	servers   *framework.Servers
-	namespace string
-}
-
-// newWorld starts a server that has testSeal, and creates the namespace.
-func newWorld(t *testing.T, namespace string) *world {
-	w := &world{Cluster: framework.Get(t), t: t, namespace: namespace}
-	w.servers = framework.StartServers(t, w.Cluster, framework.ServerOptions{})
-	require.NoError(t, w.LoadSampleImages(t.Context()))
-	secret := &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: framework.SystemNamespace, Name: keystore.SecretName},
-		Data:       map[string][]byte{"seal-1": testSeal[:]},
-	}
-	w.kubectl("delete", "--ignore-not-found", "namespace/"+namespace) // the fixture fixes its name, so it must not exist
-	w.whileStopped(func() {
-		require.NoError(t, w.Client.Delete(t.Context(), secret.DeepCopy()))
-		w.CreateUntilEnd(t, secret)
-	})
-	w.CreateUntilEnd(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(w.Describe(context.Background(), namespace))
-		}
-	})
-	w.ServiceAccount(t, namespace, "default")
-	w.Create(t, framework.AllowSessions(namespace))
-	return w
-}
-
-func (w *world) whileStopped(do func()) {
-	server := w.servers.List[0]
-	require.NoError(w.t, server.Stop())
-	do()
-	require.NoError(w.t, errors.Join(server.Start(w.t.Context()), w.WaitServed(w.t.Context())))
-}
-
-func (w *world) kubectl(args ...string) string {
-	w.t.Helper()
-	out, err := w.Kubectl(w.t.Context(), append([]string{"--namespace", w.namespace}, args...)...)
-	require.NoError(w.t, err)
-	return out
-}
-
-// acquire returns the claim of a handle, once it is Bound.
-func (w *world) acquire(handle string) *v1alpha1.SandboxClaim {
-	w.t.Helper()
-	caller := w.Caller(w.namespace)
-	caller.Deadline = framework.PodTimeout
-	sandbox, err := caller.Acquire(w.t.Context(), v1alpha1.SandboxAcquireSpec{AgentRuntime: runtimeName, SessionID: session, Handle: handle})
-	require.NoError(w.t, err)
-	return w.Claim(w.t, w.namespace, sandbox.Name, framework.Bound)
-}
-
-// run runs a script in a sandbox's workspace.
-func (w *world) run(claim *v1alpha1.SandboxClaim, script string) string {
-	w.t.Helper()
-	out, err := w.Shell(w.t.Context(), w.PodOf(w.t, w.namespace, claim.UID), framework.WorkspacePath, script)
-	require.NoError(w.t, err)
-	return out
-}
-
-func (w *world) etcdPrefix() string { return w.servers.EtcdPrefix() + "/" + v1alpha1.GroupName + "/" }
+// endedProject is the project of a claim that has ended.
+const endedProject = "projects/ended"
 
 func TestRecord(t *testing.T) {
 	if *recordAs == "" {
@@ -103,26 +42,39 @@ func TestRecord(t *testing.T) {
 	}
 	folder := filepath.Join("testdata", *recordAs)
 	require.NoDirExists(t, folder, "a fixture is never written again")
-	w := newWorld(t, *recordAs)
+	w := newServer(t, *recordAs).in(t, *recordAs)
+	w.restartWith(nil)
 	workspace := framework.MakeWorkspace(w.namespace)
 	w.CreateWorkspace(t, workspace)
 	volume, err := w.VolumeOf(t.Context(), workspace)
 	require.NoError(t, err)
 	require.NoError(t, volume.Write(project, map[string]string{"index": "original", "gone": "removed by the promotion"}))
+	require.NoError(t, volume.Write(endedProject, map[string]string{"index": "original"}))
 	w.createSandboxes()
+	w.createUnusedObjects()
+	kept := w.createClaimsWithSettings()
+	w.endClaims()
 	w.signIn()
 	w.runAgentSession()
 
-	claim := w.acquire(handle)
+	claim := w.acquire(session, handle)
 	w.run(claim, "printf promoted >index; rm gone; printf added >new")
-	_, err = w.Caller(w.namespace).Sync(t.Context(), claim.Name, v1alpha1.PromotionOptions{})
+	_, err = w.caller().Sync(t.Context(), claim.Name, v1alpha1.PromotionOptions{})
 	require.NoError(t, err)
 	w.run(claim, "printf 'not yet promoted' >draft")
 
-	w.saveEtcd(filepath.Join(folder, "etcd"))
-	text, err := yaml.Marshal(surroundings{RecordedAt: time.Now().UTC(), Host: w.hostObjects(), Volume: readVolume(t, volume.Root)})
+	files := w.etcdFiles()
+	files["surroundings.yaml"], err = yaml.Marshal(surroundings{
+		RecordedAt: time.Now().UTC(), Host: w.hostObjects(), Volume: readVolume(t, volume.Root), Credentials: kept,
+	})
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(folder, "surroundings.yaml"), text, 0o644))
+	for name, content := range files {
+		for _, local := range []string{w.Root, w.Info.Dir, volume.Root} {
+			require.NotContains(t, string(content), local, "%s has a path of this machine", name)
+		}
+		file := filepath.Join(folder, name)
+		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, content, 0o644)))
+	}
 }
 
 // createSandboxes creates both kinds of class, a pool with a free Sandbox, and the claim of a session's directory.
@@ -130,17 +82,114 @@ func (w *world) createSandboxes() {
 	t, namespace := w.t, w.namespace
 	browsers, err := w.BrowserClasses(namespace, framework.MakeClass("").OnFakeNodes())
 	require.NoError(t, err)
+	tools := framework.MakeClass("tools").OnRealNodes().SuspendIdle().With(func(spec *v1alpha1.SandboxClassSpec) {
+		spec.ToolServer = &v1alpha1.ToolServer{PublicPreviews: true}
+	})
 	registry := framework.MakeToolRegistry("tools", namespace).
 		Sandbox("shell", namespace).TargetPath(project).
 		Sandbox("notes", namespace).SessionWorkspace().
+		Sandbox("ended", namespace).TargetPath(endedProject).
+		SandboxOf("tools", v1alpha1.SandboxClassKind, "tools").
 		SandboxOf("warm", v1alpha1.SandboxClassKind, "warm").
 		SandboxOf("browser", v1alpha1.SandboxClassKind, "browser").Binds("site")
+	runtime := framework.MakeRuntime(runtimeName, namespace).ToolRegistry("tools").
+		IdleTimeout(time.Hour).ReleaseGrace(time.Hour)
 	w.Create(t, framework.MakeClass(namespace).OnRealNodes().Workspace().Cluster(), browsers[0], browsers[1],
-		framework.MakeClass("warm").OnFakeNodes().In(namespace), registry.Obj(),
-		framework.MakeRuntime(runtimeName, namespace).ToolRegistry("tools").IdleTimeout(time.Hour).Obj(),
+		tools.In(namespace), framework.MakeClass("warm").OnFakeNodes().In(namespace), registry.Obj(), runtime.Obj(),
 		framework.MakePool(namespace, runtimeName, "warm", 1))
 	w.FreeSandboxes(t, namespace, 1)
-	w.run(w.acquire("notes/default"), "printf remembered >note")
+	w.run(w.acquire(session, "notes/default"), "printf remembered >note")
+}
+
+// createUnusedObjects stores the fields of classes and Connections that the fixture's sandboxes do without.
+func (w *world) createUnusedObjects() {
+	class := framework.MakeClass("unused").In(w.namespace)
+	class.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "registry"}}
+	class.Spec.User = &v1alpha1.ClassUser{Name: "agent", UID: ptr.To[int64](1000)}
+	class.Spec.UserNamespace = v1alpha1.UserNamespaceAlways
+	class.Spec.WorkingDir = "/testbed"
+	class.Spec.ToolServer = &v1alpha1.ToolServer{Shell: "bash", MaxOutputBytes: 32768, DefaultTimeoutSeconds: 50}
+	class.Spec.PriorityClassName = "batch"
+	class.Spec.PodLabels = map[string]string{podKey: "label"}
+	class.Spec.PodAnnotations = map[string]string{podKey: "annotation"}
+	zoned := corev1.NodeSelectorRequirement{Key: corev1.LabelTopologyZone, Operator: corev1.NodeSelectorOpExists}
+	class.Spec.NodeAffinity = &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{
+		NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{zoned}}},
+	}}
+
+	agent := framework.MakeAgent("unused", w.namespace, w.namespace)
+	agent.Spec.ImagePullSecrets = class.Spec.ImagePullSecrets
+
+	web := &v1alpha1.Connection{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "web"}}
+	web.Spec.AllPublicHosts = true
+	web.Spec.Requests = []v1alpha1.RequestRule{{Methods: []string{http.MethodGet}, WebSocket: true}}
+	w.Create(w.t, class, agent, web)
+}
+
+// createClaimsWithSettings creates a key, and two claims with variables and a file. One runs in its second pod, and the
+// other is suspended.
+func (w *world) createClaimsWithSettings() credentials {
+	t, ctx := w.t, w.t.Context()
+	after := func(d time.Duration) *metav1.Time { return &metav1.Time{Time: time.Now().Add(d)} }
+	key := callertoken.Key{Namespace: w.namespace, Name: keyName, Runtime: runtimeName}.New()
+	w.Create(t, &v1alpha1.SandboxKey{
+		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: keyName},
+		Spec: v1alpha1.SandboxKeySpec{
+			AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: runtimeName},
+			Hash:            callertoken.HashKey(key),
+			ExpiresAt:       after(24 * time.Hour),
+		},
+	})
+	gateway := w.gateway()
+	sandboxes := map[string]*sandboxclient.Sandbox{}
+	for _, session := range []string{runningSession, suspendedSession} {
+		spec := acquireSpec(session, toolsHandle)
+		spec.KeepUntil = after(2 * time.Hour)
+		spec.EndAt = after(3 * time.Hour)
+		spec.Settings = &v1alpha1.SandboxSettings{
+			Variables:    map[string]string{variable: variableOf(session)},
+			Metadata:     map[string]string{"purpose": session},
+			SuspendAtEnd: true, AutoResume: true, RequireNoEgress: true,
+		}
+		sandbox, err := w.caller().Acquire(ctx, spec)
+		require.NoError(t, err)
+		sandboxes[session] = sandbox
+		script := fmt.Sprintf("cd %s; mkdir -p src; printf 'written by %s' >src/file", framework.WorkspacePath, session)
+		gateway.run(key, session, script)
+	}
+
+	running := sandboxes[runningSession]
+	require.NoError(t, w.Client.Delete(ctx, w.PodOf(t, w.namespace, running.UID)))
+	w.claim(running.Name, disruptedAfter(time.Time{}))
+	streams, err := gateway.as(key).Streams(ctx, gateway.urlOf(runningSession))
+	require.NoError(t, err)
+
+	suspended := sandboxes[suspendedSession]
+	require.NoError(t, suspended.Suspend(ctx))
+	w.awaitSandbox(suspended.UID, "is at rest", func(s *v1alpha1.Sandbox) bool { return s != nil && s.AtRest() })
+	return credentials{Key: key, SandboxToken: streams.Token}
+}
+
+// endClaims leaves a claim that is in its release's grace, and the ProjectVersions of one that has ended.
+func (w *world) endClaims() {
+	t, ctx := w.t, w.t.Context()
+	released, err := w.caller().Acquire(ctx, acquireSpec("released", "warm/default"))
+	require.NoError(t, err)
+	require.NoError(t, released.Release(ctx))
+	w.FreeSandboxes(t, w.namespace, 1)
+
+	ended, err := w.caller().Acquire(ctx, acquireSpec("ended", "ended/default"))
+	require.NoError(t, err)
+	w.run(w.claim(ended.Name, framework.Bound), "printf 'promoted at the end' >index")
+	require.NoError(t, ended.ReleaseNow(ctx))
+	w.awaitSandbox(ended.UID, "is gone", func(s *v1alpha1.Sandbox) bool { return s == nil })
+}
+
+func (w *world) awaitSandbox(claim types.UID, what string, wanted func(*v1alpha1.Sandbox) bool) {
+	w.t.Helper()
+	framework.Eventually(w.t, timeout, "the Sandbox "+what, func(ctx context.Context) (*v1alpha1.Sandbox, error) {
+		return w.SandboxOf(ctx, w.namespace, claim)
+	}, wanted)
 }
 
 // signIn stores browserState for the Connection site. The test plays the browser of the enrolment, whose pod is on a fake node.
@@ -171,16 +220,18 @@ func (w *world) runAgentSession() {
 	w.Session(t, namespace, "task", func(s *v1alpha1.AgentSession) bool { return s.Status.Phase == v1alpha1.SessionSuspended })
 }
 
-func (w *world) saveEtcd(folder string) {
+// etcdFiles returns what the server has stored, by the names of the fixture's files.
+func (w *world) etcdFiles() map[string][]byte {
 	etcd, err := w.Etcd()
 	require.NoError(w.t, err)
 	defer func() { _ = etcd.Close() }()
 	all, err := etcd.Get(w.t.Context(), w.etcdPrefix(), clientv3.WithPrefix())
 	require.NoError(w.t, err)
+	files := map[string][]byte{}
 	for _, entry := range all.Kvs {
-		file := filepath.Join(folder, strings.TrimPrefix(string(entry.Key), w.etcdPrefix())+".json")
-		require.NoError(w.t, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, entry.Value, 0o644)))
+		files[filepath.Join("etcd", strings.TrimPrefix(string(entry.Key), w.etcdPrefix())+".json")] = entry.Value
 	}
+	return files
 }
 
 func (w *world) hostObjects() []unstructured.Unstructured {
