@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,13 +15,16 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// The commits that the upgrades begin at.
+// The releases that the upgrades begin at, by the format that they store. Each has a test whose name begins with
+// TestUpgrade_FromFormat and its number.
 const (
-	lastRelease = "f463fdf"
-	format1     = "93000ef"
+	format1 = "93000ef"
+	format2 = "f463fdf"
+	format3 = "c1ed730"
 )
 
 var fromEarlier = flag.Bool("earlier", false, "build earlier commits from git's history, and upgrade from them")
@@ -38,8 +42,33 @@ func withEarlier(t *testing.T, commit string) person {
 	return p
 }
 
-func TestUpgrade_FromTheLastRelease_SandboxesKeepPodsFilesAndAddresses_AndItsClientsWork(t *testing.T) {
-	p := withEarlier(t, lastRelease)
+func TestUpgrade_FromFormat3_SandboxesKeysAndVariablesAreKept_AndItsClientsWork(t *testing.T) {
+	p := installsEarlier(t, format3)
+	a := p.in(t).initsWithEarlierKey()
+	a.createsWithVariable("running")
+	suspended := a.createsWithVariable("suspended")
+	require.NoError(t, suspended.Suspend(t.Context()))
+	framework.Eventually(t, framework.GoneTimeout, "it is at rest", func(ctx context.Context) (*v1alpha1.Sandbox, error) {
+		return a.SandboxOf(ctx, a.namespace, suspended.UID)
+	}, func(s *v1alpha1.Sandbox) bool { return s != nil && s.AtRest() })
+	before := a.runningSandboxes()
+	require.Len(t, before, 1)
+
+	p.upgradesEverySort()
+	assert.Equal(t, before, a.runningSandboxes())
+	for _, session := range []string{"running", "suspended"} {
+		said := a.runsInSession(session, `printf "$GREETING, "; cat file`)
+		assert.Contains(t, said, fmt.Sprintf("sealed for %[1]s, written by %[1]s", session))
+	}
+}
+
+func TestUpgrade_FromFormat2_SandboxesKeepPodsFilesAndAddresses_AndItsClientsWork(t *testing.T) {
+	installsEarlier(t, format2).upgradesEverySort()
+}
+
+// installsEarlier builds and installs a commit as v0.0.1, and builds this tree as v0.0.2.
+func installsEarlier(t *testing.T, commit string) person {
+	p := withEarlier(t, commit)
 	require.NoError(t, p.LoadBusyboxImage(t.Context()))
 	p.does(`make -C earlier release browser-image VERSION=v0.0.1 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.1"
 		go -C "$ROOT" run ./hack/cluster load "$PWD"/v0.0.1/images/*.tar "$PWD/earlier/bin/sandbox-browser.tar"
@@ -47,6 +76,12 @@ func TestUpgrade_FromTheLastRelease_SandboxesKeepPodsFilesAndAddresses_AndItsCli
 	p.releases("v0.0.2")
 	p = p.installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
 	p.does("kubectl delete sbclaim -n $NS --all --cascade=foreground") // that of the greeting would end at any time
+	return p
+}
+
+// upgradesEverySort upgrades while a sandbox of each sort runs, and checks that they and the earlier clients still work.
+func (p person) upgradesEverySort() {
+	t := p.t
 	kept := p.keeps()
 	sorts := p.createsEverySort()
 	before := p.runningSandboxes()
@@ -77,6 +112,37 @@ func TestUpgrade_FromTheLastRelease_SandboxesKeepPodsFilesAndAddresses_AndItsCli
 	_, err := caller.Sync(t.Context(), sorts["copy"].Name, v1alpha1.PromotionOptions{})
 	assert.NoError(t, err, "a copy of the earlier version is promoted by this one")
 	p.in(t).inits().withToken().runsEarlierClients()
+}
+
+// initsWithEarlierKey has the earlier plugin create a runtime whose sandboxes can be suspended, and a key for it.
+func (p person) initsWithEarlierKey() agent {
+	p.does("kubectl sandbox init -n $NS --e2b --image $1 --apply", framework.BusyboxImage)
+	a := p.withToken()
+	a.token = p.does(`eval "$(kubectl sandbox key create -n $NS my-agent 2>/dev/null)"; echo "$E2B_API_KEY"`)
+	require.NotEmpty(p.t, a.token, "kubectl sandbox key create has failed")
+	return a
+}
+
+// createsWithVariable gives a session a sandbox that has the variable GREETING and a file.
+func (a agent) createsWithVariable(session string) *sandboxclient.Sandbox {
+	sandbox, err := a.Caller(a.namespace).Acquire(a.t.Context(), v1alpha1.SandboxAcquireSpec{
+		AgentRuntime: "my-agent", SessionID: session, Handle: "shell/default",
+		Settings: &v1alpha1.SandboxSettings{Variables: map[string]string{"GREETING": "sealed for " + session}},
+	})
+	require.NoError(a.t, err)
+	a.runsInSession(session, "printf 'written by "+session+"' >file")
+	return sandbox
+}
+
+// runsInSession runs a command through the gateway, and returns the whole answer.
+func (a agent) runsInSession(session, command string) string {
+	a.t.Helper()
+	// No connection is kept, because the upgrade replaces the gateway's pods.
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	url := fmt.Sprintf("http://%s:8080/mcp/%s/my-agent/%s", a.ip, a.namespace, session)
+	said, err := framework.ToolCaller{Client: client, Token: a.token}.Run(a.t.Context(), url, command)
+	require.NoError(a.t, err)
+	return said
 }
 
 // sortsWithAFile are all sorts of sandbox but the browser, which has no shell.
