@@ -1,4 +1,4 @@
-"""These tests need the fake gateway: run make test-clients."""
+"""These tests run against the fake gateway, and those without a script also against the real one: run make test-clients."""
 
 import base64
 import json
@@ -17,9 +17,13 @@ from omnia_sandboxes import CommandResult, Disruption, Ended, Interrupted, Limit
 GATEWAY = os.environ["OMNIA_SANDBOX_GATEWAY"]
 ROOT = Path(__file__).parents[2]
 direct = build_opener(ProxyHandler({}))
+REAL_GATEWAY = "TEST_REAL_GATEWAY" in os.environ
+scripted = unittest.skipIf(REAL_GATEWAY, "it needs the fake gateway")
 
 
 def script(*steps):
+    if REAL_GATEWAY and not steps:
+        return
     direct.open(Request(GATEWAY, json.dumps(steps).encode(), method="PUT")).close()
 
 
@@ -39,6 +43,7 @@ class SandboxTest(unittest.TestCase):
         self.command, self.files = self.sandbox.commands.run, self.sandbox.files
         script()
 
+    @scripted
     def test_read_has_a_maximum(self):
         self.command("truncate -s 1T sparse; printf 12345 > five")
         self.addCleanup(self.command, "rm sparse five")
@@ -52,6 +57,7 @@ class SandboxTest(unittest.TestCase):
         with self.assertRaisesRegex(SandboxError, "more than 5 bytes"):
             self.files.read("five", max_bytes=5)
 
+    @scripted
     def test_calls_have_a_deadline(self):
         for action in (lambda: self.sandbox.call("list_files", timeout=0.3), lambda: self.files.read("any", timeout=0.3)):
             script({"fault": "hang"})
@@ -65,6 +71,7 @@ class SandboxTest(unittest.TestCase):
         output = subprocess.check_output([sys.executable], input=(ROOT / "examples/agent/agent.py").read_bytes())
         self.assertEqual(output.decode(), f"{os.uname().sysname}\nAda\nGrace\nstarted\ndone\n")
 
+    @scripted
     def test_only_create_may_make_a_sandbox_and_declare_a_mount(self):
         with Sandbox.create("agent", "s", "py", "ns", instance="a", mount_role="r", mount_id="i", replaces_session="o", delegation="d") as sandbox:
             self.assertIn("entries", sandbox.call("list_files")["structuredContent"])
@@ -75,28 +82,33 @@ class SandboxTest(unittest.TestCase):
         for header, value in {"Omnia-Mount-Role": "r", "Omnia-Mount-Id": "i", "Omnia-Replaces-Session": "o", "X-Omnia-Delegation": "d"}.items():
             self.assertEqual(sent(header), [value, None, None])
 
+    @scripted
     def test_connect_needs_an_existing_sandbox(self):
         script({"reason": "SandboxEnded"})
         self.assertRaises(Ended, Sandbox.connect, "agent", "s")
         self.assertEqual(sent("url"), ["/mcp/team/agent/s?mustExist=true"])
         self.assertEqual(Sandbox.connect("agent", "s").mcp_url, GATEWAY + sent("url")[0])
 
+    @scripted
     def test_create_waits_but_not_for_a_limit(self):
         script({"reason": "NotReady"}, {"fault": "close"}, {}, {"reason": "MaxConcurrent"})
         Sandbox.create("agent")
         self.assertRaises(Limit, Sandbox.create, "agent")
 
+    @scripted
     def test_create_times_out_and_releases_only_a_random_session(self):
         for session, verbs in [(None, ["POST", "DELETE"]), ("s", ["POST"])]:
             script({"fault": "hang"})
             self.assertRaisesRegex(NotReady, "Pending: pulling", Sandbox.create, "agent", session, timeout=2)
             self.assertEqual(sent("verb"), verbs)
 
+    @scripted
     def test_failed_release_does_not_hide_an_error(self):
         script({"status": 403})
         with self.assertRaises(KeyError), self.sandbox:
             raise KeyError
 
+    @scripted
     def test_kill_leaves_other_instances_alone(self):
         self.sandbox.kill()
         self.assertEqual(sent("url"), [f"/mcp/team/agent/{self.sandbox.session}?instance=default"])
@@ -111,6 +123,7 @@ class SandboxTest(unittest.TestCase):
     def test_the_limit_of_a_class_is_lifted(self):
         self.assertEqual(len(self.command("seq 200000").stdout), 1 << 20)
 
+    @scripted
     def test_losses_are_shown(self):
         self.assertIsNone(self.sandbox.last_disruption())
         last = {"reason": "Evicted", "message": "full", "kept": ["/w"], "at": "2026-01-02T03:04:05.000006Z"}
@@ -152,6 +165,7 @@ class SandboxTest(unittest.TestCase):
         self.files.remove("a", recursive=True)
         self.assertRaises(ToolError, self.files.read, "a/b/c")
 
+    @scripted
     def test_refusals(self):
         self.assertRaisesRegex(SandboxError, "unknown tool", self.sandbox.call, "missing")
         for case in json.loads((ROOT / "clients/test/refusals.json").read_text()):
@@ -163,6 +177,7 @@ class SandboxTest(unittest.TestCase):
                 self.assertEqual((type(error).__name__, error.reason, error.retry_after), (case["error"], case["reason"], case.get("retryAfter")))
                 self.assertEqual(sent("verb"), ["POST"])
 
+    @scripted
     def test_only_reads_are_repeated(self):
         for fault in ["close", "end", "cut"]:
             script(*[{"fault": fault}] * 5)
@@ -173,6 +188,7 @@ class SandboxTest(unittest.TestCase):
             self.assertEqual(self.files.read(fault), "once\n")
             self.assertEqual(len(sent("verb")), 6)
 
+    @scripted
     def test_token_is_read_for_every_call_and_goes_through_no_proxy(self):
         with tempfile.NamedTemporaryFile() as file, settings(TOKEN_FILE=file.name), patch.dict(os.environ, http_proxy="http://127.0.0.1:1", no_proxy=""):
             for token in ["one\n", "two\n"]:
@@ -181,6 +197,7 @@ class SandboxTest(unittest.TestCase):
             self.assertEqual(self.sandbox.mcp_headers(), {"Authorization": "Bearer two"})
         self.assertEqual(sent("Authorization"), ["Bearer one", "Bearer two"])
 
+    @scripted
     def test_namespace_is_the_pods_or_else_the_tokens(self):
         claims = base64.urlsafe_b64encode(b'{"sub": "system:serviceaccount:token:a"}').decode().rstrip("=")
         with patch("omnia_sandboxes._gateway.NAMESPACE_FILE") as file, settings(NAMESPACE=""):

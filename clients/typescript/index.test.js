@@ -1,4 +1,4 @@
-// These tests need the fake gateway: run make test-clients.
+// These tests run against the fake gateway, and those without a script also against the real one: run make test-clients.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -11,6 +11,7 @@ import { Ended, Interrupted, Limit, Sandbox, ToolError } from "omnia-sandboxes";
 const gateway = process.env.OMNIA_SANDBOX_GATEWAY;
 const script = (...steps) => fetch(gateway, { method: "PUT", body: JSON.stringify(steps) });
 const sent = async (field) => (await (await fetch(gateway)).json()).map((request) => request[field]);
+const scripted = "TEST_REAL_GATEWAY" in process.env ? test.skip : test;
 const sandbox = await Sandbox.create("agent");
 const { commands, files } = sandbox;
 
@@ -25,7 +26,7 @@ test("the example runs", () => {
   assert.equal(String(output), `${os.type()}\nAda\nGrace\nstarted\ndone\n`);
 });
 
-test("read has a maximum", async () => {
+scripted("read has a maximum", async () => {
   await commands.run("truncate -s 1T sparse; printf 12345 > five");
   await script();
   await assert.rejects(files.read("sparse", { format: "bytes" }), { reason: "TooLarge", message: /more than 268435456 bytes: give a larger maxBytes/ });
@@ -37,14 +38,14 @@ test("read has a maximum", async () => {
   await commands.run("rm sparse five");
 });
 
-test("calls have a deadline", async () => {
+scripted("calls have a deadline", async () => {
   for (const action of [() => sandbox.call("list_files", {}, { timeout: 0.3 }), () => files.read("any", { timeout: 0.3 })]) {
     await script({ fault: "hang" });
     await assert.rejects(action(), { name: "Interrupted", message: /timed out/ });
   }
 });
 
-test("only create may make a sandbox and declare a mount", async () => {
+scripted("only create may make a sandbox and declare a mount", async () => {
   await script();
   const mount = { mountRole: "r", mountId: "i", replacesSession: "o", delegation: "d" };
   const created = await Sandbox.create("agent", { session: "s", sandbox: "py", namespace: "ns", instance: "a", ...mount });
@@ -59,7 +60,7 @@ test("only create may make a sandbox and declare a mount", async () => {
   }
 });
 
-test("connect needs an existing sandbox", async () => {
+scripted("connect needs an existing sandbox", async () => {
   await script({ reason: "SandboxEnded" });
   await assert.rejects(Sandbox.connect("agent", "s"), Ended);
   const url = "/mcp/team/agent/s?mustExist=true";
@@ -67,13 +68,13 @@ test("connect needs an existing sandbox", async () => {
   assert.equal((await Sandbox.connect("agent", "s")).mcpUrl, gateway + url);
 });
 
-test("create waits, but not for a limit", async () => {
+scripted("create waits, but not for a limit", async () => {
   await script({ reason: "NotReady" }, { fault: "close" }, {}, { reason: "MaxConcurrent" });
   await Sandbox.create("agent");
   await assert.rejects(Sandbox.create("agent"), Limit);
 });
 
-test("create times out, and releases only a random session", async () => {
+scripted("create times out, and releases only a random session", async () => {
   for (const [session, verbs] of [[undefined, ["POST", "DELETE"]], ["s", ["POST"]]]) {
     await script({ fault: "hang" });
     await assert.rejects(Sandbox.create("agent", { session, timeout: 2 }), /NotReady: .*Pending: pulling/);
@@ -81,7 +82,7 @@ test("create times out, and releases only a random session", async () => {
   }
 });
 
-test("kill leaves other instances alone", async () => {
+scripted("kill leaves other instances alone", async () => {
   await script();
   await sandbox.kill();
   assert.deepEqual(await sent("url"), [`/mcp/team/agent/${sandbox.session}?instance=default`]);
@@ -99,7 +100,7 @@ test("the limit of a class is lifted", async () => {
   assert.equal((await commands.run("seq 200000")).stdout.length, 1 << 20);
 });
 
-test("losses are shown", async () => {
+scripted("losses are shown", async () => {
   assert.equal(await sandbox.lastDisruption(), undefined);
   const last = { reason: "Evicted", message: "full", kept: ["/w"], at: "2026-01-02T03:04:05.000006Z" };
   const killed = { stdout: "", stderr: "", exit_code: 137, timed_out: false, truncated: false, out_of_memory: true };
@@ -146,7 +147,7 @@ test("folders", async () => {
   await assert.rejects(files.read("a/b/c"), ToolError);
 });
 
-test("refusals", async () => {
+scripted("refusals", async () => {
   await assert.rejects(sandbox.call("missing"), /SandboxError: unknown tool/);
   for (const { step, error, reason, retryAfter } of JSON.parse(readFileSync("../test/refusals.json"))) {
     await script(step);
@@ -155,7 +156,7 @@ test("refusals", async () => {
   }
 });
 
-test("only reads are repeated", async () => {
+scripted("only reads are repeated", async () => {
   for (const fault of ["close", "end", "cut"]) {
     await script(...Array(5).fill({ fault }));
     await assert.rejects(commands.run(`echo once >> ${fault}`), /Interrupted: .*may have run/);
@@ -167,7 +168,7 @@ test("only reads are repeated", async () => {
   }
 });
 
-test("the token is read for every call, and goes through no proxy", async (t) => {
+scripted("the token is read for every call, and goes through no proxy", async (t) => {
   t.mock.method(http.globalAgent, "addRequest", () => assert.fail("the global agent may be a proxy"));
   const file = (await commands.run("echo one > token; printf %s $PWD/token")).stdout;
   await script();
@@ -179,7 +180,7 @@ test("the token is read for every call, and goes through no proxy", async (t) =>
   assert.deepEqual(await sent("Authorization"), ["Bearer one", "Bearer two"]);
 });
 
-test("outside a pod, the namespace is the token's", { skip: existsSync("/var/run/secrets/kubernetes.io/serviceaccount/namespace") }, async () => {
+scripted("outside a pod, the namespace is the token's", { skip: existsSync("/var/run/secrets/kubernetes.io/serviceaccount/namespace") }, async () => {
   const claims = Buffer.from('{"sub": "system:serviceaccount:token:a"}').toString("base64url");
   await withSetting("NAMESPACE", "", async () => {
     await assert.rejects(Sandbox.create("agent"), /OMNIA_SANDBOX_NAMESPACE/);

@@ -245,7 +245,8 @@ func TestCreate_RecordsCreatorAndOwnerInPlaceOfTheClientsStatus(t *testing.T) {
 
 	assert.Equal(t, sandbox.SandboxKeyStatus{CreatedBy: creator, AgentRuntimeUID: "runtime-uid"}, created.Status)
 	assert.Equal(t, []metav1.OwnerReference{{
-		APIVersion: omniav1alpha1.SchemeGroupVersion.String(), Kind: "AgentRuntime", Name: "my-agent", UID: "runtime-uid",
+		APIVersion: omniav1alpha1.SchemeGroupVersion.String(), Kind: "AgentRuntime",
+		Name: "my-agent", UID: "runtime-uid",
 	}}, created.OwnerReferences)
 }
 

@@ -15,8 +15,9 @@ const stranger = { apiKey: process.env.STRANGERS_KEY };
 const patient = { requestTimeoutMs: 120_000 };
 
 test("a wrong, expired or revoked key is 401", async () => {
-  const wrong = process.env.E2B_API_KEY.replace(/.$/, (last) => (last === "0" ? "1" : "0"));
-  for (const apiKey of [wrong, "e2b_00"]) await assert.rejects(Sandbox.create({ apiKey }), AuthenticationError);
+  // A key begins with its secret, and ends with the name of its runtime.
+  const changed = (digit) => process.env.E2B_API_KEY.replace(digit, (old) => (old === "0" ? "1" : "0"));
+  for (const apiKey of [changed(/(?<=^e2b_)./), changed(/.$/), "e2b_00"]) await assert.rejects(Sandbox.create({ apiKey }), AuthenticationError);
 
   const [expiring, revoked] = [newKey("--expires 2s"), newKey("--name revoked")];
   assert.equal(await statusWith(revoked), 200);

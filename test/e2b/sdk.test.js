@@ -1,11 +1,14 @@
 // The public methods of the unmodified SDK, against a class of `kubectl sandbox init --e2b`. SDK=e2b-older selects version 2.45.0.
 import assert from "node:assert/strict";
-import { randomBytes } from "node:crypto";
+import { randomBytes, webcrypto } from "node:crypto";
 import { after, test } from "node:test";
 
 import { statusOf, until } from "./support.js";
 
-const { Sandbox, CommandExitError, NotFoundError, TimeoutError, Template, Volume } = await import(process.env.SDK ?? "e2b");
+globalThis.crypto ??= webcrypto; // for Debian 12's Node 18
+// The older version's default entry is its CommonJS build, which does not load before Node 20.19.
+const sdk = process.env.SDK ? `${process.env.SDK}/dist/index.mjs` : "e2b";
+const { Sandbox, CommandExitError, NotFoundError, TimeoutError, Template, Volume } = await import(sdk);
 const onlyNewest = { skip: process.env.SDK !== undefined };
 
 const metadata = { suite: "sdk", odd: "a&b=c %/é" };
@@ -21,7 +24,7 @@ test("commands.run", async () => {
   const pieces = [];
   const failing = commands.run("echo out; echo err >&2; exit 3", { onStdout: (text) => pieces.push(text), onStderr: (text) => pieces.push(text) });
   await assert.rejects(failing, (error) => error instanceof CommandExitError && error.exitCode === 3 && error.stderr === "err\n");
-  assert.deepEqual(pieces.toSorted(), ["err\n", "out\n"]);
+  assert.deepEqual(pieces.sort(), ["err\n", "out\n"]);
   await assert.rejects(commands.run("sleep 60", { timeoutMs: 300 }), TimeoutError);
   await assert.rejects(commands.run("true", { user: "root" }), /runs everything as user/);
 });

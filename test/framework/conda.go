@@ -18,8 +18,10 @@ const DataImage = "sandbox.omnia/data:dev"
 // ErrNoMicromamba means that a program from conda-forge cannot be installed on this machine.
 var ErrNoMicromamba = errors.New("this needs programs from conda-forge: install micromamba")
 
-// withConda creates the environment $1 with the packages that follow, unless it is complete.
+// withConda creates the environment $1 with the packages that follow, unless it is complete. It holds a lock, because
+// suites that run side by side need the same environments.
 const withConda = `prefix=$1; shift
+mkdir -p "$(dirname "$prefix")"; exec 9>"$prefix.lock"; flock 9
 test ! -e "$prefix/complete" || exit 0
 rm -rf "$prefix"
 micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@"
@@ -43,7 +45,7 @@ func runScript(ctx context.Context, script string, args ...string) error {
 
 // InstallE2BClients installs the npm packages of test/e2b, and returns a Node that is new enough for all of them.
 func (c *Cluster) InstallE2BClients(ctx context.Context) (node string, _ error) {
-	const install = `cd "$1"; hack/install-interpreters.sh; cd test/e2b
+	const install = `cd "$1"; hack/install-interpreters.sh; cd test/e2b; exec 9<package.json; flock 9
 [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --ignore-scripts --prefer-offline`
 	if err := runScript(ctx, install, c.Root); err != nil {
 		return "", err
@@ -52,12 +54,17 @@ func (c *Cluster) InstallE2BClients(ctx context.Context) (node string, _ error) 
 	return filepath.Join(prefix, "bin", "node"), err
 }
 
+// InstallDataPython installs the Python of DataImage, and returns its folder.
+func (c *Cluster) InstallDataPython(ctx context.Context) (string, error) {
+	return c.condaEnvironment(ctx, "python=3.12", "ipython", "pandas", "matplotlib-base")
+}
+
 // packPython writes what the Python of the environment $1 needs to run into the archive $2, below /opt/python.
 const packPython = `tar -cf "$2" -C "$1" --transform='s,^,opt/python/,S' --owner=0 --group=0 --exclude=tests --exclude='*.a' bin lib`
 
 // LoadDataImage loads DataImage on the real node, after LoadDebianImage. The first time it builds the image, which takes about a minute.
 func (c *Cluster) LoadDataImage(ctx context.Context) error {
-	prefix, err := c.condaEnvironment(ctx, "python=3.12", "ipython", "pandas", "matplotlib-base")
+	prefix, err := c.InstallDataPython(ctx)
 	if err != nil {
 		return err
 	}

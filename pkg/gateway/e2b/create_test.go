@@ -149,13 +149,14 @@ func TestCreate_SandboxOfACallerThatHasLeftIsEnded(t *testing.T) {
 
 func TestCreate_FailureNeverEndsTheSandboxOfAnotherRequest(t *testing.T) {
 	timedOut := &sandboxclient.NotReadyError{}
+	running := []v1alpha1.SandboxInfo{sandboxIn(v1alpha1.StateRunning)}
 	for name, tc := range map[string]struct {
 		acquireErr, searchErr error
 		started               []v1alpha1.SandboxInfo
 		wantEnded             int
 	}{
 		"nobody was given it":    {acquireErr: timedOut, wantEnded: 1},
-		"it runs":                {acquireErr: timedOut, started: []v1alpha1.SandboxInfo{sandboxIn(v1alpha1.StateRunning)}},
+		"it runs":                {acquireErr: timedOut, started: running},
 		"its state is unknown":   {acquireErr: timedOut, searchErr: statusError(503, "")},
 		"it has other settings":  {acquireErr: statusError(409, v1alpha1.StatusReasonDeclarationMismatch)},
 		"the request is invalid": {acquireErr: statusError(422, "Invalid")},

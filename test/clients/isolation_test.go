@@ -1,0 +1,54 @@
+package clients
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
+)
+
+func TestCaller_OfAnotherNamespaceIsRefused(t *testing.T) {
+	t.Parallel()
+	ns, stranger := harness.NewNamespace(t), harness.NewNamespace(t)
+	const createWithEach = `python3 - "$@" <<'END'
+import os, sys
+from omnia_sandboxes import Forbidden, Sandbox
+for credential in sys.argv[1:]:
+    os.environ["OMNIA_SANDBOX_TOKEN"] = credential
+    try:
+        Sandbox.create("my-agent")
+        print("created")
+    except Forbidden as error:
+        print(error.reason)
+END`
+
+	output := ns.Run(createWithEach, ns.Token, ns.Key, stranger.Token, stranger.Key, "wrong")
+
+	assert.Equal(t, []string{"created", "created", "Forbidden", "Forbidden", "Unauthorized"}, strings.Fields(output))
+	assert.Len(t, strings.Fields(ns.Run("kubectl get -n $NS sandboxclaims -o name")), 2)
+}
+
+// TestHarness_ConfinesSandboxes checks the promise that lets other tests run any command.
+func TestHarness_ConfinesSandboxes(t *testing.T) {
+	t.Parallel()
+	const run = `
+import sys
+from omnia_sandboxes import Sandbox
+with Sandbox.create("my-agent") as sandbox:
+    print(sandbox.commands.run(sys.argv[1]).stdout)`
+	const report = `echo first process: $(cat /proc/1/comm)
+		echo user: $(id -u) $(grep -E '^(CapEff|NoNewPrivs)' /proc/self/status)
+		echo /usr: $(grep -o ' /usr r[ow]' /proc/self/mountinfo | cut -d' ' -f3)
+		echo interfaces: $(grep -o '^ *[a-z0-9]*:' /proc/net/dev | grep -E 'lo|eth|pod')
+		test -e "$ROOT" || echo no repository`
+
+	output := harness.NewNamespace(t).Run(`python3 -c "$1" "ROOT='$ROOT'; $2"`, run, report)
+
+	assert.Equal(t, `first process: sandbox-tools
+user: 65532 CapEff: 0000000000000000 NoNewPrivs: 1
+/usr: ro
+interfaces: lo: eth0:
+no repository`, output)
+}

@@ -1,0 +1,73 @@
+package clients
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
+)
+
+// inComputer enters the folder of the programs that test/install also runs, on real pods.
+const inComputer = "cd test/install/testdata/computer; "
+
+func TestPython_Streams(t *testing.T) {
+	t.Parallel()
+	runPythonTests(t, harness.NewNamespace(t), inComputer+"python3 -m unittest -v")
+}
+
+func TestTypeScript_Streams(t *testing.T) {
+	t.Parallel()
+	runNodeTests(t, harness.NewNamespace(t), inComputer+"node --test --test-reporter=spec package.test.mjs")
+}
+
+func TestPython_Terminal(t *testing.T) {
+	t.Parallel()
+	output := harness.NewNamespace(t).Run(inComputer + "python3 terminal.py")
+	assert.Equal(t, "80 24 is the size\n132 50 is the size\nKeyboardInterrupt\nexit code 5", output)
+}
+
+// secondRuntime is the runtime that the packages' own tests name. They leave their sandboxes running.
+const secondRuntime = `
+apiVersion: omnia.altairalabs.ai/v1alpha1
+kind: AgentRuntime
+metadata: {name: agent}
+spec:
+  toolRegistryRef: {name: my-agent}
+  podOverrides: {serviceAccountName: my-agent-facade}
+  sandbox: {enabled: true, maxConcurrent: 100}`
+
+func newPackageNamespace(t *testing.T) *harness.Namespace {
+	t.Helper()
+	ns := harness.NewNamespace(t)
+	ns.Run(`kubectl create -n $NS --validate=false -f - <<<"$1"`, secondRuntime)
+	return ns
+}
+
+func TestPython_OwnTests(t *testing.T) {
+	t.Parallel()
+	runPythonTests(t, newPackageNamespace(t), "cd clients/python; TEST_REAL_GATEWAY=1 python3 -m unittest -v")
+}
+
+func TestTypeScript_OwnTests(t *testing.T) {
+	t.Parallel()
+	const script = "cd clients/typescript; TEST_REAL_GATEWAY=1 node --test --test-reporter=spec *.test.js"
+	runNodeTests(t, newPackageNamespace(t), script)
+}
+
+func TestPython_VariablesSurviveThePod(t *testing.T) {
+	t.Parallel()
+	ns := harness.NewNamespace(t, "--e2b", "--pool", "1")
+	ns.Run("kubectl wait -n $NS --timeout=5m sandboxpool/my-agent-shell --for=jsonpath={.status.readyReplicas}=1")
+	assert.Equal(t, "from the pool: True True\nin a new pod: {True}\na reader is told: Suspended suspended\n"+
+		"after a wake: {True}\na file [('variables', 'running')]", ns.Run(inComputer+"python3 variables.py secret"))
+}
+
+func TestPython_JobOutlivesItsClient(t *testing.T) {
+	t.Parallel()
+	output := harness.NewNamespace(t).Run(inComputer + `coproc { exec python3 job.py; }
+		read -r job <&$COPROC
+		kill $COPROC_PID
+		python3 job.py $job`)
+	assert.Equal(t, `'step 1\nstep 2\n' 7`, output)
+}
