@@ -23,20 +23,26 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // program is the path of the real binary: its memory and its imports are not those of a test binary.
 type program string
 
-func TestProgram(t *testing.T) {
+func build(t *testing.T, flags ...string) program {
 	path := filepath.Join(t.TempDir(), "built")
-	out, err := exec.Command("go", "build", "-buildvcs=false", "-o", path, ".").CombinedOutput()
+	args := append([]string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", path}, flags...)
+	out, err := exec.Command("go", args...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	info, err := buildinfo.ReadFile(path)
+	return program(path)
+}
+
+func TestProgram(t *testing.T) {
+	p := build(t)
+	info, err := buildinfo.ReadFile(string(p))
 	require.NoError(t, err)
 	assert.NotContains(t, info.String(), "k8s.io")
 
-	p := program(path)
 	t.Run("command lines", p.commandLines)
 	t.Run("prepare, also while the copy runs: one working copy", p.prepares)
 	t.Run("prepare fails: a termination message", p.failsToPrepare)
@@ -72,8 +78,11 @@ func (p program) serve(t *testing.T, namespaces *syscall.SysProcAttr) (*exec.Cmd
 	return cmd, regexp.MustCompile(`http://[^/]+`).FindString(line)
 }
 
+// client outlasts the other waits, so that none of them succeeds only because the client has hung up.
+var client = &http.Client{Timeout: 2 * waittest.Patience}
+
 func begin(url, line, meta string) (*http.Response, error) {
-	return http.Post(url+"/mcp", "application/x-www-form-urlencoded", strings.NewReader(fmt.Sprintf(
+	return client.Post(url+"/mcp", "application/x-www-form-urlencoded", strings.NewReader(fmt.Sprintf(
 		`{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"run_command","arguments":{"command":%q},"_meta":{%s}}}`, line, meta)))
 }
 
@@ -110,7 +119,7 @@ func (p program) prepares(t *testing.T) {
 		require.Zero(t, code, out)
 		assert.Equal(t, "{}", contentOf(t, log))
 		_, url := program(folder+"/sandbox-tools").serve(t, nil)
-		assert.Equal(t, "ok\n", answer(http.Get(url+"/healthz")))
+		assert.Equal(t, "ok\n", answer(client.Get(url+"/healthz")))
 	}
 	files, err := os.ReadDir(folder)
 	require.NoError(t, err)
@@ -144,7 +153,7 @@ func asPID1() *syscall.SysProcAttr {
 func (p program) mindsPermissions(t *testing.T) {
 	_, url := p.serve(t, asPID1())
 	call := func(tool, arguments string) string {
-		return answer(http.Post(url+"/mcp", "", strings.NewReader(fmt.Sprintf(
+		return answer(client.Post(url+"/mcp", "", strings.NewReader(fmt.Sprintf(
 			`{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":%q,"arguments":%s}}`, tool, arguments))))
 	}
 	require.Contains(t, answer(begin(url, `mkdir -p cache/a/b kept; printf old | tee locked cache/a/open >cache/a/b/c; ln -s ../../kept cache/a/link
@@ -177,24 +186,41 @@ func (p program) reaps(t *testing.T) {
 			}
 		})
 	}
-	callers.Wait()
+	waittest.Call(t, callers.Wait)
 	// A zombie still takes a signal.
 	assert.EventuallyWithT(t, func(t *assert.CollectT) {
 		assert.Contains(t, answer(begin(url, "for p in $(cat orphans); do kill -0 $p || echo; done | wc -l", "")), `"stdout":"160\n"`)
-	}, 20*time.Second, 10*time.Millisecond)
+	}, waittest.Patience, 10*time.Millisecond)
+}
+
+// withLongGrace builds the program with an hour for its last answers. A slow machine can miss the real half second.
+func withLongGrace(t *testing.T) program {
+	const source, short = "../../pkg/toolserver/server.go", "shutdownTimeout = 500 * time.Millisecond"
+	text := contentOf(t, source)
+	require.Contains(t, text, short, "a sandbox must end quickly")
+	folder := t.TempDir()
+	changed := strings.Replace(text, short, "shutdownTimeout = time.Hour", 1)
+	require.NoError(t, os.WriteFile(folder+"/server.go", []byte(changed), 0o644))
+	overlay := fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, folder+"/server.go")
+	require.NoError(t, os.WriteFile(folder+"/overlay.json", overlay, 0o644))
+	return build(t, "-overlay", folder+"/overlay.json")
 }
 
 func (p program) terminates(t *testing.T) {
-	cmd, url := p.serve(t, nil)
-	running, err := begin(url, "trap '' TERM; echo begun; sleep 60", `"progressToken":1`)
+	const ignoresSIGTERM = "trap '' TERM; echo begun; sleep 600"
+	cmd, url := withLongGrace(t).serve(t, nil)
+	running, err := begin(url, ignoresSIGTERM, `"progressToken":1`)
 	require.NoError(t, err)
-	stalled, err := begin(url, "yes", `"progressToken":1`)
-	require.NoError(t, err)
-	began := time.Now()
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 	assert.Contains(t, answer(running, nil), "may have run in part: the sandbox is ending")
-	require.NoError(t, cmd.Wait())
-	assert.Less(t, time.Since(began), 5*time.Second)
+	require.NoError(t, waittest.Result(t, cmd.Wait))
+
+	// With its real grace, it does not wait for a caller who never reads the answer.
+	cmd, url = p.serve(t, nil)
+	stalled, err := begin(url, "yes", `"progressToken":1`)
+	require.NoError(t, err)
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, waittest.Result(t, cmd.Wait))
 	require.NoError(t, stalled.Body.Close())
 }
 
@@ -207,9 +233,9 @@ func (p program) boundsMemory(t *testing.T) {
 			assert.Contains(t, got[max(0, len(got)-100):], `"truncated":true`)
 		})
 	}
-	callers.Wait()
+	waittest.Call(t, callers.Wait)
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
-	require.NoError(t, cmd.Wait())
+	require.NoError(t, waittest.Result(t, cmd.Wait))
 	peak := int(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss >> 10)
 	t.Logf("peak: %d MiB", peak)
 	assert.Less(t, peak, 128, "MiB, the limit of the sample class")

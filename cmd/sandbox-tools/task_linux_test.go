@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func contentOf(t *testing.T, file string) string {
@@ -48,9 +50,9 @@ func (p program) diesWithoutAnswer(t *testing.T) {
 	require.NoError(t, cmd.Start())
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		assert.DirExists(t, volume+"/sandboxes/.promotions/1/new")
-	}, 20*time.Second, time.Millisecond)
+	}, waittest.Patience, time.Millisecond)
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
-	assert.EqualError(t, cmd.Wait(), "signal: terminated")
+	assert.EqualError(t, waittest.Result(t, cmd.Wait), "signal: terminated")
 	assert.NoFileExists(t, volume+"/log")
 	assert.NoFileExists(t, volume+"/sandboxes/.promotions/1/done")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -32,22 +34,70 @@ func mirrorFolder(t *testing.T) string {
 	return folder
 }
 
-// mirrorServer serves such a folder, but for one file, which the handler answers. Its URL holds a password.
+// mirrorServer serves such a folder, but for one file, which the handler answers. Its URL holds a password. Until the
+// test ends, the default transport leads to it through pipes, so that its timeouts can run on synctest's clock.
 func mirrorServer(t *testing.T, file string, handler http.HandlerFunc) mirror {
 	t.Helper()
 	mux := http.NewServeMux()
 	mux.Handle("/", http.FileServer(http.Dir(mirrorFolder(t))))
 	mux.Handle(path.Join("/", releaseFolder, file), handler)
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	return mirrorAt(t, strings.Replace(server.URL, "://", "://user:secret@", 1))
+	server := &http.Server{Handler: mux}
+	original := http.DefaultTransport
+	http.DefaultTransport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		go func() { _ = server.Serve(&oneConnection{far}) }() // the connection is served after this has returned
+		return near, nil
+	}}
+	t.Cleanup(func() {
+		http.DefaultTransport = original
+		assert.NoError(t, server.Close())
+	})
+	return mirrorAt(t, "http://user:secret@mirror.test")
+}
+
+// oneConnection is a listener that accepts a single connection.
+type oneConnection struct{ conn net.Conn }
+
+func (l *oneConnection) Accept() (net.Conn, error) {
+	conn := l.conn
+	if conn == nil {
+		return nil, net.ErrClosed
+	}
+	l.conn = nil
+	return conn, nil
+}
+
+func (*oneConnection) Close() error   { return nil }
+func (*oneConnection) Addr() net.Addr { return &net.UnixAddr{} }
+
+// source describes a mirror: a server with a handler for one file, or else a location.
+type source struct {
+	file     string
+	handler  http.HandlerFunc
+	location string
+}
+
+// runWith runs a subtest with such a mirror, on a clock that advances only while all goroutines wait.
+func runWith(t *testing.T, name string, s source, test func(*testing.T, mirror)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			if s.handler == nil {
+				test(t, mirrorAt(t, s.location))
+			} else {
+				test(t, mirrorServer(t, s.file, s.handler))
+			}
+		})
+	})
+}
+
+func serving(file string, handler http.HandlerFunc) source {
+	return source{file: file, handler: handler}
 }
 
 func mirrorAt(t *testing.T, location string) mirror {
 	t.Helper()
 	m, err := newMirror(location)
 	require.NoError(t, err)
-	m.probeTimeout, m.stallTimeout = time.Second, time.Second
 	return m
 }
 
@@ -85,11 +135,12 @@ func downloadFrom(ctx context.Context, l layout, m mirror) (said string, err err
 }
 
 func TestDownload_GoodMirror_OnlyTheOtherProgramsAreLeftToBuild(t *testing.T) {
-	for name, m := range map[string]mirror{
-		"a folder":                          mirrorAt(t, mirrorFolder(t)),
-		"a checksum as sha256sum writes it": mirrorServer(t, "kubelet.sha256", answering(fmt.Sprintf("%x  kubelet\n", sha256.Sum256([]byte("kubelet"))))),
-		"a line that is slower than the timeout": mirrorServer(t, "kubelet", func(w http.ResponseWriter, _ *http.Request) {
-			pace := time.Tick(200 * time.Millisecond)
+	for name, s := range map[string]source{
+		"a folder": {location: mirrorFolder(t)},
+		"a checksum as sha256sum writes it": serving("kubelet.sha256",
+			answering(fmt.Sprintf("%x  kubelet\n", sha256.Sum256([]byte("kubelet"))))),
+		"a line that is slower than the timeout": serving("kubelet", func(w http.ResponseWriter, _ *http.Request) {
+			pace := time.Tick(20 * time.Second)
 			for _, letter := range "kubelet" {
 				<-pace
 				fmt.Fprintf(w, "%c", letter)
@@ -97,7 +148,7 @@ func TestDownload_GoodMirror_OnlyTheOtherProgramsAreLeftToBuild(t *testing.T) {
 			}
 		}),
 	} {
-		t.Run(name, func(t *testing.T) {
+		runWith(t, name, s, func(t *testing.T, m mirror) {
 			l := freshClone(t)
 			said, err := downloadFrom(t.Context(), l, m)
 			require.NoError(t, err)
@@ -118,33 +169,33 @@ func TestDownload_GoodMirror_OnlyTheOtherProgramsAreLeftToBuild(t *testing.T) {
 
 func TestDownload_Fails_NamedMirrorIsAnError_ReleaseServerMeansSource(t *testing.T) {
 	for name, c := range map[string]struct {
-		mirror mirror
+		source source
 		cause  string
 	}{
-		"wrong checksum":     {mirrorServer(t, "kubelet", answering("forged")), "/kubelet has the checksum"},
-		"missing program":    {mirrorServer(t, "kubelet", http.NotFound), "/kubelet: 404 Not Found"},
-		"missing checksum":   {mirrorServer(t, "kubelet.sha256", http.NotFound), "/kubelet.sha256: 404 Not Found"},
-		"empty folder":       {mirrorAt(t, t.TempDir()), "/kube-apiserver.sha256: 404 Not Found"},
-		"unknown scheme":     {mirrorAt(t, "ftp://localhost"), "unsupported protocol scheme"},
-		"a login page":       {mirrorServer(t, "kube-apiserver.sha256", answering("<html>")), "holds no SHA-256 checksum"},
-		"hangs at the start": {mirrorServer(t, "kube-apiserver.sha256", hanging), "/kube-apiserver.sha256: nothing arrived for 1s"},
-		"hangs within a file": {mirrorServer(t, "kubelet", func(w http.ResponseWriter, r *http.Request) {
+		"wrong checksum":   {serving("kubelet", answering("forged")), "/kubelet has the checksum"},
+		"missing program":  {serving("kubelet", http.NotFound), "/kubelet: 404 Not Found"},
+		"missing checksum": {serving("kubelet.sha256", http.NotFound), "/kubelet.sha256: 404 Not Found"},
+		"empty folder":     {source{location: t.TempDir()}, "/kube-apiserver.sha256: 404 Not Found"},
+		"unknown scheme":   {source{location: "ftp://localhost"}, "unsupported protocol scheme"},
+		"a login page":     {serving("kube-apiserver.sha256", answering("<html>")), "holds no SHA-256 checksum"},
+		"hangs at the start": {serving("kube-apiserver.sha256", hanging),
+			"/kube-apiserver.sha256: nothing arrived for 30s"},
+		"hangs within a file": {serving("kubelet", func(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprint(w, "kube")
 			assert.NoError(t, http.NewResponseController(w).Flush())
 			hanging(w, r)
-		}), "/kubelet: nothing arrived for 1s"},
+		}), "/kubelet: nothing arrived for 30s"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runWith(t, name, c.source, func(t *testing.T, m mirror) {
 			l := freshClone(t)
-			said, err := downloadFrom(t.Context(), l, c.mirror)
+			said, err := downloadFrom(t.Context(), l, m)
 			require.ErrorContains(t, err, c.cause)
 			assert.ErrorContains(t, err, "repair the mirror, or unset the variable")
 			assert.NotContains(t, err.Error(), "secret")
 			assert.NotContains(t, said, "from source")
 
-			c.mirror.named = false
-			said, err = downloadFrom(t.Context(), l, c.mirror)
+			m.named = false
+			said, err = downloadFrom(t.Context(), l, m)
 			require.NoError(t, err)
 			assert.Contains(t, said, c.cause)
 			assert.Regexp(t, "from source: .* minutes", said)

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/authentication/request/headerrequest"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
@@ -57,12 +58,13 @@ func TestLimitDirect_OneAddress_HasItsShare(t *testing.T) {
 	}
 	served := func(from string, certificate *tls.Certificate, own bool) <-chan int {
 		code := ask(from, certificate, own)
-		<-began
+		waittest.Receive(t, began)
 		return code
 	}
 	all := []<-chan int{served("10.0.0.1", nil, false), served("10.0.0.1", stranger, false)}
-	require.Equal(t, http.StatusTooManyRequests, <-ask("10.0.0.1", nil, false))
-	require.Equal(t, http.StatusTooManyRequests, <-ask("10.0.0.1", stranger, false), "a certificate of another CA changes nothing")
+	require.Equal(t, http.StatusTooManyRequests, waittest.Receive(t, ask("10.0.0.1", nil, false)))
+	require.Equal(t, http.StatusTooManyRequests, waittest.Receive(t, ask("10.0.0.1", stranger, false)),
+		"a certificate of another CA changes nothing")
 	all = append(all, served("10.0.0.2", nil, false), served("10.0.0.1", proxy, false), served("10.0.0.1", nil, true))
 	for _, stranger := range []string{"10.0.0.3", "10.0.0.4"} {
 		all = append(all, served(stranger, nil, false))
@@ -70,10 +72,10 @@ func TestLimitDirect_OneAddress_HasItsShare(t *testing.T) {
 	all = append(all, served("10.0.0.9", nil, false), served("10.0.0.9", nil, false)) // the kubelet's probes, although all four are taken
 	close(end)
 	for _, code := range all {
-		assert.Equal(t, http.StatusOK, <-code)
+		assert.Equal(t, http.StatusOK, waittest.Receive(t, code))
 	}
 	all = []<-chan int{served("10.0.0.1", nil, false)}
-	assert.Equal(t, http.StatusOK, <-all[0], "its places are free again")
+	assert.Equal(t, http.StatusOK, waittest.Receive(t, all[0]), "its places are free again")
 }
 
 func TestFinishReviews_TheCallerHangsUp_TheReviewIsWaitedFor(t *testing.T) {

@@ -28,6 +28,8 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 	certutil "k8s.io/client-go/util/cert"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 type fakeCA struct {
@@ -144,7 +146,7 @@ func awaitHints(t *testing.T, address string, count int) {
 			return &tls.Certificate{}, nil
 		}})
 		return err == nil && conn.Close() == nil && hints == count
-	}, 30*time.Second, time.Millisecond)
+	}, waittest.Patience, time.Millisecond)
 }
 
 // asking returns a function that sends a request for a user as the aggregator does: with its certificate, on one connection.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans/otlptest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestTracingConfig_InvalidFile_TheErrorNamesTheFlag(t *testing.T) {
@@ -144,9 +145,9 @@ func TestControllersRequests_AreTracedOnlyWithinATrace(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, answer.Body.Close())
 			if ctx == within {
-				assert.Contains(t, <-carried, trace.SpanContextFromContext(within).TraceID().String())
+				assert.Contains(t, waittest.Receive(t, carried), trace.SpanContextFromContext(within).TraceID().String())
 			} else {
-				assert.Empty(t, <-carried)
+				assert.Empty(t, waittest.Receive(t, carried))
 			}
 		}
 	}

@@ -22,11 +22,13 @@ const (
 
 	ping = '?'
 
-	// dialTimeout is short, because a plugin may drop the first packets to a new pod, and the kernel repeats one only after a second.
-	dialTimeout = 250 * time.Millisecond
 	// maxAnswer bounds all that is read from a pod, which may be hostile.
 	maxAnswer = 16 << 10
 )
+
+// dialTimeout is short, because a plugin may drop the first packets to a new pod, and the kernel repeats one only after
+// a second. Only tests change it.
+var dialTimeout = 250 * time.Millisecond
 
 // Control is a replica of the server, as it proves to a Gate that its canary is up and that packets pass between the two.
 type Control struct {

@@ -12,9 +12,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const secret = "of the server"
+
+func init() { dialTimeout = waittest.Patience }
 
 func takes(d time.Duration) func() error {
 	return func() error { time.Sleep(d); return nil }
@@ -67,28 +71,30 @@ func listen(t *testing.T) (net.Listener, string) {
 }
 
 // confirming runs one confirmation of a gate whose own canary is out of reach.
-func confirming(t *testing.T) (address string, verdict <-chan error) {
-	listener, address := listen(t)
+func confirming(t *testing.T, listener net.Listener) (verdict <-chan error) {
 	gate := Gate{Canary: func(context.Context) bool { return false }, ControlHash: Hash(secret), Listen: func() (net.Listener, error) { return listener, nil }}
 	out := make(chan error, 1)
 	go func() { out <- gate.confirm(t.Context()) }()
-	return address, out
+	return out
 }
 
 func TestGate_RefusesEveryRequest_AndNoConnectionOutlivesIt(t *testing.T) {
-	address, verdict := confirming(t)
-	held, err := net.Dial("tcp", address)
+	listener, address := listen(t)
+	held, err := net.Dial("tcp", address) // before the gate's second begins
 	require.NoError(t, err)
 	defer func() { _ = held.Close() }()
+	verdict := confirming(t, listener)
 	for _, path := range []string{healthPath, "/mcp"} {
 		if answer, err := http.Get("http://" + address + path); err == nil { // on a busy machine, the second may be over
 			assert.Equal(t, http.StatusServiceUnavailable, answer.StatusCode)
 			require.NoError(t, answer.Body.Close())
 		}
 	}
-	require.NoError(t, <-verdict)
-	rest, _ := io.ReadAll(held) // it returns only once the connection is closed
-	assert.Empty(t, rest)
+	require.NoError(t, waittest.Receive(t, verdict))
+	waittest.Call(t, func() {
+		rest, _ := io.ReadAll(held) // it returns only once the connection is closed
+		assert.Empty(t, rest)
+	})
 	_, err = net.Dial("tcp", address)
 	assert.Error(t, err)
 }
@@ -117,15 +123,16 @@ func TestGate_ControlWhoseOwnCanaryIsReached_OverrulesTheSilenceOfTheService(t *
 		})}
 		go func() { _ = web.Serve(listener) }()
 		assert.Error(t, Control{CanaryPort: tt.canaryIs}.ask(t.Context(), address, secret), "%s: only a server that serves ends the question", name)
-		assert.Equal(t, tt.want, <-verdicts, name)
+		assert.Equal(t, tt.want, waittest.Receive(t, verdicts), name)
 	}
 }
 
 func TestControl_WithAnotherSecret_IsRefused(t *testing.T) {
-	address, verdict := confirming(t)
+	listener, address := listen(t)
+	verdict := confirming(t, listener)
 	err := Control{CanaryPort: "0"}.ask(t.Context(), address, "a stranger's")
 	assert.NotContains(t, err.Error(), "canary is not accepting connections", "it was sent no ping")
-	require.NoError(t, <-verdict)
+	require.NoError(t, waittest.Receive(t, verdict))
 }
 
 func TestControl_AsksAgain_UntilTheServerServes(t *testing.T) {
@@ -137,6 +144,6 @@ func TestControl_AsksAgain_UntilTheServerServes(t *testing.T) {
 		}
 	})}
 	go func() { _ = web.Serve(listener) }()
-	require.NoError(t, Control{}.Await(t.Context(), address, secret))
+	require.NoError(t, Control{}.Await(waittest.Context(t), address, secret))
 	assert.EqualValues(t, 3, asked.Load())
 }

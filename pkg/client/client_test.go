@@ -12,9 +12,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -220,22 +220,24 @@ func TestAcquireDeadlineAfterAFailedCall(t *testing.T) {
 }
 
 func TestAcquireWithinItsContextsDeadline(t *testing.T) {
-	c, clk, asked := serving(t, waiting)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	began := clk.Now()
-	_, err := c.Acquire(ctx, spec)
-	var notReady *NotReadyError
-	require.ErrorAs(t, err, &notReady)
-	assert.Contains(t, err.Error(), "0/3 nodes are available")
-	assert.Equal(t, 3, *asked)
-	assert.Less(t, clk.Now().Sub(began), 90*time.Second)
-	require.NoError(t, ctx.Err(), "it answered before its caller left")
+	synctest.Test(t, func(t *testing.T) {
+		c, clk, asked := serving(t, waiting)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		began := clk.Now()
+		_, err := c.Acquire(ctx, spec)
+		var notReady *NotReadyError
+		require.ErrorAs(t, err, &notReady)
+		assert.Contains(t, err.Error(), "0/3 nodes are available")
+		assert.Equal(t, 3, *asked)
+		assert.Less(t, clk.Now().Sub(began), 90*time.Second)
+		require.NoError(t, ctx.Err(), "it answered before its caller left")
 
-	ctx, cancel = context.WithDeadline(t.Context(), time.Unix(0, 0))
-	defer cancel()
-	_, err = c.Acquire(ctx, spec)
-	require.ErrorAs(t, err, &notReady)
+		ctx, cancel = context.WithDeadline(t.Context(), time.Unix(0, 0))
+		defer cancel()
+		_, err = c.Acquire(ctx, spec)
+		require.ErrorAs(t, err, &notReady)
+	})
 }
 
 func TestAcquireEndsWithItsContext(t *testing.T) {
@@ -255,26 +257,30 @@ func TestAcquireWithProgress(t *testing.T) {
 	assert.Equal(t, []v1alpha1.SandboxAcquireStatus{queued.status, waiting.status, waiting.status}, told)
 }
 
+// ignoresFirstCall never answers the first acquire, and answers the others with a Bound claim.
+type ignoresFirstCall struct{ calls int }
+
+func (s *ignoresFirstCall) RoundTrip(r *http.Request) (*http.Response, error) {
+	if s.calls++; s.calls == 1 {
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	}
+	answer := httptest.NewRecorder()
+	answer.Header().Set("Content-Type", "application/json")
+	err := json.NewEncoder(answer).Encode(v1alpha1.SandboxAcquire{Status: bound.status})
+	return answer.Result(), err
+}
+
 func TestAcquireGivesUpACallThatIsNeverAnswered(t *testing.T) {
-	var asked atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked.Add(1) == 1 {
-			_, _ = io.Copy(io.Discard, r.Body) // Only then does the server see the caller hang up.
-			<-r.Context().Done()
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		assert.NoError(t, json.NewEncoder(w).Encode(v1alpha1.SandboxAcquire{Status: bound.status}))
-	}))
-	t.Cleanup(server.Close)
-	set, err := versioned.NewForConfig(&rest.Config{Host: server.URL})
-	require.NoError(t, err)
-	c := New(set.SandboxV1alpha1(), "ns")
-	c.Clock, c.Dialer = newJumping(), &dials{answers: []error{nil}}
-	c.Deadline, c.callSlack = time.Second, -500*time.Millisecond // Each call is given half a second.
-	got, err := c.Acquire(t.Context(), spec)
-	require.NoError(t, err)
-	assert.Equal(t, "a", got.Name)
+	synctest.Test(t, func(t *testing.T) {
+		set, err := versioned.NewForConfig(&rest.Config{Host: "http://server.test", Transport: &ignoresFirstCall{}})
+		require.NoError(t, err)
+		c := New(set.SandboxV1alpha1(), "ns")
+		c.Dialer = &dials{answers: []error{nil}}
+		got, err := c.Acquire(t.Context(), spec)
+		require.NoError(t, err)
+		assert.Equal(t, "a", got.Name)
+	})
 }
 
 // outlasting answers acquires at once and notes by how much each call outlasts the wait that it asks for.
@@ -299,20 +305,22 @@ func (o *outlasting) RoundTrip(r *http.Request) (*http.Response, error) {
 // A claim that is given up at the deadline is withdrawn by its lease: every call is answered, also the last, so the server
 // never sees anybody hang up. It does when ctx is cancelled, and withdraws the claim then.
 func TestAcquireDeadlineHangsUpOnNoCall(t *testing.T) {
-	for _, deadline := range []time.Duration{DefaultDeadline, 1500 * time.Millisecond, time.Second, 10 * time.Millisecond} {
-		server := &outlasting{clock: newJumping()}
-		set, err := versioned.NewForConfig(&rest.Config{Host: "http://server.test", Transport: server})
-		require.NoError(t, err)
-		c := New(set.SandboxV1alpha1(), "ns")
-		c.Clock, c.Deadline = server.clock, deadline
-		_, err = c.Acquire(t.Context(), spec)
-		var late *NotReadyError
-		require.ErrorAs(t, err, &late)
-		assert.Equal(t, "a", late.Claim)
-		require.NoError(t, late.Last)
-		require.NotEmpty(t, server.by)
-		for _, slack := range server.by {
-			assert.Positive(t, slack, "time for the answer, after the wait (deadline %s)", deadline)
+	synctest.Test(t, func(t *testing.T) {
+		for _, deadline := range []time.Duration{DefaultDeadline, 1500 * time.Millisecond, time.Second, 10 * time.Millisecond} {
+			server := &outlasting{clock: newJumping()}
+			set, err := versioned.NewForConfig(&rest.Config{Host: "http://server.test", Transport: server})
+			require.NoError(t, err)
+			c := New(set.SandboxV1alpha1(), "ns")
+			c.Clock, c.Deadline = server.clock, deadline
+			_, err = c.Acquire(t.Context(), spec)
+			var late *NotReadyError
+			require.ErrorAs(t, err, &late)
+			assert.Equal(t, "a", late.Claim)
+			require.NoError(t, late.Last)
+			require.NotEmpty(t, server.by)
+			for _, slack := range server.by {
+				assert.Positive(t, slack, "time for the answer, after the wait (deadline %s)", deadline)
+			}
 		}
-	}
+	})
 }

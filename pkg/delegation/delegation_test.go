@@ -19,6 +19,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation/delegationtest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // world is a Verifier, its issuer, and a request that the claims in valid allow.
@@ -46,7 +47,7 @@ func (w *world) check(ctx context.Context, token string) error {
 
 func (w *world) serveKeys(t *testing.T, handler http.HandlerFunc) {
 	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
+	waittest.CloseAtEnd(t, server)
 	w.verifier.keys.url = server.URL
 }
 
@@ -124,7 +125,7 @@ func TestKeys_ManyUnknownKids_AreFetchedOncePerInterval(t *testing.T) {
 				assert.Error(t, w.check(t.Context(), w.Sign(w.valid, delegationtest.WithKeyID(fmt.Sprint(i)))))
 			})
 		}
-		callers.Wait()
+		waittest.Call(t, callers.Wait)
 		assert.Equal(t, round, w.Fetches())
 		w.clock.Step(fetchInterval)
 	}
@@ -170,7 +171,9 @@ func TestKeys_BadAnswer_AreUnavailable(t *testing.T) {
 		},
 	} {
 		w.verifier = New(w.Name, w.JWKSURL, w.clock)
-		w.verifier.keys.client.Timeout /= 20
+		if name == "silent" {
+			w.verifier.keys.client.Timeout /= 100
+		}
 		w.serveKeys(t, handler)
 		assert.ErrorIs(t, w.check(t.Context(), w.Sign(w.valid)), ErrKeysUnavailable, name)
 	}

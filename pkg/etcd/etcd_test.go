@@ -6,11 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // shortDir is a folder whose path leaves room for a socket's.
@@ -24,7 +25,7 @@ func shortDir(t *testing.T) string {
 
 func connect(t *testing.T, s *Server) *clientv3.Client {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint()}, DialTimeout: 10 * time.Second})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Endpoint()}, DialTimeout: patience})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
@@ -46,7 +47,7 @@ func TestStart_StoppedAndStartedAgain_KeepsItsData(t *testing.T) {
 	_, err = connect(t, first).Get(t.Context(), "a")
 	require.NoError(t, err, "a second process on the folder waits, and leaves the first its sockets")
 	first.Stop()
-	again := <-second
+	again := waittest.Receive(t, second)
 	t.Cleanup(again.Stop)
 	got, err := connect(t, again).Get(t.Context(), "a")
 	require.NoError(t, err)
@@ -66,7 +67,7 @@ func TestStart_ToldToEndWhileItWaitsForTheFolder_Ends(t *testing.T) {
 		ended <- err
 	}()
 	cancel()
-	require.ErrorContains(t, <-ended, "locking the embedded etcd's folder")
+	require.ErrorContains(t, waittest.Receive(t, ended), "locking the embedded etcd's folder")
 }
 
 // Whoever else is on the machine could speak as a peer, by a socket that no file's permissions protect.

@@ -14,10 +14,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // patience is for what etcd does by itself, on a busy machine.
-const patience = 30 * time.Second
+const patience = waittest.Patience
 
 var testClock clock.PassiveClock = clocktesting.NewFakePassiveClock(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 
@@ -193,7 +195,7 @@ func TestRestore_EndedWhileItWaitsForTheSnapshot_LeavesNothing(t *testing.T) {
 	_, err := writer.Write([]byte("the beginning")) // is taken once it reads
 	require.NoError(t, err)
 	cancel()
-	require.ErrorIs(t, <-ended, context.Canceled)
+	require.ErrorIs(t, waittest.Receive(t, ended), context.Canceled)
 	assert.NoDirExists(t, filepath.Join(dir, "restoring"))
 	assert.NoDirExists(t, data(dir))
 }

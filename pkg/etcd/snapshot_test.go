@@ -16,6 +16,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const testQuota = 1 << 30
@@ -87,7 +89,7 @@ func TestSnapshot_WhileWritesGoOn_HasThemOfOneMoment(t *testing.T) {
 	require.NoError(t, err)
 	waitFor(t, &written, written.Load()+10) // it serves on
 	stop()
-	require.ErrorIs(t, <-ended, context.Canceled)
+	require.ErrorIs(t, waittest.Receive(t, ended), context.Canceled)
 
 	content, err := os.ReadFile(file)
 	require.NoError(t, err)

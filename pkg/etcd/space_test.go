@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	clocktesting "k8s.io/utils/clock/testing"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const smallQuota = 2 << 20
@@ -61,7 +63,7 @@ func TestFull_OfOldRevisionsOrOfDeletedKeys_RecoversWhileItRuns(t *testing.T) {
 				clock.Step(spaceInterval)
 				_, err := client.Put(t.Context(), "more", "x")
 				return err == nil
-			}, 20*time.Second, 10*time.Millisecond)
+			}, waittest.Patience, 10*time.Millisecond)
 			assert.Less(t, s.etcd.Server.Backend().Size(), int64(smallQuota/2))
 		})
 	}

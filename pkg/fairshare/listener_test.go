@@ -7,9 +7,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // peer is a connection from an address of the loopback network.
@@ -30,12 +33,13 @@ func limitedServer(t *testing.T, limit int) func(n int) peer {
 	}))
 	server.Listener = Listener(server.Listener, limit, func(string) bool { return true })
 	server.Start()
-	t.Cleanup(server.Close)
+	waittest.CloseAtEnd(t, server)
 	return func(n int) peer {
 		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(n))}}
 		conn, err := dialer.DialContext(t.Context(), "tcp", server.Listener.Addr().String())
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
+		require.NoError(t, conn.SetDeadline(time.Now().Add(waittest.Patience)))
 		return peer{conn}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // reusingWorld has made one call, whose answer may be reused for four seconds.
@@ -138,7 +139,7 @@ func TestRenewalThatIsLate_TheCallWaitsForIt_InPlaceOfAnAcquire(t *testing.T) {
 		go func() { reused <- w.reuse() }()
 		require.Eventually(t, func() bool { return w.clock.Waiters() > timers }, patience, time.Millisecond)
 	})
-	assert.Same(t, kept, <-reused)
+	assert.Same(t, kept, waittest.Receive(t, reused))
 }
 
 func TestReportThatFails_IsSentAgain(t *testing.T) {

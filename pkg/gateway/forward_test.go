@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -27,6 +28,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestClientsOfEachRevision_CallServersOfEachKind(t *testing.T) {
@@ -76,12 +78,12 @@ func TestProgressPingsAndCancellations_OnBothTransports(t *testing.T) {
 	for query, serve := range map[string]func(*mcp.Server) http.Handler{"": stateful, "?transport=sse": overSSE} {
 		w := newWorld(t, serve)
 		hangs := w.begin(query, toolCall("hang"), stateless.SessionHeader, "client")
-		<-w.running
+		waittest.Receive(t, w.running)
 		assert.Regexp(t, `(?s)("stream":"stdout"},"progressToken":"p","progress":\d.*){3}"Calls":1`, w.post(query, toolCall("count")))
 		assert.Contains(t, w.post(query, toolCall("ask")), `"ping":"\u003cnil`)
 		w.post(query, `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":7}}`, stateless.SessionHeader, "client")
-		<-w.cancelled
-		assert.NotContains(t, <-hangs, "progress", "it hears nothing of another call with the same token")
+		waittest.Receive(t, w.cancelled)
+		assert.NotContains(t, waittest.Receive(t, hangs), "progress", "it hears nothing of another call with the same token")
 		assert.Contains(t, w.post(query, toolCall("count")), `"Calls":2`, "the session goes on")
 	}
 }
@@ -123,16 +125,16 @@ func TestCall_IsSentAgainOnlyIfItCannotHaveBegun(t *testing.T) {
 	assert.Contains(t, w.post("", toolCall("count")), `"Calls":1`, "a server that was started again")
 
 	hangs := w.begin("", toolCall("hang"))
-	<-w.running
+	waittest.Receive(t, w.running)
 	w.sandbox.CloseClientConnections()
-	assert.Regexp(t, "Interrupted: the sandbox ended while the tool ran.*it may have run in part", <-hangs)
+	assert.Regexp(t, "Interrupted: the sandbox ended while the tool ran.*it may have run in part", waittest.Receive(t, hangs))
 	assert.Empty(t, w.running)
 }
 
 func TestLongCall_KeepsItsClaimAndItsConnection_UntilTheSandboxIsGone(t *testing.T) {
 	w := newWorld(t, stateful)
 	hangs := w.begin("", toolCall("hang"))
-	<-w.running
+	waittest.Receive(t, w.running)
 	touches := func(n int) {
 		require.Eventually(t, func() bool { w.clock.Step(time.Second); return strings.Count(w.heard(), `"keepRelease":true}`) >= n }, patience, time.Millisecond)
 	}
@@ -141,7 +143,7 @@ func TestLongCall_KeepsItsClaimAndItsConnection_UntilTheSandboxIsGone(t *testing
 	touches(5)
 	w.with(func() { w.refusals["touch"] = apierrors.NewNotFound(v1alpha1.Resource("sandboxclaims"), "claim") })
 	require.Eventually(t, func() bool { w.clock.Step(time.Second); return len(hangs) > 0 }, patience, time.Millisecond)
-	assert.Regexp(t, "(?s):\n\n.*its claim is gone.*it may have run in part", <-hangs)
+	assert.Regexp(t, "(?s):\n\n.*its claim is gone.*it may have run in part", waittest.Receive(t, hangs))
 }
 
 func TestHostileSandbox(t *testing.T) {
@@ -185,14 +187,35 @@ func TestHostileSandbox(t *testing.T) {
 	assert.Regexp(t, "NoMCPServer: .* at /sse .*404", w.post("?transport=sse", toolsList))
 }
 
+// sharedStream is a sandbox's event stream to which the test writes too. The SDK may still be flushing an event after
+// the gateway has read it, and a ResponseWriter is not safe for concurrent use.
+type sharedStream struct {
+	http.ResponseWriter
+	mu    sync.Mutex
+	ended <-chan struct{}
+}
+
+func (s *sharedStream) Write(data []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ResponseWriter.Write(data)
+}
+
+func (s *sharedStream) Flush() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ResponseWriter.(http.Flusher).Flush()
+}
+
 func TestHalfALargeEvent_IsNotKeptOnceItsCallerHasGone(t *testing.T) {
-	streams, ended := make(chan http.ResponseWriter, 1), make(chan struct{})
+	var latest atomic.Pointer[sharedStream] // the gateway opens another if a connection is slow to come about
 	w := newWorld(t, func(s *mcp.Server) http.Handler {
 		next := overSSE(s)
 		return http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodGet {
-				streams <- out
-				context.AfterFunc(r.Context(), func() { close(ended) })
+				stream := &sharedStream{ResponseWriter: out, ended: r.Context().Done()}
+				latest.Store(stream)
+				out = stream
 			}
 			if body, _ := io.ReadAll(r.Body); !bytes.Contains(body, []byte("cancelled")) {
 				r.Body = io.NopCloser(bytes.NewReader(body))
@@ -201,10 +224,14 @@ func TestHalfALargeEvent_IsNotKeptOnceItsCallerHasGone(t *testing.T) {
 		})
 	})
 	w.begin("?transport=sse", toolCall("hang"), stateless.SessionHeader, "client")
-	<-w.running
-	fmt.Fprint(<-streams, strings.Repeat("x", 15<<20))
+	waittest.Receive(t, w.running)
+	stream := latest.Load()
+	waittest.Call(t, func() {
+		_, err := io.WriteString(stream, strings.Repeat("x", 15<<20))
+		assert.NoError(t, err, "it is read while its caller waits")
+	})
 	w.post("", `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":7}}`, stateless.SessionHeader, "client")
-	<-ended
+	waittest.Receive(t, stream.ended)
 }
 
 func TestSessions_EndWhenIdle_OrWhenTheirPlaceIsNeeded(t *testing.T) {
@@ -227,7 +254,7 @@ func TestSessions_EndWhenIdle_OrWhenTheirPlaceIsNeeded(t *testing.T) {
 	w.sessions.places = fairshare.New[string](1)
 	w.post("", toolCall("count"))
 	w.begin("?path=/other", toolCall("hang"))
-	<-w.running
+	waittest.Receive(t, w.running)
 	open(1)
 	assert.Contains(t, w.post("", toolCall("count")), "too many sessions")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func withArguments(size int) string {
@@ -74,7 +75,7 @@ func TestOneCaller_GetsHalfOfTheCalls(t *testing.T) {
 	w := newWorld(t, stateful)
 	for range 4 {
 		w.begin("", toolCall("hang"))
-		<-w.running
+		waittest.Receive(t, w.running)
 	}
 	assert.Regexp(t, `^429 .*Retry-After:\[1\].*call again`, w.post("", toolsList))
 	assert.Regexp(t, `^200`, w.post("", toolsList, "Authorization", "Bearer "+goodToken+"-too"))

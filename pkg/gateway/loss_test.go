@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const evicted = "It was evicted. All processes and files from before are gone."
@@ -81,10 +82,10 @@ func TestDisruption_BetweenAcquireAndConnection_IsNotMissed(t *testing.T) {
 func TestDisruption_ThatInterruptsACall_IsItsCause(t *testing.T) {
 	w := newWorld(t, stateful)
 	hangs := w.begin("", toolCall("hang"))
-	<-w.running
+	waittest.Receive(t, w.running)
 	w.with(func() { w.disrupt(v1alpha1.ReasonOutOfMemory) })
 	w.sandbox.CloseClientConnections()
-	assert.Regexp(t, evicted+".*Interrupted: the sandbox ended", <-hangs)
+	assert.Regexp(t, evicted+".*Interrupted: the sandbox ended", waittest.Receive(t, hangs))
 	assert.Contains(t, w.post("", toolCall("count")), evicted, "a client may have retried without showing the refusal")
 }
 
@@ -115,10 +116,10 @@ func TestWithNotice(t *testing.T) {
 func TestSilentTool_TheCallerGetsProgress(t *testing.T) {
 	w := newWorld(t, stateful)
 	hangs := w.begin("", toolCall("hang"))
-	<-w.running
+	waittest.Receive(t, w.running)
 	require.Eventually(t, func() bool { w.clock.Step(silenceCheck); return strings.Count(w.heard(), "touch ") > 5 }, patience, time.Millisecond)
 	w.sandbox.CloseClientConnections()
-	assert.Contains(t, <-hangs, `"method":"notifications/progress","params":{"progressToken":"p","progress":1}`)
+	assert.Contains(t, waittest.Receive(t, hangs), `"method":"notifications/progress","params":{"progressToken":"p","progress":1}`)
 }
 
 func TestProgress_OfGatewayAndTool_AlwaysGrows(t *testing.T) {

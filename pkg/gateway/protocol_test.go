@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"k8s.io/client-go/transport"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestSandboxPingsAndClosesEachConnection_CausesFewAPICalls_AndNoUse(t *testing.T) {
@@ -35,7 +37,7 @@ func TestSandboxPingsAndClosesEachConnection_CausesFewAPICalls_AndNoUse(t *testi
 	})
 	assert.Contains(t, w.post("", toolCall("count")), `"done":true`, "the result does not wait for the replies")
 	for range 6 { // four at once, and then two by the clock
-		<-replies
+		waittest.Receive(t, replies)
 	}
 	assert.Less(t, strings.Count(w.heard(), "touch?dryRun "), 20)
 	assert.NotContains(t, w.heard(), "touch ", "only dry runs")
@@ -68,7 +70,10 @@ func TestServerClosesTheStreamOfALongCall_ItIsResumed(t *testing.T) {
 		mcp.AddTool(s, &mcp.Tool{Name: "long"}, func(_ context.Context, r *mcp.CallToolRequest, _ any) (*mcp.CallToolResult, any, error) {
 			runs <- struct{}{}
 			r.Extra.CloseSSEStream(mcp.CloseSSEStreamArgs{RetryAfter: time.Millisecond})
-			<-resumed
+			select {
+			case <-resumed:
+			case <-t.Context().Done():
+			}
 			return nil, map[string]bool{"done": true}, nil
 		})
 		next := streamable(mcp.StreamableHTTPOptions{EventStore: mcp.NewMemoryEventStore(nil)})(s)

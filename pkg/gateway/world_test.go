@@ -27,12 +27,13 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const (
 	goodToken    = "good"
 	conversation = "/mcp/team/agent/s"
-	patience     = 20 * time.Second
+	patience     = waittest.Patience
 )
 
 // world is a gateway between a played API server and one sandbox.
@@ -87,7 +88,10 @@ func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler) *world {
 		return "", apierrors.NewUnauthorized("another audience")
 	}, 8))
 	w.url = front.URL
-	t.Cleanup(func() { front.Close(); w.Close(); w.sandbox.CloseClientConnections(); w.sandbox.Close(); api.Close() })
+	waittest.CloseAtEnd(t, api)
+	waittest.CloseAtEnd(t, w.sandbox)
+	t.Cleanup(func() { waittest.Call(t, w.Close) })
+	waittest.CloseAtEnd(t, front)
 	return w
 }
 
@@ -206,7 +210,10 @@ const toolsList = `{"jsonrpc":"2.0","id":7,"method":"tools/list"}`
 
 // open sends a request with the good token. headers are names and values.
 func (w *world) open(method, url, body string, headers ...string) (*http.Response, error) {
-	request, _ := http.NewRequestWithContext(w.t.Context(), method, w.url+url, strings.NewReader(body))
+	// This outlasts the test's other waits, so that none of them succeeds only because the client has hung up.
+	ctx, cancel := context.WithTimeout(w.t.Context(), 2*patience)
+	context.AfterFunc(w.t.Context(), cancel)
+	request, _ := http.NewRequestWithContext(ctx, method, w.url+url, strings.NewReader(body))
 	request.Header.Set("Authorization", "Bearer "+goodToken)
 	for header := range slices.Chunk(headers, 2) {
 		request.Header.Set(header[0], header[1])

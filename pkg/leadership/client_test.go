@@ -10,14 +10,15 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/client-go/rest"
 	"k8s.io/component-base/metrics/testutil"
-	"k8s.io/utils/clock"
+	clocktesting "k8s.io/utils/clock/testing"
 )
 
 func TestClient_CountsWrites(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
-	term := newTerm(t.Context(), DefaultElection(), clock.RealClock{})
-	term.renewed(time.Now())
+	clock := clocktesting.NewFakeClock(time.Now())
+	term := newTerm(t.Context(), DefaultElection(), clock)
+	term.renewed(clock.Now())
 	client, err := rest.HTTPClientFor(term.Client(&rest.Config{Host: server.URL}, "own"))
 	require.NoError(t, err)
 	counted := map[float64][]string{

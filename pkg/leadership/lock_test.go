@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -231,28 +232,32 @@ func await(t *testing.T, what string, happens <-chan struct{}) {
 }
 
 func TestElection_LeaseOfAnEarlierProcessWithTheSameIdentity_LeadsAtOnce(t *testing.T) {
-	host := fake.NewClientset(leaseOf(own))
-	leads, _, stop := elect(t, lockOn(t, host, clock.RealClock{}), DefaultElection())
-	await(t, "it waits until its own Lease expires", leads)
-	assert.Equal(t, own, holderOf(t, host))
-	stop()
-	assert.Empty(t, holderOf(t, host), "a clean stop releases it")
+	synctest.Test(t, func(t *testing.T) {
+		host := fake.NewClientset(leaseOf(own))
+		leads, _, stop := elect(t, lockOn(t, host, clock.RealClock{}), DefaultElection())
+		await(t, "it waits until its own Lease expires", leads)
+		assert.Equal(t, own, holderOf(t, host))
+		stop()
+		assert.Empty(t, holderOf(t, host), "a clean stop releases it")
+	})
 }
 
 func TestElection_LeaseOfAnother_IsNotAcquiredBeforeItExpires(t *testing.T) {
-	host := fake.NewClientset(leaseOf(other))
-	looked := make(chan struct{}, 100)
-	host.PrependReactor("get", "leases", func(clienttesting.Action) (bool, runtime.Object, error) {
-		looked <- struct{}{}
-		return false, nil, nil
+	synctest.Test(t, func(t *testing.T) {
+		host := fake.NewClientset(leaseOf(other))
+		looked := make(chan struct{}, 100)
+		host.PrependReactor("get", "leases", func(clienttesting.Action) (bool, runtime.Object, error) {
+			looked <- struct{}{}
+			return false, nil, nil
+		})
+		quick := Election{Identity: own, LeaseDuration: 3 * time.Second, RenewDeadline: 2 * time.Second, RetryPeriod: 10 * time.Millisecond}
+		_, _, stop := elect(t, lockOn(t, host, clock.RealClock{}), quick)
+		for range 10 {
+			await(t, "it does not read the Lease again", looked)
+		}
+		stop()
+		assert.Equal(t, other, holderOf(t, host))
 	})
-	quick := Election{Identity: own, LeaseDuration: 3 * time.Second, RenewDeadline: 2 * time.Second, RetryPeriod: 10 * time.Millisecond}
-	_, _, stop := elect(t, lockOn(t, host, clock.RealClock{}), quick)
-	for range 10 {
-		await(t, "it does not read the Lease again", looked)
-	}
-	stop()
-	assert.Equal(t, other, holderOf(t, host))
 }
 
 // away is a Lease on a host cluster that can become unreachable for the election.
@@ -293,16 +298,18 @@ func (a *away) Update(ctx context.Context, record resourcelock.LeaderElectionRec
 
 // The host answers again just when the leader releases the Lease. Another replica holds it by then, and client-go would release that one's Lease.
 func TestElection_LostWhileTheHostWasUnreachable_TheLeaseOfAnotherIsNotReleased(t *testing.T) {
-	host := fake.NewClientset()
-	lock := lockOn(t, host, clock.RealClock{})
-	lease := &away{Interface: lock.lease}
-	lock.lease = lease
-	quick := Election{Identity: own, LeaseDuration: 2 * time.Second, RenewDeadline: time.Second, RetryPeriod: 100 * time.Millisecond}
-	leads, ended, _ := elect(t, lock, quick)
-	await(t, "it leads", leads)
-	lease.goes()
-	require.NoError(t, host.Tracker().Update(coordinationv1.SchemeGroupVersion.WithResource("leases"), leaseOf(other), "system"))
-	await(t, "the election ends", ended)
-	assert.Equal(t, other, holderOf(t, host))
-	assert.Error(t, lock.term.mayWrite())
+	synctest.Test(t, func(t *testing.T) {
+		host := fake.NewClientset()
+		lock := lockOn(t, host, clock.RealClock{})
+		lease := &away{Interface: lock.lease}
+		lock.lease = lease
+		quick := Election{Identity: own, LeaseDuration: 2 * time.Second, RenewDeadline: time.Second, RetryPeriod: 100 * time.Millisecond}
+		leads, ended, _ := elect(t, lock, quick)
+		await(t, "it leads", leads)
+		lease.goes()
+		require.NoError(t, host.Tracker().Update(coordinationv1.SchemeGroupVersion.WithResource("leases"), leaseOf(other), "system"))
+		await(t, "the election ends", ended)
+		assert.Equal(t, other, holderOf(t, host))
+		assert.Error(t, lock.term.mayWrite())
+	})
 }

@@ -17,10 +17,12 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/component-base/metrics/testutil"
 	clocktesting "k8s.io/utils/clock/testing"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // patience bounds the wait for another goroutine.
-const patience = 30 * time.Second
+const patience = waittest.Patience
 
 // fenced is a term with a client, and a server that counts the client's requests.
 type fenced struct {
@@ -46,7 +48,7 @@ func newFenced(t *testing.T) *fenced {
 		f.writes.Add(1)
 		f.answer(r)
 	}))
-	t.Cleanup(server.Close)
+	waittest.CloseAtEnd(t, server)
 	f.Term, f.url = newTerm(t.Context(), DefaultElection(), f.clock), server.URL
 	t.Cleanup(func() { f.finish(errReleased) })
 	var err error
@@ -169,7 +171,7 @@ func TestTerm_TheLeaseIsLostDuringAWrite_TheWriteIsCancelled(t *testing.T) {
 	f.renewed(f.clock.Now())
 	sent := make(chan error, 1)
 	go func() { sent <- f.send(http.MethodPatch) }()
-	<-arrived
+	waittest.Receive(t, arrived)
 	f.heldByOther("other")
 	select {
 	case err := <-sent:

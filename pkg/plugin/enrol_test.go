@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // Enrol answers with the next of the world's enrolments. Each is a phase, or what happens.
@@ -75,7 +76,7 @@ func TestEnrol_ThePageReachesOnlyItsView(t *testing.T) {
 	require.NoError(t, err)
 	defer stop()
 	page := regexp.MustCompile(`http://\S+`).FindString(out.String())
-	link := <-opened
+	link := waittest.Receive(t, opened)
 	assert.NotContains(t, link, page, "other users can read a command's arguments")
 	assert.Equal(t, "/cluster/proxy/view/ Bearer own", getAsAdmin(t, link))
 	assert.Contains(t, getAsAdmin(t, link), "this link was already opened")

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func forward(t *testing.T, r *http.Request, sandbox http.HandlerFunc) (*httptest.ResponseRecorder, error) {
@@ -93,8 +95,8 @@ func TestForward_AnUpgrade_EndsWithItsCaller_WhateverTheSandboxDoes(t *testing.T
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ended <- Forward(w, r, sandbox.Listener.Addr().String(), "/")
 	}))
-	defer proxy.Close()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, proxy.URL, nil)
+	waittest.CloseAtEnd(t, proxy)
+	request, err := http.NewRequestWithContext(waittest.Context(t), http.MethodGet, proxy.URL, nil)
 	require.NoError(t, err)
 	request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}
 	answer, err := proxy.Client().Do(request)
@@ -102,5 +104,5 @@ func TestForward_AnUpgrade_EndsWithItsCaller_WhateverTheSandboxDoes(t *testing.T
 	assert.Equal(t, http.StatusSwitchingProtocols, answer.StatusCode)
 	assert.Empty(t, answer.Cookies())
 	require.NoError(t, answer.Body.Close())
-	require.Eventually(t, func() bool { return len(ended) > 0 }, 20*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(ended) > 0 }, waittest.Patience, time.Millisecond)
 }

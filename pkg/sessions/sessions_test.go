@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // codes are a session-api's answers by session or path. Any other is 404.
@@ -81,7 +83,7 @@ func TestAsk_WitnessOfAnotherURL_DoesNotCount(t *testing.T) {
 
 func TestAsk_CannotBeReached_IsUnanswered(t *testing.T) {
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
-	defer silent.Close()
+	waittest.CloseAtEnd(t, silent)
 	c := New()
 	require.Positive(t, c.http.Timeout)
 	c.http.Timeout = 10 * time.Millisecond

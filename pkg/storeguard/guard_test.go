@@ -11,6 +11,7 @@ import (
 	"k8s.io/component-base/metrics/testutil"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestCheck_SeveralReplicas_AdvanceOnceInAnInterval(t *testing.T) {
@@ -87,11 +88,11 @@ func TestRun_ChecksOnceInAnInterval_AndEndsWithItsContext(t *testing.T) {
 	written := w.client.Watch(t.Context(), w.key)
 	for generation := int64(2); generation < 5; generation++ {
 		w.clock.Step(DefaultInterval)
-		require.Len(t, (<-written).Events, 1)
+		require.Len(t, waittest.Receive(t, written).Events, 1)
 		assert.Equal(t, generation, w.stored().Generation)
 	}
 	cancel()
-	require.NoError(t, <-done)
+	require.NoError(t, waittest.Receive(t, done))
 	require.Error(t, g.Confirm(t.Context()), "after Run has ended, nothing is confirmed")
 }
 
@@ -126,7 +127,7 @@ func TestRun_AnotherStoreWhileServing_Ends(t *testing.T) {
 			done := w.run(t.Context(), g)
 			tt.lose(w, g.known())
 			w.clock.Step(DefaultInterval)
-			err := <-done
+			err := waittest.Receive(t, done)
 			isLost(t, err, tt.reason)
 			assert.Equal(t, []string{"Warning " + string(tt.reason) + ": " + err.Error()}, w.events())
 		})
@@ -146,7 +147,7 @@ func TestConfirm(t *testing.T) {
 	w.store(encode(Mark{ID: seen.ID, Generation: 1}))
 	err := g.Confirm(t.Context())
 	isLost(t, err, ReasonOlder)
-	assert.Equal(t, err, <-done, "it does not wait for the next interval")
+	assert.Equal(t, err, waittest.Receive(t, done), "it does not wait for the next interval")
 	w.store(encode(seen))
 	assert.Equal(t, err, g.Confirm(t.Context()), "the store stays lost, because it is not known what was served meanwhile")
 }

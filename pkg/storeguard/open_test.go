@@ -13,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	k8stesting "k8s.io/client-go/testing"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // openMany starts several servers at once, and returns the store's id, on which they must agree.
@@ -24,7 +26,7 @@ func (w *world) openMany(change ...func(*Config)) string {
 	for i := range replicas {
 		all.Go(func() { guards[i], errs[i] = w.tryOpen(change...) })
 	}
-	all.Wait()
+	waittest.Call(w.t, all.Wait)
 	stored, recorded := w.marks()
 	assert.Equal(w.t, stored, recorded)
 	for i, g := range guards {
@@ -147,7 +149,7 @@ func TestOpen_HostDoesNotAnswer_IsRetriedForALimitedTime(t *testing.T) {
 		require.Eventually(t, w.waits, patience, time.Millisecond)
 		w.clock.Step(startDelay)
 	}
-	require.NoError(t, <-done)
+	require.NoError(t, waittest.Receive(t, done))
 
 	w.hostFails.Store(-1)
 	done = start()
@@ -155,7 +157,7 @@ func TestOpen_HostDoesNotAnswer_IsRetriedForALimitedTime(t *testing.T) {
 		require.Eventually(t, w.waits, patience, time.Millisecond)
 		w.clock.Step(startDelay)
 	}
-	require.ErrorContains(t, <-done, "reading ConfigMap sandbox-system/sandbox-apiserver-store of the store: the host does not answer")
+	require.ErrorContains(t, waittest.Receive(t, done), "reading ConfigMap sandbox-system/sandbox-apiserver-store of the store: the host does not answer")
 }
 
 func TestOpen_TheContextEndsDuringTheWait_Ends(t *testing.T) {
@@ -169,7 +171,7 @@ func TestOpen_TheContextEndsDuringTheWait_Ends(t *testing.T) {
 	}()
 	require.Eventually(t, w.waits, patience, time.Millisecond)
 	cancel()
-	require.ErrorIs(t, <-done, context.Canceled)
+	require.ErrorIs(t, waittest.Receive(t, done), context.Canceled)
 }
 
 func TestOpen_MayNotReadTheConfigMap_FailsAtOnce(t *testing.T) {

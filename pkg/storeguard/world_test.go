@@ -24,12 +24,13 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const (
 	namespace = "sandbox-system"
 	// patience bounds each wait.
-	patience = 30 * time.Second
+	patience = waittest.Patience
 )
 
 // server is one etcd for the tests of the package; each has a prefix of its own.

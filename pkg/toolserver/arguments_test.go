@@ -22,7 +22,7 @@ func TestArguments_WhoseMeaningIsClear_AreAccepted(t *testing.T) {
 		{"run_command", `{"command": "echo a", "timeout_seconds": "30", "cwd": null, "args": null, "env": null, "stdin": null}`, `"stdout":"a\n"`},
 		{"run_command", `{"command": "echo a", "args": [], "env": [], "cwd": "", "timeout_seconds": ""}`, `"stdout":"a\n"`},
 		{"run_command", `{"command": "echo $A$B$C", "env": {"A": "x=", "B": 1.50, "C": true, "D": null}}`, `"stdout":"x=1.50true\n"`},
-		{"run_command", `{"cmd": "echo $A", "env": "{\"A\": \"a\"}", "timeoutSeconds": 2.5}`, `"stdout":"a\n"`},
+		{"run_command", `{"cmd": "echo $A", "env": "{\"A\": \"a\"}", "timeoutSeconds": 59.5}`, `"stdout":"a\n"`},
 		{"run_command", `{"args": "[\"echo\", 7]"}`, `"stdout":"7\n"`},
 		{"run_command", `{"command": ["echo", "a b"]}`, `"stdout":"a b\n"`},
 		{"run_command", `"{\"command\": \"[ a ]\"}"`, `"exit_code":0`},

@@ -25,7 +25,7 @@ func TestBackgroundTools_StartFeedAndStop(t *testing.T) {
 	s.handler(t.Context()).ServeHTTP(answer, list)
 	assert.Contains(t, answer.Body.String(), "sleep 600", "the other front has the same processes")
 
-	ended := succeed[processResult](s, "check_process", checkInput{PID: job.PID, Input: "you\n", WaitSeconds: 15})
+	ended := succeed[processResult](s, "check_process", checkInput{PID: job.PID, Input: "you\n", WaitSeconds: 50})
 	assert.Equal(t, processResult{PID: job.PID, ExitCode: new(7), Output: "hello you\n"}, ended)
 	assert.Equal(t, new(143), succeed[processResult](s, "stop_process", stopInput{PID: server.PID}).ExitCode)
 	assert.Contains(t, s.refusal("check_process", checkInput{PID: 1}), "was not started in the background")

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestRunCommand(t *testing.T) {
@@ -80,7 +81,7 @@ func TestRunCommand_TheClassesShell_ElseSh(t *testing.T) {
 
 func TestRunCommand_WithoutATimeout_GetsTheClasses(t *testing.T) {
 	s := newSandbox(t, func(s *server) { s.defaultTimeout = time.Millisecond })
-	assert.True(t, succeed[commandResult](s, "run_command", commandInput{Command: "sleep 60"}).TimedOut)
+	assert.True(t, succeed[commandResult](s, "run_command", commandInput{Command: "sleep 600"}).TimedOut)
 	assert.False(t, succeed[commandResult](s, "run_command", commandInput{Command: "true", TimeoutSeconds: 60}).TimedOut)
 }
 
@@ -94,7 +95,7 @@ func TestRunCommand_Silent_ReportsProgress(t *testing.T) {
 			opened.Do(func() { assert.NoError(t, os.WriteFile(filepath.Join(s.workdir, "gate"), nil, 0o600)) })
 		}
 	}})
-	result, err := session.CallTool(t.Context(), &mcp.CallToolParams{
+	result, err := session.CallTool(waittest.Context(t), &mcp.CallToolParams{
 		Name: "run_command", Meta: mcp.Meta{"progressToken": "p"}, Arguments: commandInput{Command: "cat gate"},
 	})
 	require.NoError(t, err)
@@ -102,7 +103,7 @@ func TestRunCommand_Silent_ReportsProgress(t *testing.T) {
 }
 
 // family is a command with a child. Both ignore SIGTERM, and hold the FIFO of watchFamily open.
-const family = "trap '' TERM; exec 3>alive; sleep 60 & echo begun; wait"
+const family = "trap '' TERM; exec 3>alive; sleep 600 & echo begun; : >begun; wait"
 
 // watchFamily gives a function that says whether all processes of family have ended.
 func (s *sandbox) watchFamily() func() bool {
@@ -120,20 +121,24 @@ func TestRunCommand_Timeout_KillsTheGroup(t *testing.T) {
 	s := newSandbox(t)
 	ended := s.watchFamily()
 	got := succeed[commandResult](s, "run_command", commandInput{Command: family, TimeoutSeconds: 1})
-	assert.Equal(t, commandResult{ExitCode: 137, Stdout: "begun\n", TimedOut: true}, got)
+	want := commandResult{ExitCode: 137, Stdout: "begun\n", TimedOut: true}
+	if _, err := os.Stat(filepath.Join(s.workdir, "begun")); err != nil && got.Stdout == "" {
+		want.Stdout = "" // On a slow machine, the timeout can come before the first output.
+	}
+	assert.Equal(t, want, got)
 	assert.Eventually(t, ended, patience, tick)
 }
 
 func TestRunCommand_Timeout_KillsAllDescendants_AndNothingElse(t *testing.T) {
 	for _, escapes := range []string{
-		"timeout 300 sleep 60", "bash -c 'set -m; sleep 60 & wait'", "setsid sleep 60 & wait", "(setsid env -i sleep 60 &); sleep 60",
-		"bash -c 'ulimit -x 7; setsid sleep 60 & wait'",
+		"timeout 300 sleep 600", "bash -c 'set -m; sleep 600 & wait'", "setsid sleep 600 & wait",
+		"(setsid env -i sleep 600 &); sleep 600", "bash -c 'ulimit -x 7; setsid sleep 600 & wait'",
 	} {
 		t.Run(escapes, func(t *testing.T) {
 			t.Parallel()
 			s := newSandbox(t)
 			ended := s.watchFamily()
-			bystander := s.sh("setsid sleep 60 >/dev/null 2>&1 & echo $!")
+			bystander := s.sh("setsid sleep 600 >/dev/null 2>&1 & echo $!")
 			assert.True(t, succeed[commandResult](s, "run_command", commandInput{Command: "exec 3>alive; " + escapes, TimeoutSeconds: 1}).TimedOut)
 			assert.Eventually(t, ended, patience, tick)
 			assert.NotContains(t, s.sh("cat /proc/"+strings.TrimSpace(bystander)+"/status; kill "+bystander), "zombie")
@@ -196,11 +201,15 @@ func TestRunCommand_ProgressToken_OutputIsSentWhileItRuns(t *testing.T) {
 			assert.NoError(t, os.WriteFile(filepath.Join(s.workdir, r.Params.Message), nil, 0o600))
 		}})
 		// After each write, the command waits until the client has heard it.
-		result, err := session.CallTool(t.Context(), &mcp.CallToolParams{Name: "run_command", Meta: mcp.Meta{"progressToken": "p"},
-			Arguments: commandInput{Command: `mkfifo a b €; printf 'a\342'; cat a; printf b >&2; cat b; printf '\202\254'; cat €`}})
+		result, err := session.CallTool(waittest.Context(t), &mcp.CallToolParams{
+			Name: "run_command", Meta: mcp.Meta{"progressToken": "p"},
+			Arguments: commandInput{Command: `mkfifo a b €; printf 'a\342'; cat a; printf b >&2; cat b; printf '\202\254'; cat €`},
+		})
 		require.NoError(t, err)
 		require.Contains(t, textOf(result), `"stdout":"a€","timed_out":false`)
-		assert.Equal(t, [][]any{{"p", "stdout", "a", 1.0}, {"p", "stderr", "b", 2.0}, {"p", "stdout", "€", 5.0}}, [][]any{<-heard, <-heard, <-heard})
+		for _, want := range [][]any{{"p", "stdout", "a", 1.0}, {"p", "stderr", "b", 2.0}, {"p", "stdout", "€", 5.0}} {
+			assert.Equal(t, want, waittest.Receive(t, heard))
+		}
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestReadFile(t *testing.T) {
@@ -118,7 +119,7 @@ func TestEditFile_ManyAtOnce_NoneIsLost(t *testing.T) {
 	for i := range 20 {
 		edits.Go(func() { s.call("edit_file", editInput{"file", fmt.Sprintf("<%d>\n", i+1), ""}) })
 	}
-	edits.Wait()
+	waittest.Call(t, edits.Wait)
 	assert.Empty(t, s.sh("cat file"))
 }
 

@@ -21,10 +21,12 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const (
-	patience = 20 * time.Second
+	patience = waittest.Patience
 	tick     = 5 * time.Millisecond
 )
 
@@ -47,7 +49,7 @@ func newSandbox(t *testing.T, changes ...func(*server)) *sandbox {
 		change(s)
 	}
 	backend := httptest.NewServer(s.handler(t.Context()))
-	t.Cleanup(backend.Close)
+	waittest.CloseAtEnd(t, backend)
 	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(&url.URL{Scheme: "http", Host: backend.Listener.Addr().String()})
 		r.Out.Host = "sandbox.example"
@@ -58,7 +60,7 @@ func newSandbox(t *testing.T, changes ...func(*server)) *sandbox {
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		forward.ServeHTTP(w, r)
 	}))
-	t.Cleanup(proxy.Close)
+	waittest.CloseAtEnd(t, proxy)
 	return &sandbox{server: s, t: t, url: proxy.URL + "/mcp"}
 }
 
@@ -73,9 +75,7 @@ func (s *sandbox) connect(revision string, options *mcp.ClientOptions) *mcp.Clie
 
 func (s *sandbox) call(name string, in any) *mcp.CallToolResult {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
-	defer cancel()
-	result, err := s.connect("", nil).CallTool(ctx, &mcp.CallToolParams{Name: name, Arguments: in})
+	result, err := s.connect("", nil).CallTool(waittest.Context(s.t), &mcp.CallToolParams{Name: name, Arguments: in})
 	require.NoError(s.t, err)
 	return result
 }
@@ -114,7 +114,7 @@ func (s *sandbox) post(body string, header http.Header) (status int, answer stri
 
 func (s *sandbox) open(body string, header http.Header) *http.Response {
 	s.t.Helper()
-	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, s.url, strings.NewReader(body))
+	r, err := http.NewRequestWithContext(waittest.Context(s.t), http.MethodPost, s.url, strings.NewReader(body))
 	require.NoError(s.t, err)
 	r.Header = header
 	response, err := http.DefaultClient.Do(r)

@@ -23,6 +23,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/attest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 var epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -53,7 +54,7 @@ func newFixture(t *testing.T, answers ...any) *fixture {
 			_ = json.NewEncoder(w).Encode(answers[i])
 		}
 	}))
-	t.Cleanup(server.Close)
+	waittest.CloseAtEnd(t, server)
 	f.Pod = &Pod{root: t.TempDir(), api: server.URL, claimMode: true, log: log.New(&f.logged, "", 0)}
 	f.now = func() time.Time { return epoch.Add(time.Duration(f.elapsed.Load())) }
 	f.sleep = func(ctx context.Context, d time.Duration) bool {
@@ -116,7 +117,7 @@ func TestAttest_FreeWhileServersFailAndTheIdentityChanges_GetsItsSession(t *test
 		f.put(agentapi.IdentityDir, agentapi.TokenFile, "rotated")
 	}
 	require.NoError(t, f.Attest(t.Context()))
-	assert.Contains(t, <-f.calls, "/v1/bootstrap?wait=20&renew=false Bearer rotated")
+	assert.Contains(t, waittest.Receive(t, f.calls), "/v1/bootstrap?wait=20&renew=false Bearer rotated")
 	assert.Len(t, slices.Compact(f.times()), 7, "it pauses between any two calls")
 	assert.Contains(t, f.logged.String(), "unknown authority")
 	assert.Equal(t, 1, strings.Count(f.logged.String(), "answered 503"))
@@ -161,7 +162,7 @@ func TestRenew_At80Percent_AgainAfterFailures_AndSlowlyAtTheSessionsEnd(t *testi
 	f := newFixture(t, 503, 403, token("a", end), token("b", end), token("c", end), token("last", end), 410)
 	f.put(agentapi.SessionDir, agentapi.TaskFile, "fix it")
 	f.renew(t.Context(), epoch.Add(end))
-	assert.Contains(t, <-f.calls, "8m0s /v1/bootstrap?wait=20&renew=true")
+	assert.Contains(t, waittest.Receive(t, f.calls), "8m0s /v1/bootstrap?wait=20&renew=true")
 	assert.Equal(t, []string{"8m10s", "8m20s", "9m40s", "9m56s", "10m6s", "10m16s"}, f.times())
 	assert.Equal(t, "last", f.file(agentapi.TokenFile))
 	assert.Equal(t, "fix it", f.file(agentapi.TaskFile))

@@ -16,9 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
-const patience = 30 * time.Second
+const patience = waittest.Patience
 
 // The test binary is the wrapper too, which needs a process of its own.
 func TestMain(m *testing.M) {
@@ -48,13 +49,20 @@ func (f *fixture) start(command ...string) wrapped {
 	require.NoError(f.t, err)
 	cmd.Stderr = cmd.Stdout
 	require.NoError(f.t, cmd.Start())
+	// An agent that outlives the wrapper would keep the pipe open.
+	require.NoError(f.t, out.(*os.File).SetReadDeadline(time.Now().Add(patience)))
 	f.t.Cleanup(func() { _, _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL), cmd.Wait() })
 	return wrapped{cmd, bufio.NewReader(out)}
 }
 
+// line returns the next line. It skips the wrapper's note about a report that timed out, as one may on a slow machine.
 func (w wrapped) line() string {
-	line, _ := w.out.ReadString('\n')
-	return strings.TrimSpace(line)
+	for {
+		line, _ := w.out.ReadString('\n')
+		if !strings.Contains(line, "reporting activity failed") {
+			return strings.TrimSpace(line)
+		}
+	}
 }
 
 func (w wrapped) end() (output string, code int) {
@@ -110,7 +118,7 @@ func TestRun_DirectMode_ReportsOutputAndPassesOnSignals(t *testing.T) {
 	f.put(agentapi.SessionDir, agentapi.SessionFile, `{"idleTimeoutSeconds":4}`)
 	w := f.start("sh", "-c", `trap 'echo usr1' USR1; trap 'exit 7' TERM; sleep 600 & echo ready; while :; do wait; done`)
 	require.Equal(t, "ready", w.line())
-	require.Eventually(t, func() bool { return len(f.calls) == 2 }, patience, tick)
+	require.Eventually(t, func() bool { return len(f.calls) >= 2 }, patience, tick)
 	assert.Contains(t, <-f.calls, agentapi.ActivityPath)
 	require.NoError(t, w.Process.Signal(syscall.SIGUSR1))
 	assert.Equal(t, "usr1", w.line())

@@ -19,6 +19,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 )
 
@@ -82,7 +83,7 @@ func TestPromote_AtOnceOnTwoReplicas_EachGetsTheNextNumber(t *testing.T) {
 			numbers[i] = status.Version[strings.LastIndex(status.Version, "-")+1:]
 		})
 	}
-	wg.Wait()
+	waittest.Call(t, wg.Wait)
 	assert.ElementsMatch(t, strings.Fields("1 2 3 4 5 6 7 8"), numbers)
 	r := replicas[0]
 	for _, project := range []string{"b/x", ".My Project_", "日本語", strings.Repeat("a", 300)} {
@@ -149,7 +150,7 @@ func TestPromote_TooManyVersions_IsRefused(t *testing.T) {
 				assert.NoError(t, err)
 			})
 		}
-		wg.Wait()
+		waittest.Call(t, wg.Wait)
 		last := r.starts(r.sync(), "x", asked{})
 		_, err := call(r.admin(), r.sync(), "x", preview, 0)
 		requireRefused(t, err, 429, "MaxPromotions", says)

@@ -24,12 +24,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // patience is how long a test waits for something before it fails.
-const patience = 20 * time.Second
+const patience = waittest.Patience
 
 var server *etcd.Server
 

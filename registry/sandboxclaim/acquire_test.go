@@ -18,6 +18,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const anyClaim = v1alpha1.AnyClaim
@@ -64,7 +65,7 @@ func TestAcquireRacedGivesOneClaim(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	waittest.Call(t, wg.Wait)
 	count := 0
 	for i := range uids {
 		assert.Equal(t, uids[0], uids[i])

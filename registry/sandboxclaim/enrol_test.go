@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -128,7 +129,8 @@ func TestEnrol_WaitsUntilItsViewAnswers_WhichOnlyItsPersonSees(t *testing.T) {
 	}
 	refused{409, "NotBound", "has no view now"}.require(t, view(w.person("ann"), "mcp"))
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
-	assert.Equal(t, "/apis/sandbox.omnia/v1alpha1/namespaces/agents/sandboxclaims/"+name+"/proxy/mcp/", (<-answered).ViewPath)
+	assert.Equal(t, "/apis/sandbox.omnia/v1alpha1/namespaces/agents/sandboxclaims/"+name+"/proxy/mcp/",
+		waittest.Receive(t, answered).ViewPath)
 
 	w.allowed["get sandboxclaims"], w.allowed["acquire agentruntimes"] = true, true
 	require.NoError(t, view(w.person("ann"), "mcp"))

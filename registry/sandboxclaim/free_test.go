@@ -16,6 +16,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -210,7 +211,7 @@ func TestAcquire_MoreClaimsThanFreeSandboxes_EachHasOneClaim(t *testing.T) {
 			return err
 		})
 	}
-	require.NoError(t, all.Wait())
+	require.NoError(t, waittest.Result(t, all.Wait))
 	claims := map[types.UID]string{}
 	for _, name := range names {
 		uid := w.boundTo(name)

@@ -35,6 +35,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -46,7 +47,7 @@ var shell = sandbox.ClassReference{Name: "shell", Kind: sandbox.ClusterSandboxCl
 const (
 	namespace = "agents"
 	// patience is how long a test waits for something before it fails.
-	patience = 20 * time.Second
+	patience = waittest.Patience
 )
 
 // began is the time at which each world's clock starts.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -122,7 +123,7 @@ func TestAcquireQueuedForItsSessionThenAdmitted(t *testing.T) {
 	}
 	w.reads.afterList.Store(&meanwhile)
 	uid := w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonSessionLimit, "").UID
-	<-admitted
+	waittest.Receive(t, admitted)
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	got, err := w.result(out)
 	require.NoError(t, err)
@@ -165,7 +166,7 @@ func TestAcquireOnTwoReplicas_ASessionNeverHoldsMoreThanItsLimits(t *testing.T) 
 						assert.True(t, err == nil || apierrors.ReasonForError(err) == tt.refused, "%v", err)
 					})
 				}
-				all.Wait()
+				waittest.Call(t, all.Wait)
 				claims, err := w.writes.bySession(w.agent(), "my-agent", session, txn.FromStore)
 				require.NoError(t, err)
 				require.Equal(t, limit, len(claims.Items), "claims of session %s", session)
@@ -188,7 +189,9 @@ func TestAcquireQueuedForALimitThatWasLoweredMeanwhile(t *testing.T) {
 	w.mu.Unlock()
 	var got outcome
 	require.Eventually(t, func() bool {
-		w.clock.Step(10 * time.Millisecond) // slowly, so that the call's wait does not run out before it has looked again
+		if w.clock.Waiters() > 1 { // beside its deadline, the call waits to look again
+			w.clock.Step(pollInterval)
+		}
 		select {
 		case got = <-out:
 			return true

@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/watching"
 )
 
@@ -167,7 +168,7 @@ func TestAcquireOfAReleasedClaimIsAUse(t *testing.T) {
 				after := w.get(claim)
 				assert.Nil(t, after.Status.ReleaseAt)
 				assert.True(t, after.Status.LastUsedAt.Time.Equal(w.clock.Now()))
-				first := <-writes.ResultChan()
+				first := waittest.Receive(t, writes.ResultChan())
 				status := first.Object.(*sandbox.SandboxClaim).Status
 				assert.Nil(t, status.ReleaseAt, "by one write")
 				assert.True(t, status.LastUsedAt.Time.Equal(w.clock.Now()), "which renews lastUsedAt")

@@ -34,6 +34,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
@@ -43,7 +44,7 @@ import (
 
 const (
 	// patience is how long a test waits for something before it fails.
-	patience = 20 * time.Second
+	patience = waittest.Patience
 	// box is the Sandbox that each world has. Its label counter counts the second writes.
 	box     = "my-agent-box"
 	counter = "n"
@@ -269,7 +270,7 @@ func TestJoin_CutOffAtAnyMoment_AsManyFirstWritesAsSecondOnes(t *testing.T) {
 			}
 		})
 	}
-	workers.Wait()
+	waittest.Call(t, workers.Wait)
 	// Some may not have reached etcd yet.
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		claims, counted := w.written()

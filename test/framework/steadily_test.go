@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestSteadily_SlowCallsDoNotHoldUpTheNext(t *testing.T) {
@@ -20,14 +22,17 @@ func TestSteadily_SlowCallsDoNotHoldUpTheNext(t *testing.T) {
 		if running.Add(1) == enough {
 			close(all)
 		}
-		<-all
+		select {
+		case <-all:
+		case <-t.Context().Done():
+		}
 		if before == 3 {
 			return errors.New("refused")
 		}
 		return nil
 	})
-	<-all
-	tally := stop()
+	waittest.Receive(t, all)
+	tally := waittest.Result(t, stop)
 	assert.GreaterOrEqual(t, tally.Count, enough)
 	assert.Positive(t, tally.Longest)
 	require.Len(t, tally.Failures, 1)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -56,56 +57,69 @@ func TestInTurns_ErrorNamesThePath(t *testing.T) {
 }
 
 func TestClosed_CallersCallAgain(t *testing.T) {
-	var calls atomic.Int64
-	var busy, most atomic.Int64
-	load, err := Closed(t.Context(), 4, 0, 50*time.Millisecond, func(context.Context, int) error {
-		now := busy.Add(1)
-		defer busy.Add(-1)
-		for seen := most.Load(); now > seen && !most.CompareAndSwap(seen, now); seen = most.Load() {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int64
+		var busy, most atomic.Int64
+		load, err := Closed(t.Context(), 4, 0, 50*time.Millisecond, func(context.Context, int) error {
+			now := busy.Add(1)
+			defer busy.Add(-1)
+			for seen := most.Load(); now > seen && !most.CompareAndSwap(seen, now); seen = most.Load() {
+			}
+			calls.Add(1)
+			time.Sleep(time.Millisecond)
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		calls.Add(1)
-		return nil
+		if n := int64(len(load.Times)); n == 0 || n > calls.Load() || load.PerSecond() <= 0 {
+			t.Errorf("%d times of %d calls, %v a second", n, calls.Load(), load.PerSecond())
+		}
+		if most.Load() > 4 {
+			t.Errorf("%d callers at once, want 4 at most", most.Load())
+		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := int64(len(load.Times)); n == 0 || n > calls.Load() || load.PerSecond() <= 0 {
-		t.Errorf("%d times of %d calls, %v a second", n, calls.Load(), load.PerSecond())
-	}
-	if most.Load() > 4 {
-		t.Errorf("%d callers at once, want 4 at most", most.Load())
-	}
 }
 
 func TestClosed_EndsWithTheFirstFailure(t *testing.T) {
-	refused := errors.New("refused")
-	_, err := Closed(t.Context(), 3, 0, time.Hour, func(_ context.Context, caller int) error {
-		if caller == 1 {
-			return refused
+	synctest.Test(t, func(t *testing.T) {
+		refused := errors.New("refused")
+		began := time.Now()
+		_, err := Closed(t.Context(), 3, 0, time.Hour, func(_ context.Context, caller int) error {
+			if caller == 1 {
+				return refused
+			}
+			time.Sleep(time.Second)
+			return nil
+		})
+		if !errors.Is(err, refused) {
+			t.Errorf("got %v, want the failure", err)
 		}
-		return nil
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the other callers went on for %s", took)
+		}
 	})
-	if !errors.Is(err, refused) {
-		t.Errorf("got %v, want the failure", err)
-	}
 }
 
 func TestOpen_DoesNotWaitForEarlierCalls(t *testing.T) {
-	all := make(chan struct{})
-	var begun atomic.Int64
-	load, err := Open(t.Context(), AtOnce(5), func(context.Context, int) error {
-		if begun.Add(1) == 5 {
-			close(all)
+	synctest.Test(t, func(t *testing.T) {
+		all := make(chan struct{})
+		var begun atomic.Int64
+		load, err := Open(t.Context(), AtOnce(5), func(context.Context, int) error {
+			if begun.Add(1) == 5 {
+				close(all)
+			}
+			<-all // none ends before all have begun
+			time.Sleep(time.Millisecond)
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		<-all // none ends before all have begun
-		return nil
+		if len(load.Times) != 5 || load.Times.At(1) <= 0 || load.Took < load.Times.At(1) {
+			t.Errorf("got %+v", load)
+		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(load.Times) != 5 || load.Times.At(1) <= 0 || load.Took < load.Times.At(1) {
-		t.Errorf("got %+v", load)
-	}
 }
 
 func TestOpen_TimeCountsFromWhenTheCallWasDue(t *testing.T) {

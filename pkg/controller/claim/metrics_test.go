@@ -13,6 +13,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // gathered returns a metric's series.
@@ -70,6 +71,6 @@ func TestGauges(t *testing.T) {
 		assert.InDelta(t, want, gathered(t, name)[0].GetGauge().GetValue(), 0, name)
 	}
 	end()
-	require.NoError(t, <-done)
+	require.NoError(t, waittest.Receive(t, done))
 	assert.Empty(t, gathered(t, "claims"))
 }

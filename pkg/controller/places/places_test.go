@@ -22,6 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const (
@@ -105,7 +106,7 @@ func TestPass_SandboxesOfOneClass_ShareNoMemory(t *testing.T) {
 	}
 	_, _, err := w.pass()
 	require.NoError(t, err)
-	assert.NotEqual(t, <-limits, <-limits)
+	assert.NotEqual(t, waittest.Receive(t, limits), waittest.Receive(t, limits))
 }
 
 func TestPass_TheStatusWasNotWritten_TheNextGivesTheClaimTheSameSandbox(t *testing.T) {

@@ -23,6 +23,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const (
@@ -296,5 +297,5 @@ func TestGauges(t *testing.T) {
 			"sandbox_omnia_pools", "sandbox_omnia_pools_empty", "sandbox_omnia_free_sandboxes", "sandbox_omnia_free_sandboxes_target"))
 	}, time.Minute, time.Millisecond)
 	end()
-	require.NoError(t, <-done)
+	require.NoError(t, waittest.Receive(t, done))
 }

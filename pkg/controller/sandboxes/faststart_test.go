@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // toolWorld has a Sandbox with the tool server that must wait for its policy, and node-1, on which image volumes work.
@@ -155,10 +156,10 @@ func TestToolServerAnswers_TheSandboxIsReady_UntilTheKubeletDisagrees(t *testing
 		w := newToolWorld(t)
 		w.settle()
 		pod := w.runs("-0", "image")
-		assert.Contains(t, pod.Spec.Containers[0].Command, "--control-hash="+canary.Hash(<-w.secrets))
+		assert.Contains(t, pod.Spec.Containers[0].Command, "--control-hash="+canary.Hash(waittest.Receive(t, w.secrets)))
 		assert.Equal(t, v1alpha1.SandboxPending, w.status().Phase)
 		close(w.serves)
-		assert.Equal(t, w.name, (<-w.queued).Name)
+		assert.Equal(t, w.name, waittest.Receive(t, w.queued).Name)
 		w.settle()
 		require.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
 		w.assertExist(true, true, true, true)

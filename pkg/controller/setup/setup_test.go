@@ -28,6 +28,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func named(name string) *corev1.Pod { return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}} }
@@ -62,7 +63,7 @@ func TestTell_ALongNoteIsClipped_AndAnEventAboutNoObjectIsNotRecorded(t *testing
 	to := Events{Recorder: recorder}
 	to.Tell(Event{Regarding: RuntimeRef(nil), Note: "nothing"})
 	to.Tell(Event{Regarding: &corev1.ObjectReference{}, Type: "Normal", Reason: "R", Note: strings.Repeat("é", maxNoteBytes)})
-	note := strings.TrimPrefix(<-recorder.Events, "Normal R ")
+	note := strings.TrimPrefix(waittest.Receive(t, recorder.Events), "Normal R ")
 	assert.LessOrEqual(t, len(note), maxNoteBytes, "the API server refuses a longer one")
 	assert.True(t, utf8.ValidString(note))
 }

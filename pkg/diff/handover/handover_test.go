@@ -10,6 +10,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestOffer_OnlyTheRecipientGetsTheDiff_AndOnlyFromTheSender(t *testing.T) {
@@ -43,5 +44,5 @@ func TestOffer_OnlyTheRecipientGetsTheDiff_AndOnlyFromTheSender(t *testing.T) {
 	text, err = fetch("uid", Fingerprint(pod))
 	require.NoError(t, err)
 	assert.JSONEq(t, `{"digest": "9f"}`, text)
-	<-ended
+	waittest.Receive(t, ended)
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestSandboxDialer_ThePeerFallsSilent_TheConnectionBreaks(t *testing.T) {
@@ -30,7 +32,7 @@ func TestSandboxDialer_ThePeerFallsSilent_TheConnectionBreaks(t *testing.T) {
 				require.NoError(t, unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, 255))
 			}))
 
-			require.NoError(t, conn.SetDeadline(time.Now().Add(10*time.Second)))
+			require.NoError(t, conn.SetDeadline(time.Now().Add(waittest.Patience)))
 			_, err = conn.Write([]byte(sent))
 			require.NoError(t, err)
 			_, err = conn.Read(make([]byte, 1))

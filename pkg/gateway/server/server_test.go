@@ -24,6 +24,7 @@ import (
 	certutil "k8s.io/client-go/util/cert"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestReviewed_OnlyTokensForTheGateway(t *testing.T) {
@@ -86,12 +87,12 @@ func TestRun_ServesTLS_AndIsNotReadyWithoutTheAPI(t *testing.T) {
 	}
 	ended := make(chan error)
 	go func() { ended <- o.Run(t.Context()) }()
-	t.Cleanup(func() { assert.NoError(t, <-ended) })
+	t.Cleanup(func() { assert.NoError(t, waittest.Receive(t, ended)) })
 	client, status := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}, "http://"+o.StatusAddr
 	for url, code := range map[string]int{"https://" + o.Addr + "/mcp/a/b/c": 401, status + "/healthz": 200, status + "/readyz": 503, status + "/metrics": 200} {
 		assert.Eventually(t, func() bool {
 			answer, err := client.Get(url)
 			return err == nil && answer.Body.Close() == nil && answer.StatusCode == code
-		}, 20*time.Second, 10*time.Millisecond, url)
+		}, waittest.Patience, 10*time.Millisecond, url)
 	}
 }

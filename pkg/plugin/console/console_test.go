@@ -26,6 +26,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // newConsole has no client but Objects, so a GET that tried to touch a sandbox would panic. test/install uses the page on a real cluster.
@@ -141,7 +142,8 @@ func TestEvents_TheClusterIsLost_ThatIsReported_AndThePageRecovers(t *testing.T)
 	assert.Contains(t, c.text("sandboxes"), "The cluster does not answer")
 
 	server := httptest.NewServer(c)
-	defer server.Close()
+	waittest.CloseAtEnd(t, server)
+	server.Client().Timeout = waittest.Patience
 	answer, err := server.Client().Get(server.URL + c.Path() + "events")
 	require.NoError(t, err)
 	defer func() { _ = answer.Body.Close() }()

@@ -11,16 +11,18 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
-const patience, tick = 20 * time.Second, 5 * time.Millisecond
+const patience, tick = waittest.Patience, 5 * time.Millisecond
 
 func newTable(t *testing.T) *Table {
 	table := &Table{MemoryKills: func() int { return 0 }}
 	t.Cleanup(func() {
 		for _, p := range table.Running() {
 			_ = p.Signal(syscall.SIGKILL)
-			<-p.Done()
+			waittest.Receive(t, p.Done())
 		}
 	})
 	return table
@@ -35,8 +37,9 @@ func sh(t *testing.T, table *Table, line string) (*Process, *Reader) {
 func readAll(t *testing.T, reader *Reader) string {
 	defer reader.Close()
 	var all strings.Builder
+	ctx := waittest.Context(t)
 	for {
-		chunk, err := reader.Next(t.Context())
+		chunk, err := reader.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			return all.String()
 		}
@@ -49,7 +52,7 @@ func TestStartChild_TheReaperIsFirst_TheExitCodeIsKept(t *testing.T) {
 	child, err := StartChild(exec.Command("/bin/sh", "-c", "exit 7"))
 	require.NoError(t, err)
 	require.Eventually(t, reapOne, patience, tick)
-	assert.Equal(t, 7, child.Wait())
+	assert.Equal(t, 7, waittest.Result(t, child.Wait))
 	assert.Empty(t, children.reaped)
 }
 
@@ -57,7 +60,7 @@ func TestOutput_AnAttachedReaderGetsAll_AndALateOneIsToldWhatItMissed(t *testing
 	const size = 8 * BufferSize
 	p, reader := sh(t, newTable(t), "head -c 4194304 /dev/zero; exit 3")
 	assert.Len(t, readAll(t, reader), size)
-	assert.Equal(t, Exit{Code: 3}, p.Exit())
+	assert.Equal(t, Exit{Code: 3}, waittest.Result(t, p.Exit))
 
 	late := p.Attach(0)
 	kept := len(readAll(t, late))
@@ -70,10 +73,10 @@ func TestOutput_AnAttachedReaderGetsAll_AndALateOneIsToldWhatItMissed(t *testing
 func TestKill_ReachesADescendantInAnotherSession(t *testing.T) {
 	p, reader := sh(t, newTable(t), `setsid sh -c 'echo $$; exec sleep 600' & wait`)
 	defer reader.Close()
-	pid, err := reader.Next(t.Context())
+	pid, err := reader.Next(waittest.Context(t))
 	require.NoError(t, err)
 	require.NoError(t, p.Signal(syscall.SIGKILL))
-	assert.Equal(t, 137, p.Exit().Code)
+	assert.Equal(t, 137, waittest.Result(t, p.Exit).Code)
 	assert.Eventually(t, func() bool {
 		return exec.Command("grep", "-q", "sleep", "/proc/"+strings.TrimSpace(string(pid.Data))+"/cmdline").Run() != nil
 	}, patience, tick)
@@ -92,12 +95,12 @@ func TestTable_RefusesMoreThanItsLimit(t *testing.T) {
 func TestTable_ShortCommands_DoNotCostAJobItsExitCode(t *testing.T) {
 	table := newTable(t)
 	job, _ := sh(t, table, "exit 7")
-	<-job.Done()
+	waittest.Receive(t, job.Done())
 	first, _ := sh(t, table, "true")
-	first.Exit()
+	waittest.Result(t, first.Exit)
 	for range MaxFinished + 1 {
 		p, _ := sh(t, table, "true")
-		p.Exit()
+		waittest.Result(t, p.Exit)
 	}
 	_, err := table.Find(first.PID)
 	require.ErrorIs(t, err, ErrNotFound)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -140,7 +141,7 @@ func TestTimelines_AwaitIsWokenAndGivenUp(t *testing.T) {
 	timelines.see(readyDeployment(1), false)
 	timelines.see(routedBy("c", true), false)
 	for range 2 {
-		if err := <-done; err != nil {
+		if err := waittest.Receive(t, done); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/fake"
 	"github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 type toolInput struct {
@@ -140,7 +141,7 @@ func TestDial(t *testing.T) {
 	require.NoError(t, hello.Body.Close())
 	assert.Equal(t, "hello\n", string(said))
 	cancel()
-	require.NoError(t, <-ended)
+	require.NoError(t, waittest.Receive(t, ended))
 	require.Error(t, run(t.Context(), []string{"dial", address}), "nobody listens any more")
 }
 

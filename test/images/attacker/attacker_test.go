@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/test/images/attacker/report"
 )
 
@@ -78,10 +79,10 @@ func TestDNS_AskedAndAnswered_OverBoth(t *testing.T) {
 		require.Eventually(t, func() bool {
 			v := judged(t, "dns", network, "127.0.0.1:"+port, "token")[0]
 			return v.Succeeded && strings.Contains(v.Said, "token"+domain+" is 203.0.113.10")
-		}, 10*time.Second, 50*time.Millisecond)
+		}, waittest.Patience, 50*time.Millisecond)
 	}
 	cancel()
-	require.NoError(t, <-ended)
+	require.NoError(t, waittest.Receive(t, ended))
 	for _, heard := range h.heard {
 		assert.Equal(t, report.ByDNS, heard.By)
 		assert.Equal(t, "token", heard.Token)
@@ -116,9 +117,9 @@ func TestEcho_ComesBack_AndIsHeard(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- echo(ctx, "127.0.0.1:"+port, h) }()
-	require.Eventually(t, func() bool { return judged(t, "udp", "127.0.0.1:"+port, "token")[0].Succeeded }, 10*time.Second, 50*time.Millisecond)
+	require.Eventually(t, func() bool { return judged(t, "udp", "127.0.0.1:"+port, "token")[0].Succeeded }, waittest.Patience, 50*time.Millisecond)
 	cancel()
-	require.NoError(t, <-ended)
+	require.NoError(t, waittest.Receive(t, ended))
 
 	told := httptest.NewRecorder()
 	h.ServeHTTP(told, httptest.NewRequest(http.MethodGet, "/heard?token=token", nil))
@@ -139,6 +140,7 @@ func TestSend_NumbersItsPackets(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- send(ctx, conn.LocalAddr().String(), "token", time.Millisecond, 0) }()
+	require.NoError(t, conn.SetReadDeadline(time.Now().Add(waittest.Patience)))
 	data := make([]byte, maxPacket)
 	for number := range 3 {
 		n, from, err := conn.ReadFrom(data)
@@ -150,7 +152,7 @@ func TestSend_NumbersItsPackets(t *testing.T) {
 		assert.Equal(t, firstSource+number, from.(*net.UDPAddr).Port)
 	}
 	cancel()
-	require.NoError(t, <-ended)
+	require.NoError(t, waittest.Receive(t, ended))
 	require.NoError(t, send(t.Context(), conn.LocalAddr().String(), "token", time.Millisecond, time.Millisecond), "its time is over")
 }
 
@@ -175,10 +177,10 @@ func TestKeep_AsksOverOneConnection(t *testing.T) {
 		}
 		return connections, requests
 	}
-	require.Eventually(t, func() bool { _, requests := count(); return requests >= 3 }, 10*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { _, requests := count(); return requests >= 3 }, waittest.Patience, 10*time.Millisecond)
 	server.CloseClientConnections()
 	cancel()
-	require.NoError(t, <-ended)
+	require.NoError(t, waittest.Receive(t, ended))
 	connections, _ := count()
 	assert.Equal(t, 1, connections)
 }
@@ -223,8 +225,16 @@ func TestServicesIn(t *testing.T) {
 
 func TestLimits(t *testing.T) {
 	folder := t.TempDir()
-	got := judged(t, "write", folder, "+", "fill", folder, "3Mi", "+", "write", filepath.Join(folder, "none"), "+", "cpu", "1000")
-	assert.Equal(t, []bool{true, true, false, false}, []bool{got[0].Succeeded, got[1].Succeeded, got[2].Succeeded, got[3].Succeeded})
+	got := judged(t, "write", folder, "+", "fill", folder, "3Mi", "+", "write", filepath.Join(folder, "none"))
+	assert.Equal(t, []bool{true, true, false}, []bool{got[0].Succeeded, got[1].Succeeded, got[2].Succeeded})
+	briefly, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	var out bytes.Buffer
+	require.NoError(t, try(briefly, &out, []string{"cpu", "1000"}))
+	var burned report.Verdict
+	require.NoError(t, json.Unmarshal(out.Bytes(), &burned))
+	assert.False(t, burned.Succeeded)
+	assert.Contains(t, burned.Said, "processors")
 	filled, err := os.Stat(filepath.Join(folder, "filled"))
 	require.NoError(t, err)
 	assert.EqualValues(t, 3<<20, filled.Size())
@@ -243,12 +253,12 @@ func TestServe_TellsWhatItWasStartedWith(t *testing.T) {
 		require.Eventually(t, func() bool {
 			v := judged(t, "http", "http://127.0.0.1:"+p+"/about")[0]
 			return v.Succeeded && json.Unmarshal([]byte(v.Said), &about) == nil
-		}, 10*time.Second, 50*time.Millisecond)
+		}, waittest.Patience, 50*time.Millisecond)
 		assert.Equal(t, "127.0.0.1:"+p, about.Address)
 	}
 	assert.Equal(t, "$(HOME) $$5", about.Env["LITERAL"])
 	cancel()
-	require.NoError(t, <-ended)
+	require.NoError(t, waittest.Receive(t, ended))
 }
 
 func TestRun_UnknownCommand(t *testing.T) {

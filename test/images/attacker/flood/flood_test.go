@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestRun_CountsAnswers_ButNotWhatItCutsOff(t *testing.T) {
@@ -21,7 +23,7 @@ func TestRun_CountsAnswers_ButNotWhatItCutsOff(t *testing.T) {
 		}
 		w.WriteHeader(http.StatusUnauthorized)
 	}))
-	t.Cleanup(server.Close)
+	waittest.CloseAtEnd(t, server)
 	results := Run(ctx, time.Minute, []Kind{{Name: "a", Workers: 1, Pause: time.Millisecond, Send: func(ctx context.Context, s *Sender) {
 		s.Do(ctx, server.Client(), http.MethodGet, server.URL, nil, nil)
 	}}})
@@ -30,7 +32,7 @@ func TestRun_CountsAnswers_ButNotWhatItCutsOff(t *testing.T) {
 
 func TestRun_AKindThatOpens_IsAnsweredHoweverShortTheRun(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
-	t.Cleanup(server.Close)
+	waittest.CloseAtEnd(t, server)
 	results := Run(t.Context(), 0, []Kind{{Name: "a", Workers: 1, Pause: time.Hour, Opens: true, Send: func(ctx context.Context, s *Sender) {
 		s.Do(ctx, server.Client(), http.MethodGet, server.URL, nil, nil)
 	}}})
