@@ -71,7 +71,8 @@ func (e exception) checkUsed(found []breakage) error {
 	var errs []error
 	for _, release := range e.Releases {
 		for _, change := range e.Changes {
-			if !slices.ContainsFunc(found, func(b breakage) bool { return b.release == release && b.change == change }) {
+			matches := func(b breakage) bool { return b.release == release && b.change == change }
+			if !slices.ContainsFunc(found, matches) {
 				errs = append(errs, fmt.Errorf("%s lists a change that was not found since %s: remove %q",
 					exceptionsFile, release, change))
 			}

@@ -41,7 +41,8 @@ func readTypeScript(_ context.Context, root string) (promises, error) {
 }
 
 var (
-	exportLine   = regexp.MustCompile(`^export (?:declare )?(class|type|interface|function|const) (\w+)(?: (extends \w+)| = (\w+) &)?`)
+	exportLine = regexp.MustCompile(
+		`^export (?:declare )?(class|type|interface|function|const) (\w+)(?: (extends \w+)| = (\w+) &)?`)
 	reexportLine = regexp.MustCompile(`^export (?:\*|\{(.*)\}) from "\./(\w+)\.js"`)
 	memberLine   = regexp.MustCompile(`^((?:    )+)(?:static |readonly )*(\w+|\[Symbol\.\w+\])\??[:(]`)
 	// intersectionLine ends an object type that also has the members of a named type.

@@ -17,8 +17,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// restore starts today's server on the data of all fixtures, each in its own namespace. It returns the time before which
-// the data were written.
+// restore starts today's server on the data of all fixtures, each in its own namespace. It returns the time before
+// which the data were written.
 func restore(t *testing.T, all []*fixture) (*world, time.Time) {
 	var namespaces []string
 	for _, f := range all {
@@ -27,14 +27,14 @@ func restore(t *testing.T, all []*fixture) (*world, time.Time) {
 	server := newServer(t, namespaces...)
 	values, now := map[string]string{}, time.Now()
 	for _, f := range all {
-		// The values change in two ways only. Kubernetes would collect what has an unknown owner, and the server what was
-		// not used for years.
+		// The values change in two ways only. Kubernetes would collect what has an unknown owner, and the server what
+		// was not used for years.
 		owners := server.in(t, f.name).restoreSurroundings(f)
 		age := now.Sub(f.RecordedAt).Truncate(time.Second)
 		for key, value := range f.etcd {
 			if earlier, taken := values[key]; taken {
 				// A cluster has one SovereigntyPolicy, so the newest fixture's stands in for the others.
-				require.Equal(t, specOf(t, []byte(earlier)), specOf(t, value), "fixtures that share %s must agree on it", key)
+				require.Equal(t, specOf(t, []byte(earlier)), specOf(t, value), "fixtures must agree on %s", key)
 			}
 			values[key] = owners.Replace(string(later(t, value, age)))
 		}
@@ -86,7 +86,7 @@ func writeVolume(t *testing.T, root string, entries []volumeEntry) {
 		} else {
 			require.NoError(t, os.WriteFile(path, []byte(entry.Text), 0o600))
 		}
-		require.NoError(t, errors.Join(os.Chown(path, framework.SandboxUser, framework.SandboxUser), os.Chmod(path, fs.FileMode(mode)),
-			os.Chtimes(path, entry.Modified, entry.Modified)))
+		require.NoError(t, errors.Join(os.Chown(path, framework.SandboxUser, framework.SandboxUser),
+			os.Chmod(path, fs.FileMode(mode)), os.Chtimes(path, entry.Modified, entry.Modified)))
 	}
 }

@@ -160,9 +160,12 @@ func (r restored) previewsAndUndoes(claim *v1alpha1.SandboxClaim) {
 func (r restored) usesKeyAndVariables() {
 	t, gateway := r.t, r.gateway()
 	r.replaced(runningSession, toolsHandle)
-	assert.Equal(t, variableOf(runningSession), gateway.run(r.Credentials.Key, runningSession, `printf "$`+variable+`"`))
+	printed := gateway.run(r.Credentials.Key, runningSession, `printf "$`+variable+`"`)
+	assert.Equal(t, variableOf(runningSession), printed)
 
-	streams := framework.Streams{Client: gateway.server.Client(), Base: gateway.server.URL, Token: r.Credentials.SandboxToken}
+	streams := framework.Streams{
+		Client: gateway.server.Client(), Base: gateway.server.URL, Token: r.Credentials.SandboxToken,
+	}
 	assert.Equal(t, "200 written by "+runningSession, gateway.answer("200 ", func(ctx context.Context) string {
 		return streams.Send(ctx, http.MethodGet, "/files?path="+framework.WorkspacePath+"/src/file", "")
 	}))
@@ -179,7 +182,8 @@ func (r restored) resumesSuspendedClaim() {
 	old := storedClaim(t, r.fixture, suspendedSession, toolsHandle)
 	// Once another claim has a new pod, the controllers are at work. They must have left this one alone.
 	r.claim(storedClaim(t, r.fixture, runningSession, toolsHandle).Name, disruptedAfter(r.since))
-	found, err := r.caller().List(ctx, v1alpha1.SandboxSearchSpec{AgentRuntime: runtimeName, Metadata: old.Spec.Metadata})
+	byMetadata := v1alpha1.SandboxSearchSpec{AgentRuntime: runtimeName, Metadata: old.Spec.Metadata}
+	found, err := r.caller().List(ctx, byMetadata)
 	require.NoError(t, err)
 	require.Len(t, found, 1)
 	require.Equal(t, v1alpha1.StateSuspended, found[0].State)

@@ -175,7 +175,7 @@ func (g localGateway) urlOf(session string) string {
 // for long, and asks its callers to call again.
 func (g localGateway) answer(text string, send func(context.Context) string) string {
 	g.t.Helper()
-	return framework.Eventually(g.t, timeout, "the gateway answers with "+text, func(ctx context.Context) (string, error) {
+	return framework.Eventually(g.t, timeout, "an answer has "+text, func(ctx context.Context) (string, error) {
 		return send(ctx), nil
 	}, func(said string) bool { return strings.Contains(said, text) || strings.HasPrefix(said, "401 ") })
 }

@@ -48,9 +48,11 @@ func TestUpgrade_FromFormat3_SandboxesKeysAndVariablesAreKept_AndItsClientsWork(
 	a.createsWithVariable("running")
 	suspended := a.createsWithVariable("suspended")
 	require.NoError(t, suspended.Suspend(t.Context()))
-	framework.Eventually(t, framework.GoneTimeout, "it is at rest", func(ctx context.Context) (*v1alpha1.Sandbox, error) {
+	read := func(ctx context.Context) (*v1alpha1.Sandbox, error) {
 		return a.SandboxOf(ctx, a.namespace, suspended.UID)
-	}, func(s *v1alpha1.Sandbox) bool { return s != nil && s.AtRest() })
+	}
+	atRest := func(s *v1alpha1.Sandbox) bool { return s != nil && s.AtRest() }
+	framework.Eventually(t, framework.GoneTimeout, "the suspended Sandbox is at rest", read, atRest)
 	before := a.runningSandboxes()
 	require.Len(t, before, 1)
 
@@ -79,7 +81,7 @@ func installsEarlier(t *testing.T, commit string) person {
 	return p
 }
 
-// upgradesEverySort upgrades while a sandbox of each sort runs, and checks that they and the earlier clients still work.
+// upgradesEverySort upgrades while a sandbox of each sort runs, and checks that they and the earlier clients work.
 func (p person) upgradesEverySort() {
 	t := p.t
 	kept := p.keeps()
