@@ -83,7 +83,8 @@ func TestProgressPingsAndCancellations_OnBothTransports(t *testing.T) {
 		assert.Contains(t, w.post(query, toolCall("ask")), `"ping":"\u003cnil`)
 		w.post(query, `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":7}}`, stateless.SessionHeader, "client")
 		waittest.Receive(t, w.cancelled)
-		assert.NotContains(t, waittest.Receive(t, hangs), "progress", "it hears nothing of another call with the same token")
+		assert.NotContains(t, waittest.Receive(t, hangs), "progress",
+			"it hears nothing of another call with the same token")
 		assert.Contains(t, w.post(query, toolCall("count")), `"Calls":2`, "the session goes on")
 	}
 }
@@ -127,7 +128,8 @@ func TestCall_IsSentAgainOnlyIfItCannotHaveBegun(t *testing.T) {
 	hangs := w.begin("", toolCall("hang"))
 	waittest.Receive(t, w.running)
 	w.sandbox.CloseClientConnections()
-	assert.Regexp(t, "Interrupted: the sandbox ended while the tool ran.*it may have run in part", waittest.Receive(t, hangs))
+	assert.Regexp(t, "Interrupted: the sandbox ended while the tool ran.*it may have run in part",
+		waittest.Receive(t, hangs))
 	assert.Empty(t, w.running)
 }
 

@@ -119,7 +119,8 @@ func TestSilentTool_TheCallerGetsProgress(t *testing.T) {
 	waittest.Receive(t, w.running)
 	require.Eventually(t, func() bool { w.clock.Step(silenceCheck); return strings.Count(w.heard(), "touch ") > 5 }, patience, time.Millisecond)
 	w.sandbox.CloseClientConnections()
-	assert.Contains(t, waittest.Receive(t, hangs), `"method":"notifications/progress","params":{"progressToken":"p","progress":1}`)
+	assert.Contains(t, waittest.Receive(t, hangs),
+		`"method":"notifications/progress","params":{"progressToken":"p","progress":1}`)
 }
 
 func TestProgress_OfGatewayAndTool_AlwaysGrows(t *testing.T) {

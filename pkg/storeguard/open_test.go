@@ -157,7 +157,8 @@ func TestOpen_HostDoesNotAnswer_IsRetriedForALimitedTime(t *testing.T) {
 		require.Eventually(t, w.waits, patience, time.Millisecond)
 		w.clock.Step(startDelay)
 	}
-	require.ErrorContains(t, waittest.Receive(t, done), "reading ConfigMap sandbox-system/sandbox-apiserver-store of the store: the host does not answer")
+	require.ErrorContains(t, waittest.Receive(t, done),
+		"reading ConfigMap sandbox-system/sandbox-apiserver-store of the store: the host does not answer")
 }
 
 func TestOpen_TheContextEndsDuringTheWait_Ends(t *testing.T) {

@@ -117,7 +117,8 @@ func TestEcho_ComesBack_AndIsHeard(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- echo(ctx, "127.0.0.1:"+port, h) }()
-	require.Eventually(t, func() bool { return judged(t, "udp", "127.0.0.1:"+port, "token")[0].Succeeded }, waittest.Patience, 50*time.Millisecond)
+	require.Eventually(t, func() bool { return judged(t, "udp", "127.0.0.1:"+port, "token")[0].Succeeded },
+		waittest.Patience, 50*time.Millisecond)
 	cancel()
 	require.NoError(t, waittest.Receive(t, ended))
 
@@ -177,7 +178,8 @@ func TestKeep_AsksOverOneConnection(t *testing.T) {
 		}
 		return connections, requests
 	}
-	require.Eventually(t, func() bool { _, requests := count(); return requests >= 3 }, waittest.Patience, 10*time.Millisecond)
+	require.Eventually(t, func() bool { _, requests := count(); return requests >= 3 },
+		waittest.Patience, 10*time.Millisecond)
 	server.CloseClientConnections()
 	cancel()
 	require.NoError(t, waittest.Receive(t, ended))
