@@ -19,7 +19,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/kubernetes/scheme"
+	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/cache/informertest"
@@ -73,11 +75,11 @@ func New(t *testing.T, objects ...client.Object) *World {
 	require.NoError(t, v1alpha1.AddToScheme(ownScheme))
 	w := &World{
 		T: t, Now: clocktesting.NewFakeClock(Began), Fails: map[string]error{}, Before: map[string]func(client.Object){}, Lags: map[string]client.Object{},
-		host: fake.NewClientBuilder().WithScheme(hostScheme).WithIndex(&corev1.Pod{}, "spec.hostNetwork", onHostNetwork).
+		host: newStore(hostScheme).WithIndex(&corev1.Pod{}, "spec.hostNetwork", onHostNetwork).
 			WithIndex(&corev1.Event{}, "involvedObject.uid", func(e client.Object) []string { return []string{string(e.(*corev1.Event).InvolvedObject.UID)} }).
 			WithIndex(&corev1.Event{}, "reason", func(e client.Object) []string { return []string{e.(*corev1.Event).Reason} }).
 			WithIndex(&corev1.Event{}, "involvedObject.name", func(e client.Object) []string { return []string{e.(*corev1.Event).InvolvedObject.Name} }).Build(),
-		own:  fake.NewClientBuilder().WithScheme(ownScheme).Build(),
+		own:  newStore(ownScheme).Build(),
 		told: events.NewFakeRecorder(100), indexes: map[string]client.IndexerFunc{},
 	}
 	w.Clusters = setup.Clusters{Host: w.cluster(w.host), Own: w.cluster(w.own), Events: setup.Events{Recorder: w.told}, Clock: w.Now,
@@ -86,6 +88,13 @@ func New(t *testing.T, objects ...client.Object) *World {
 	w.Create(Runtime(), Class(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}})
 	w.Create(objects...)
 	return w
+}
+
+// newStore returns the builder of a fake client without managed fields. No controller uses server-side apply, and
+// tracking those fields would take most of the tests' time.
+func newStore(kinds *runtime.Scheme) *fake.ClientBuilder {
+	tracker := clienttesting.NewObjectTracker(kinds, serializer.NewCodecFactory(kinds).UniversalDecoder())
+	return fake.NewClientBuilder().WithScheme(kinds).WithObjectTracker(tracker)
 }
 
 // onHostNetwork implements a field selector that API servers support for pods.
