@@ -12,10 +12,6 @@ python_env=bin/python-tools-$(cksum <<<"${python_tools[*]}" | cut -d' ' -f1)
 install_python_tools() {
 	[[ -x $python_env/bin/ruff && -x $python_env/bin/mypy ]] && return
 	rm -rf "$python_env"
-	if command -v micromamba >/dev/null; then
-		micromamba create --quiet --yes --prefix "$PWD/$python_env" --override-channels --channel conda-forge "${python_tools[@]}"
-		return
-	fi
 	python3 -m venv "$python_env"
 	"$python_env/bin/pip" install --quiet "${python_tools[@]}"
 }
@@ -33,7 +29,8 @@ on_input() { xargs --no-run-if-empty --delimiter='\n' "$@"; }
 
 hack/install-interpreters.sh
 install_python_tools
-[[ $config/node_modules/.package-lock.json -nt $config/package-lock.json ]] || npm --prefix "$config" ci --ignore-scripts --prefer-offline
+[[ $config/node_modules/.package-lock.json -nt $config/package-lock.json ]] ||
+	npm --prefix "$config" ci --engine-strict --ignore-scripts --prefer-offline
 [[ ${1:-} != --install-only ]] || exit 0
 
 checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
