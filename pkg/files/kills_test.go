@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	kills = flag.Int("kills", 60, "how many processes to kill")
+	kills = flag.Int("kills", 200, "how many processes to kill")
 	seed  = flag.Uint64("seed", 1, "the seed of the random trees and kills; 0 for a new one")
 
 	conflictSuffix = regexp.MustCompile(`\.conflict-[-0-9]+`)

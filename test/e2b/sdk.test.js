@@ -9,7 +9,7 @@ globalThis.crypto ??= webcrypto; // for Debian 12's Node 18
 // The older version's default entry is its CommonJS build, which does not load before Node 20.19.
 const sdk = process.env.SDK ? `${process.env.SDK}/dist/index.mjs` : "e2b";
 const { Sandbox, CommandExitError, NotFoundError, TimeoutError, Template, Volume } = await import(sdk);
-const onlyNewest = { skip: process.env.SDK !== undefined };
+const testNewest = process.env.SDK ? () => {} : test; // for methods that the older version lacks
 
 const metadata = { suite: "sdk", odd: "a&b=c %/é" };
 const sandbox = await Sandbox.create({ envs: { OWN: "value" }, metadata, timeoutMs: 900_000, requestTimeoutMs: 120_000 });
@@ -44,7 +44,7 @@ test("commands.list, sendStdin, closeStdin, connect and kill", async () => {
   await assert.rejects(sleeping.wait(), CommandExitError);
 });
 
-test("commands.streamInput", onlyNewest, async () => {
+testNewest("commands.streamInput", async () => {
   const head = await commands.run("head -n 2", { background: true, stdin: true });
   const input = commands.streamInput(head.pid);
   await input.send("a\n");
@@ -163,7 +163,7 @@ test("what is not supported says what to use", async () => {
   }
 });
 
-test("fork, and a pause with memory, are refused", onlyNewest, async () => {
+testNewest("fork, and a pause with memory, are refused", async () => {
   await assert.rejects(sandbox.fork(), /create another sandbox/);
   await assert.rejects(sandbox.pause({ keepMemory: true }), /cannot keep memory/);
 });

@@ -11,6 +11,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -43,10 +44,18 @@ type programs struct {
 }
 
 // bin returns a path in the folder of the product's programs.
-func (p programs) bin(name string) string { return filepath.Join(p.Root, "bin", "clients", name) }
+func (p programs) bin(name string) string { return filepath.Join(p.Root, "bin", "programs", name) }
 
-// Main runs a package's tests and returns their exit code. Call it from TestMain.
+// logFile is where the server, the gateway and the sandboxes log.
+func (p programs) logFile() string { return filepath.Join(p.Root, "bin", "harness.log") }
+
+// Main runs a package's tests and returns their exit code. Call it from TestMain. With -short it runs none.
 func Main(m *testing.M) int {
+	flag.Parse()
+	if testing.Short() {
+		fmt.Println("no tests of the whole system with -short")
+		return 0
+	}
 	run := runIsolated
 	if os.Getenv(programsVariable) != "" {
 		run = runTests
@@ -105,19 +114,14 @@ func install(ctx context.Context) (programs, error) {
 	p := programs{Root: strings.TrimSpace(string(workspace))}
 	var group errgroup.Group
 	for _, name := range []string{"sandbox-tools", "kubectl-sandbox"} {
-		group.Go(func() error { return image.Compile(ctx, p.Root, "./cmd/"+name, p.bin(name)) })
+		group.Go(func() error {
+			_, err := image.Built(ctx, p.Root, "./cmd/"+name)
+			return err
+		})
 	}
-	group.Go(func() error {
-		cmd := exec.CommandContext(ctx, "go", "tool", "-n", "kubectl")
-		cmd.Dir = filepath.Join(p.Root, "hack/tools/kubernetes")
-		cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath")
-		cmd.Stderr = os.Stderr
-		path, err := cmd.Output()
-		if err != nil {
-			return fmt.Errorf("building kubectl: %w", err)
-		}
-		p.Kubectl = strings.TrimSpace(string(path))
-		return nil
+	group.Go(func() (err error) {
+		p.Kubectl, err = findKubectl(ctx, p.Root)
+		return err
 	})
 	group.Go(func() error {
 		repository := &framework.Cluster{Root: p.Root}
@@ -134,6 +138,23 @@ func install(ctx context.Context) (programs, error) {
 	})
 	err = group.Wait()
 	return p, err
+}
+
+// findKubectl returns the local cluster's kubectl. It builds one if that cluster has never been started.
+func findKubectl(ctx context.Context, root string) (string, error) {
+	existing := filepath.Join(root, ".cluster", "bin", "kubectl")
+	if _, err := os.Stat(existing); err == nil {
+		return existing, nil
+	}
+	cmd := exec.CommandContext(ctx, "go", "tool", "-n", "kubectl")
+	cmd.Dir = filepath.Join(root, "hack/tools/kubernetes")
+	cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath")
+	cmd.Stderr = os.Stderr
+	path, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("building kubectl: %w", err)
+	}
+	return strings.TrimSpace(string(path)), nil
 }
 
 // runTests runs in the new namespaces. It stops nothing at the end: when this process exits, the kernel kills all
@@ -155,11 +176,11 @@ func runTests(m *testing.M) (int, error) {
 		return 0, fmt.Errorf("setting up the tests' namespaces: %w", err)
 	}
 	if running, err = startSystem(context.Background(), installed); err != nil {
-		return 0, fmt.Errorf("%w (see %s)", err, installed.bin(logFile))
+		return 0, fmt.Errorf("%w (see %s)", err, installed.logFile())
 	}
 	code := m.Run()
 	if code != 0 {
-		fmt.Println("The log of the server, the gateway and the sandboxes is", installed.bin(logFile))
+		fmt.Println("The log of the server, the gateway and the sandboxes is", installed.logFile())
 	}
 	return code, nil
 }

@@ -45,7 +45,6 @@ const (
 	DataImage  = framework.DataImage
 	toolsImage = "sandbox.omnia/sandbox-tools:dev"
 
-	logFile = "harness.log"
 	// Patience bounds every wait, so that a test fails instead of hanging.
 	Patience = 5 * time.Minute
 )
@@ -67,7 +66,7 @@ type system struct {
 
 // startSystem returns once the server and the gateway are ready.
 func startSystem(ctx context.Context, installed programs) (*system, error) {
-	output, err := os.OpenFile(installed.bin(logFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o644)
+	output, err := os.OpenFile(installed.logFile(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
