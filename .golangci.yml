@@ -1,7 +1,6 @@
 # `make verify-lint` runs it.
 version: "2"
 run:
-  timeout: 80m # `make test` gives it only the processor time that the suites leave
   modules-download-mode: readonly
 linters:
   default: none

@@ -1,4 +1,4 @@
-# Omnia Sandboxes. `make demo` sets everything up and runs the main job; `make test` passes every test.
+# Omnia Sandboxes. `make demo` sets everything up and runs the main job; `make test` is the gate before a merge.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 
@@ -8,15 +8,15 @@ export GOFLAGS := -trimpath
 
 MODULES := . hack test
 PACKAGES := $(patsubst %,./%/...,$(MODULES))
+# The compiler and the linker seldom reach this much memory, so they spend almost no time collecting garbage.
+FAST_BUILD := GOGC=off GOMEMLIMIT=1GiB
 # A tool of a modfile is built outside of the workspace, and linted is all of it.
-LINT = $$(GOWORK=off go tool -n -modfile=hack/tools/dev/go.mod golangci-lint)
-E2E_TIMEOUT := 75m
-ISOLATION_TIMEOUT := 30m
-INTEGRATION_TIMEOUT := 40m
+LINT = $$(GOWORK=off $(FAST_BUILD) go tool -n -modfile=hack/tools/dev/go.mod golangci-lint)
+# The linter runs govet, so go test need not do that again. -count=1, because Go does not see that a cluster has changed.
+GO_TEST := go test -vet=off
+SUITE := $(GO_TEST) -count=1 -v -timeout 30m
 PROPERTY_TIMEOUT := 60m
-CHAOS_TIMEOUT := 40m
 CHAOS_ROUND_TIMEOUT := 170m
-ABUSE_TIMEOUT := 30m
 ABUSE_DURATION ?= 10m
 BENCH_NODES := 10
 BENCH_CONTROLLER_QPS := 500
@@ -60,42 +60,119 @@ check: ## Check the format, lint and unit tests of what differs from the commit 
 	hack/check.sh $(SINCE)
 
 .PHONY: test
-test: ## Pass every test, several suites at a time, and print a table of them
-	ABUSE_DURATION=20s go run ./hack/suites
+test: ## Run the checks, the unit tests and one pass through the product, and print a table of them
+	go run ./hack/suites
 
 .PHONY: test-full
-test-full: ## The same with the long and repeated forms, then two nodes, and the upgrade from the last release: long
-	FULL_TESTS=1 go run ./hack/suites
-	$(MAKE) test-nodes
-	$(MAKE) test-upgrade
+test-full: ## Run make test, and then all other suites: long
+	go run ./hack/suites -full
 
 # What suites would otherwise fetch or build at the same time, or on a side cluster, which has no network.
 .PHONY: test-prepare
-test-prepare: test-cluster
+test-prepare:
 	for module in $(MODULES); do GOWORK=off go -C $$module mod download || exit 1; done
-	go list -deps -test $(PACKAGES) >/dev/null
 	hack/verify-scripts.sh --install-only
+	$(FAST_BUILD) go list -export -deps -test $(PACKAGES) >/dev/null
 	go run ./test/prepare
 
+.PHONY: test-cluster
+test-cluster:
+	go run ./hack/cluster up --fake-nodes=2
+
+# The suites of make test, beside verify.
+
 .PHONY: unit
-unit: ## Test the packages, each for itself
-	go test ./... ./hack/... $(patsubst %,./test/%/...,bench doubles framework images judge measure meter platforms report soak)
+unit: ## Run all tests that need no cluster, browser or client package (VERBOSE=1 names each test)
+	$(GO_TEST) -short $(if $(VERBOSE),-v) $(PACKAGES)
 
 .PHONY: test-release-tool
 test-release-tool: ## Test what writes a release, and its chart
-	GOWORK=off go -C hack/release test -timeout 60m ./...
+	cd hack/release && GOWORK=off $(GO_TEST) -timeout 30m -v ./...
 
 .PHONY: test-clients
-test-clients: ## Test the Python and TypeScript packages against the tool server
+test-clients: ## Test the Python and TypeScript packages and E2B's SDK against the gateway and the tool server, without a cluster
 	clients/test/run.sh
+	$(SUITE) ./test/clients/...
+
+.PHONY: test-smoke
+test-smoke: test-cluster ## Make one pass through the installed product, in real pods
+	$(SUITE) -parallel=4 ./test/install -run='^TestSmoke$$'
+
+.PHONY: test-formats
+test-formats: test-cluster ## Open and use what earlier versions have stored
+	$(SUITE) ./test/formats -skip='^TestRecord$$'
+
+# The further suites of make test-full.
 
 .PHONY: test-browser
 test-browser: ## Test an enrolment's page and the browser's tools in real browsers, without a cluster (SCREENSHOTS=folder keeps a picture of each step)
-	go test -count=1 ./test/browser -screenshots=$(abspath $(SCREENSHOTS))
+	$(SUITE) ./test/browser -screenshots=$(abspath $(SCREENSHOTS))
+
+.PHONY: integration
+integration: test-cluster ## Test the server behind a real aggregator, with fake nodes
+	$(SUITE) -p=1 ./test/integration/...
+
+.PHONY: property
+property: test-cluster ## Play agents and time at random against the server (CHECKS=n worlds; SEED=n to replay)
+	$(SUITE) -timeout $(PROPERTY_TIMEOUT) ./test/property/... $(if $(CHECKS),-rapid.checks=$(CHECKS)) $(if $(SEED),-rapid.seed=$(SEED))
+
+.PHONY: e2e-sandboxes
+e2e-sandboxes: test-cluster ## Test sandboxes in real pods
+	$(SUITE) ./test/e2e
+
+# Its tests mostly wait, so more of them wait beside each other than there are processors.
+.PHONY: test-isolation
+test-isolation: test-cluster ## Attack sandboxes in real pods from within, and print what was promised, tried and found
+	$(SUITE) -parallel=6 ./test/e2e/isolation
+
+.PHONY: test-coding-agent
+test-coding-agent: test-cluster ## Work in a Debian sandbox through the gateway, with other people's clients
+	$(SUITE) ./test/install -run='^TestCodingAgent$$'
+
+.PHONY: test-manual
+test-manual: test-cluster ## Follow the pages of the manual
+	$(SUITE) ./test/install -run='^TestManual_'
+
+.PHONY: test-release
+test-release: test-cluster ## Install, use, upgrade and remove a release, by install.yaml and by the chart
+	$(SUITE) ./test/install -run='^TestRelease$$'
+
+.PHONY: test-doctor
+test-doctor: test-cluster ## Run kubectl sandbox doctor on a healthy installation and on broken ones
+	$(SUITE) ./test/install -run='^TestDoctor$$'
+
+.PHONY: test-ha
+test-ha: test-cluster ## Roll three replicas out and back, and stop their leader, while acquires run
+	$(SUITE) ./test/install -run='^TestHA$$'
+
+.PHONY: test-install
+test-install: test-cluster ## Run the tests of test/install that have no target of their own, and test the monitoring
+	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
+
+.PHONY: test-upgrade
+test-upgrade: $(addprefix test-upgrade-format-,1 2 3) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)
+
+test-upgrade-format-%: test-cluster
+	$(SUITE) ./test/install -run='^TestUpgrade_FromFormat$*_' -earlier
+
+.PHONY: test-nodes
+test-nodes: test-prepare ## Test the installed server on a side cluster with two real nodes and DNS (ONLY=pattern of test names)
+	go run ./hack/cluster build --dns
+	go run ./hack/cluster aside nodes --second-node --dns -- $(SUITE) -parallel=4 -run='$(ONLY)' ./test/nodes
+
+.PHONY: test-chaos
+test-chaos: test-cluster ## Break the servers and what they stand on while agents work, each fault that takes seconds once
+	$(SUITE) ./test/chaos
+
+.PHONY: test-abuse
+test-abuse: test-cluster ## Have a hostile tenant wear the server down while others work, and print what it cost them (ABUSE_DURATION=10m)
+	$(SUITE) ./test/abuse -duration=$(ABUSE_DURATION)
+
+# What neither make test nor make test-full runs.
 
 .PHONY: screenshots
-screenshots: test-prepare ## Take a picture of each view of kubectl sandbox ui into test-results/screenshots, and update the two in docs/images
-	go test -count=1 -timeout $(E2E_TIMEOUT) ./test/install -run='^TestCodingAgent$$/^the_page$$' -screenshots=$(abspath test-results/screenshots)
+screenshots: test-cluster test-prepare ## Take a picture of each view of kubectl sandbox ui into test-results/screenshots, and update the two in docs/images
+	$(SUITE) ./test/install -run='^TestCodingAgent$$/^the_page$$' -screenshots=$(abspath test-results/screenshots)
 	cp $(patsubst %,test-results/screenshots/ui-%.png,overview review) docs/images/
 
 FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxSync FuzzValidateSandboxClass FuzzValidateSandboxClaim
@@ -107,58 +184,8 @@ fuzz: ## Send random bodies to what decodes and validates them, each kind for FU
 test-files: ## Kill copies, promotions and undos between system calls, and count what was lost (KILLS=5000; SEED=n to replay)
 	go test -count=1 -timeout 60m -v ./pkg/files -run='^TestKills' -kills=$(or $(KILLS),5000) -seed=$(or $(SEED),0)
 
-.PHONY: integration
-integration: test-cluster ## Test the server behind a real aggregator, with fake nodes
-	go test -count=1 -timeout $(INTEGRATION_TIMEOUT) -v -p=1 ./test/integration/...
-
-.PHONY: property
-property: test-cluster ## Play agents and time at random against the server (CHECKS=n worlds; SEED=n to replay)
-	go test -count=1 -timeout $(PROPERTY_TIMEOUT) -v ./test/property/... $(if $(CHECKS),-rapid.checks=$(CHECKS)) $(if $(SEED),-rapid.seed=$(SEED))
-
-.PHONY: e2e
-e2e: e2e-sandboxes e2e-install ## Both of the following
-
-.PHONY: e2e-sandboxes
-e2e-sandboxes: test-cluster ## Test sandboxes in real pods
-	go test -count=1 -timeout $(E2E_TIMEOUT) -v ./test/e2e
-
-.PHONY: e2e-install
-e2e-install: test-cluster ## Test the server as people install it, and what watches over it
-	go test -count=1 -timeout $(E2E_TIMEOUT) -v -p=1 ./test/install/... ./test/monitoring
-
-.PHONY: test-formats
-test-formats: test-cluster ## Open and use what earlier versions have stored
-	go test -count=1 -timeout $(E2E_TIMEOUT) -v ./test/formats
-
-.PHONY: test-upgrade
-test-upgrade: test-cluster ## Upgrade running installations of earlier commits, which it builds from git's history: long
-	go test -count=1 -timeout 90m -v ./test/install -run='^TestUpgrade_' -earlier
-
-# A side cluster has no network, so all that the tests build from is downloaded first.
-.PHONY: test-nodes
-test-nodes: ## Test the installed server on a side cluster with two real nodes and DNS (ONLY=pattern of test names)
-	go run ./hack/cluster build --dns
-	for module in $(MODULES); do GOWORK=off go -C $$module mod download || exit 1; done
-	go list -deps -test $(PACKAGES) >/dev/null
-	go run ./test/nodes/prepare
-	go run ./hack/cluster aside nodes --second-node --dns -- \
-		go test -count=1 -timeout $(E2E_TIMEOUT) -v -parallel=4 -run='$(ONLY)' ./test/nodes
-
-# Its tests mostly wait, so more of them wait beside each other than there are processors.
-.PHONY: test-isolation
-test-isolation: test-cluster ## Attack sandboxes in real pods from within, and print what was promised, tried and found
-	go test -count=1 -timeout $(ISOLATION_TIMEOUT) -v -parallel=6 ./test/e2e/isolation
-
-.PHONY: test-abuse
-test-abuse: test-cluster ## Have a hostile tenant wear the server down while others work, and print what it cost them (ABUSE_DURATION=10m)
-	go test -count=1 -timeout $(ABUSE_TIMEOUT) -v ./test/abuse -duration=$(ABUSE_DURATION)
-
-.PHONY: test-chaos
-test-chaos: test-cluster ## Break the servers and what they stand on while agents work, each fault that takes seconds once
-	go test -count=1 -timeout $(CHAOS_TIMEOUT) -v ./test/chaos
-
 .PHONY: chaos
-chaos: test-cluster ## The same with every fault (ROUNDS=n times), and print what each cost: long
+chaos: test-cluster ## Run test-chaos with every fault (ROUNDS=n times), and print what each cost: long
 	go test -count=1 -timeout $(CHAOS_ROUND_TIMEOUT) -v ./test/chaos -rounds=$(or $(ROUNDS),1)
 
 .PHONY: soak
@@ -182,12 +209,8 @@ go run ./hack/cluster up --fake-nodes=$(BENCH_NODES) --real-node=$(or $(REAL),tr
 $(1); status=$$?; go run ./hack/cluster down && exit $$status
 endef
 
-.PHONY: test-cluster
-test-cluster:
-	go run ./hack/cluster up --fake-nodes=2
-
 .PHONY: verify
-verify: verify-format verify-tidy verify-generated verify-docs verify-lint verify-scripts verify-compat verify-vulnerabilities ## Check format, lint, generated files, compatibility with the last release, and known vulnerabilities
+verify: verify-format verify-tidy verify-generated verify-docs verify-lint verify-scripts verify-compat verify-vulnerabilities ## Check format, lint, generated files, compatibility with all releases, and known vulnerabilities
 
 .PHONY: verify-format
 verify-format:

@@ -1,9 +1,10 @@
-// Command suites runs the suites of `make test` by the plan in plan.go, and ends with a table of their results and times. It prints each
-// suite's output when the suite has ended. While one runs, its output is in test-results/<suite>.log.
+// Command suites runs the suites of `make test` or `make test-full` by the plans in plan.go, and ends with a table of
+// their results and times. It writes each suite's output to test-results/<suite>.log, and prints it if the suite fails.
 package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,10 +17,16 @@ import (
 const results = "test-results"
 
 func main() {
+	runFull := flag.Bool("full", false, "run the suites of make test-full")
+	flag.Parse()
+	chosen := quick
+	if *runFull {
+		chosen = full
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	r := &runner{out: os.Stdout, now: time.Now, execute: execute}
-	if !r.run(ctx, plan) {
+	if !r.run(ctx, chosen) {
 		os.Exit(1)
 	}
 }

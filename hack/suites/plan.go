@@ -1,12 +1,18 @@
 package main
 
+import (
+	"slices"
+	"time"
+)
+
 // suite is a target of the Makefile.
 type suite struct {
 	target string
+	// budget is how long it may take beside the other lanes, on two cores and with warm caches. A suite that takes
+	// longer gets a warning, and does not fail.
+	budget time.Duration
 	// aside runs it on a cluster of its own.
 	aside bool
-	// idle runs it only on processor time that the others leave. That suits work that computes and has no deadlines.
-	idle bool
 }
 
 // A lane runs its suites one after the other, and the lanes of a stage run side by side.
@@ -15,35 +21,90 @@ type (
 	stage []lane
 )
 
-// plan is what `make test` runs. A stage begins when the one before has ended.
-//
-// The suites of the whole system spend much of their time waiting, so two lanes of them fill two cores. A third gains nothing there. Keep
-// the two about equally long. Suites that download belong to the first, because side clusters have no network.
-var plan = []stage{
-	{{{target: "test-cluster"}, {target: "test-prepare"}}},
-	{
-		{{target: "e2e-sandboxes"}, {target: "e2e-install"}, {target: "unit"}, {target: "test-clients"}, {target: "test-browser"}},
+// plan is a list of stages. Each begins when the one before has ended, and all need the first.
+type plan struct {
+	stages []stage
+	// budget is for the whole run.
+	budget time.Duration
+}
+
+// quick is what `make test` runs. Its budget is a limit of the project: move a test to full instead of raising it.
+var quick = plan{
+	budget: 15 * time.Minute,
+	stages: []stage{
+		{{{target: "test-prepare", budget: time.Minute}, {target: "test-cluster", budget: time.Minute}}},
 		{
-			{target: "integration", aside: true}, {target: "test-isolation", aside: true}, {target: "property", aside: true},
-			{target: "test-formats", aside: true}, {target: "test-chaos", aside: true},
+			{
+				{target: "test-smoke", budget: 6 * time.Minute},
+				{target: "test-formats", budget: 3 * time.Minute},
+				{target: "test-clients", budget: 3 * time.Minute},
+			},
+			{
+				{target: "verify", budget: 5 * time.Minute},
+				{target: "unit", budget: 6 * time.Minute},
+				{target: "test-release-tool", budget: time.Minute},
+			},
 		},
-		{{target: "verify", idle: true}, {target: "test-release-tool", idle: true}},
 	},
-	{{{target: "test-abuse"}}}, // it floods the machine, and measures
+}
+
+// partBudget is the budget of each suite that only `make test-full` runs. Split a suite that outgrows it.
+const partBudget = 15 * time.Minute
+
+// parts is what `make test-full` runs after quick.
+//
+// These suites spend much of their time waiting, so two lanes of them fill two cores. Keep the two about equally long.
+// Suites that download belong to the first, because side clusters have no network.
+var parts = []stage{
+	{
+		onMachine("e2e-sandboxes", "test-coding-agent", "test-manual", "test-release", "test-install",
+			"test-upgrade-format-3", "test-upgrade-format-2", "test-upgrade-format-1", "test-browser"),
+		slices.Concat(
+			onSideClusters("integration", "property", "test-isolation", "test-chaos", "test-ha", "test-doctor"),
+			onMachine("test-nodes"), // it downloads first, and then starts its own side cluster
+		),
+	},
+	{onMachine("test-abuse")}, // it floods the machine, and measures
+}
+
+var full = plan{budget: 2 * time.Hour, stages: slices.Concat(quick.stages, parts)}
+
+func onMachine(targets ...string) lane {
+	var suites lane
+	for _, target := range targets {
+		suites = append(suites, suite{target: target, budget: partBudget})
+	}
+	return suites
+}
+
+func onSideClusters(targets ...string) lane {
+	suites := onMachine(targets...)
+	for i := range suites {
+		suites[i].aside = true
+	}
+	return suites
+}
+
+func suitesOf(stages []stage) []suite {
+	var all []suite
+	for _, stage := range stages {
+		all = append(all, slices.Concat(stage...)...)
+	}
+	return all
 }
 
 // command returns the command line that runs a suite.
 func (s suite) command() []string {
-	// The cluster is up, or the side cluster brings its own. Another `up` would collide with a test that kills a program.
-	command := []string{"make", "--no-print-directory", s.target}
-	if s.target != "test-cluster" {
-		command = append(command, "--assume-old=test-cluster")
+	// The output must name each test, so that the skipped ones can be found.
+	command := []string{"make", "--no-print-directory", "VERBOSE=1", s.target}
+	// The first stage has run these. Another `up` would collide with a test that kills a program.
+	for _, done := range []string{"test-cluster", "test-prepare"} {
+		if s.target != done {
+			command = append(command, "--assume-old="+done)
+		}
 	}
 	if s.aside {
 		command = append([]string{"go", "run", "./hack/cluster", "aside", s.target, "--"}, command...)
-	}
-	if s.idle {
-		command = append([]string{"chrt", "--idle", "0"}, command...)
 	}
 	return command
 }

@@ -40,10 +40,7 @@ func TestConnection_ProgramsOfAnUnchangedImage_TrustTheProxy(t *testing.T) {
 		s.Image, s.ToolServer = programsImage, &v1alpha1.ToolServer{}
 		s.Resources.Limits = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("2"), corev1.ResourceMemory: resource.MustParse("512Mi")}
 	})
-	programs := []image.Program{framework.Curl, framework.Git, framework.Python, framework.Node}
-	if framework.Full() {
-		programs = append(programs, framework.Java)
-	}
+	programs := []image.Program{framework.Curl, framework.Git, framework.Python, framework.Node, framework.Java}
 	require.NoError(t, w.LoadProgramsImage(t.Context(), programsImage, programs...))
 	w.Create(t, framework.TrackerSecret(w.namespace))
 	pod := w.PodOf(t, w.namespace, w.bound("s").UID)
@@ -58,9 +55,6 @@ print(r.urlopen("` + me + `", context=c).read())'`,
 			framework.Java.Path + " Me.java " + me,
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name == "Java" {
-				framework.LongFormOf(t, "the other programs")
-			}
 			out, err := w.Shell(t.Context(), pod, "/tmp", script)
 			require.NoError(t, err)
 			assert.Contains(t, out, "robot")

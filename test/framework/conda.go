@@ -43,11 +43,16 @@ func runScript(ctx context.Context, script string, args ...string) error {
 	return nil
 }
 
-// InstallE2BClients installs the npm packages of test/e2b, and returns a Node that is new enough for all of them.
-func (c *Cluster) InstallE2BClients(ctx context.Context) (node string, _ error) {
+// InstallE2BPackages installs the npm packages of test/e2b. The older SDK among them runs on the machine's own Node.
+func (c *Cluster) InstallE2BPackages(ctx context.Context) error {
 	const install = `cd "$1"; hack/install-interpreters.sh; cd test/e2b; exec 9<package.json; flock 9
 [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --ignore-scripts --prefer-offline`
-	if err := runScript(ctx, install, c.Root); err != nil {
+	return runScript(ctx, install, c.Root)
+}
+
+// InstallE2BClients is InstallE2BPackages, and also returns a Node that is new enough for all of them.
+func (c *Cluster) InstallE2BClients(ctx context.Context) (node string, _ error) {
+	if err := c.InstallE2BPackages(ctx); err != nil {
 		return "", err
 	}
 	prefix, err := c.condaEnvironment(ctx, "nodejs=26")

@@ -3,7 +3,6 @@ package install
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -17,25 +16,15 @@ import (
 
 // TestCodingAgent uses sandboxes as a coding agent does: a Debian image, the classes that init writes, and somebody else's client.
 func TestCodingAgent(t *testing.T) {
-	p := person{world: install(t, framework.LocalOverlay, nil), dir: t.TempDir()}
-	p.kubeconfig = p.Info.Kubeconfig()
-	ctx := t.Context()
-	plugin := filepath.Join(p.dir, "kubectl-sandbox")
-	require.NoError(t, errors.Join(p.LoadDebianImage(ctx), p.LoadBusyboxImage(ctx), image.Compile(ctx, p.Root, "./cmd/kubectl-sandbox", plugin)))
+	p := newCoder(t)
 	p.installsNPMClient()
-	tracker, closeTracker, err := p.OpenTracker(ctx)
-	require.NoError(t, err)
-	t.Cleanup(closeTracker)
-	hosts, err := tracker.ServeCodingHosts(ctx, t.TempDir())
-	require.NoError(t, err)
-
-	node, ofNode := p.InstallE2BClients(ctx)
+	node, ofNode := p.InstallE2BClients(t.Context())
 	if !errors.Is(ofNode, framework.ErrNoMicromamba) {
 		require.NoError(t, ofNode)
 	}
 
-	t.Run("a job outlives its client and the gateway", func(t *testing.T) { coder{p.in(t), hosts}.keepsAJob() })
-	for name, test := range map[string]func(coder){
+	t.Run("a job outlives its client and the gateway", func(t *testing.T) { coder{p.in(t), p.hosts}.keepsAJob() })
+	p.runsInParallel(map[string]func(coder){
 		"previews a server":                  coder.previewsAServer,
 		"both packages":                      coder.usesBothPackages,
 		"keeps its variables":                coder.keepsVariables,
@@ -53,23 +42,41 @@ func TestCodingAgent(t *testing.T) {
 		"all public hosts":                   coder.reachesOnlyPublicHosts,
 		"a class without the new fields":     coder.usesAnEarlierClass,
 		"the page":                           coder.usesThePage,
-		"the manual on frameworks":           func(c coder) { c.connectsAFramework(node, ofNode) },
-		"the manual on packages":             func(c coder) { c.followsWithHosts("install-packages.md") },
-		"the manual on repositories":         func(c coder) { c.followsWithHosts("private-repository.md") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := coder{p.in(t), hosts}
-			c.does("kubectl label --overwrite namespace $NS pod-security.kubernetes.io/enforce=restricted")
-			test(c)
-		})
-	}
+	})
 }
 
 // coder is a person in a namespace that enforces the restricted Pod Security Standard.
 type coder struct {
 	person
 	hosts *framework.CodingHosts
+}
+
+// newCoder installs the local overlay, and returns a coder with the plugin, the images and the mock hosts.
+func newCoder(t *testing.T) coder {
+	p := person{world: install(t, framework.LocalOverlay, nil), dir: t.TempDir()}
+	p.kubeconfig = p.Info.Kubeconfig()
+	ctx := t.Context()
+	plugin, err := image.Built(ctx, p.Root, "./cmd/kubectl-sandbox")
+	require.NoError(t, err)
+	p.does(`cp "$1" .`, plugin)
+	require.NoError(t, p.LoadDebianImage(ctx))
+	require.NoError(t, p.LoadBusyboxImage(ctx))
+	tracker, closeTracker, err := p.OpenTracker(ctx)
+	require.NoError(t, err)
+	t.Cleanup(closeTracker)
+	hosts, err := tracker.ServeCodingHosts(ctx, t.TempDir())
+	require.NoError(t, err)
+	return coder{p, hosts}
+}
+
+// runsInParallel runs each subtest in a namespace of its own.
+func (c coder) runsInParallel(subtests map[string]func(coder)) {
+	for name, subtest := range subtests {
+		c.t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			subtest(coder{c.in(t), c.hosts})
+		})
+	}
 }
 
 func (c coder) inits(image, flags string) {

@@ -139,7 +139,6 @@ func (p person) lacksUserNamespaces() {
 }
 
 func (p person) lacksEnforcement() {
-	framework.LongFormOf(p.t, "TestAwaitingThePolicy_WhatPrepareSays_IsReported in pkg/controller/sandboxes")
 	require.NoError(p.t, p.KillComponent(p.t.Context(), "kube-router"))
 	defer func() { require.NoError(p.t, p.StartComponent(p.t.Context(), "kube-router")) }()
 	p.consults("", "^Isolation: .*network plugin that enforces NetworkPolicy")

@@ -38,6 +38,7 @@ func (c coder) usesE2B(node string, ofNode error) {
 
 // usesOlderE2B needs only the machine's own Node.
 func (c coder) usesOlderE2B() {
+	require.NoError(c.t, c.InstallE2BPackages(c.t.Context()))
 	c.inits(framework.DebianImage, "--e2b")
 	c.passes(c.withKey() + "node --version; SDK=e2b-older node" + nodeTest + "sdk.test.js")
 }

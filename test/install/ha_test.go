@@ -125,7 +125,6 @@ func (h *ha) anotherLeads(than string, since time.Time) {
 
 // leaderKilled: what the kubelet starts again may well lead again.
 func (h *ha) leaderKilled() {
-	framework.LongFormOf(h.t, "TestThreeServers in test/chaos")
 	leader := h.leader(h.t)
 	pod, err := h.Kube.CoreV1().Pods(framework.SystemNamespace).Get(h.t.Context(), leader, metav1.GetOptions{})
 	require.NoError(h.t, err)

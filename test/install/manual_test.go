@@ -74,17 +74,30 @@ func (p person) follows(page, prepare string, replacements ...string) {
 	}
 }
 
-// followsTheManual follows the pages that need nothing but the default installation, with the release v0.0.1 from the person's folder.
-func (p person) followsTheManual() {
-	require.NoError(p.t, p.LoadDebianImage(p.t.Context()))
+// TestManual_OnARelease follows the pages that need nothing but the default installation.
+func TestManual_OnARelease(t *testing.T) {
+	p := newcomer(t).installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
+	require.NoError(t, p.LoadDebianImage(t.Context()))
 	const withRelease = `ln -s "$OLDPWD/v0.0.1" dist`
-	p.t.Run("quickstart.md", func(t *testing.T) { p.in(t).follows("quickstart.md", withRelease) })
-	for _, page := range []string{"review-work.md", "workspaces.md", "agent-sessions.md"} {
-		p.t.Run(page, func(t *testing.T) {
-			t.Parallel()
-			p.in(t).follows(page, withRelease)
-		})
-	}
+	t.Run("pages", func(t *testing.T) {
+		t.Run("quickstart.md", func(t *testing.T) { p.in(t).follows("quickstart.md", withRelease) })
+		for _, page := range []string{"review-work.md", "workspaces.md", "agent-sessions.md"} {
+			t.Run(page, func(t *testing.T) {
+				t.Parallel()
+				p.in(t).follows(page, withRelease)
+			})
+		}
+	})
+	p.removes("v0.0.1", deleteInstallYAML)
+}
+
+// TestManual_WithMockHosts follows the pages that need hosts outside the cluster, which only the local overlay can reach.
+func TestManual_WithMockHosts(t *testing.T) {
+	newCoder(t).runsInParallel(map[string]func(coder){
+		"connect-a-framework.md": coder.connectsAFramework,
+		"install-packages.md":    func(c coder) { c.followsWithHosts("install-packages.md") },
+		"private-repository.md":  func(c coder) { c.followsWithHosts("private-repository.md") },
+	})
 }
 
 // followsWithHosts follows a page that uses the git host or the package host, whose certificate authority is private.
@@ -94,10 +107,9 @@ func (c coder) followsWithHosts(page string) {
 		"allow "+doubles.ForgeHost, "allow "+doubles.ForgeHost+trusted, "allow "+doubles.PackagesHost, "allow "+doubles.PackagesHost+trusted)
 }
 
-func (c coder) connectsAFramework(node string, ofNode error) {
-	if ofNode != nil {
-		c.t.Skip(ofNode)
-	}
+func (c coder) connectsAFramework() {
+	node, err := c.InstallE2BClients(c.t.Context())
+	c.needs(err)
 	model := httptest.NewServer(doubles.Model{Command: "python3 -c 'print(2 ** 100)'"})
 	defer model.Close()
 	c.follows("connect-a-framework.md", fmt.Sprintf(`ln -s "$ROOT/test/e2b/node_modules" .

@@ -17,6 +17,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
+const deleteInstallYAML = "kubectl delete apiservice v1alpha1.sandbox.omnia; " +
+	"kubectl delete -f $1/install.yaml --ignore-not-found"
+
 // person has a terminal with kubectl, helm and the plugin, in a folder that has releases. Of the repository, only examples and clients are used.
 type person struct {
 	*world
@@ -36,11 +39,7 @@ func newcomer(t *testing.T) person {
 
 func TestRelease(t *testing.T) {
 	p := newcomer(t)
-	last := "v0.0.1"
-	if framework.Full() {
-		last = "v0.0.2"
-		p.releases(last)
-	}
+	p.releases("v0.0.2")
 
 	t.Run("by install.yaml", func(t *testing.T) {
 		p := p.installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
@@ -49,20 +48,16 @@ func TestRelease(t *testing.T) {
 		for name, test := range map[string]func(person){"commands": person.works, "why": person.asksWhy, "the example": person.runsExample} {
 			t.Run(name, func(t *testing.T) { test(p.in(t).inits()) })
 		}
-		t.Run("the manual", func(t *testing.T) { p.in(t).followsTheManual() })
 		t.Run("the gateway", func(t *testing.T) { p.in(t).usesGateway() })
 		streams.Wait()
-		if framework.Full() { // TestHA and test/formats have the short forms of an upgrade
-			p.upgrades("kubectl apply --server-side -f v0.0.2/install.yaml")
-		}
-		p.removes(last, "kubectl delete apiservice v1alpha1.sandbox.omnia; kubectl delete -f $1/install.yaml --ignore-not-found")
+		p.upgrades("kubectl apply --server-side -f v0.0.2/install.yaml")
+		p.removes("v0.0.2", deleteInstallYAML)
 	})
 	t.Run("by the chart", func(t *testing.T) {
-		framework.LongFormOf(t, "the tests in hack/release, which compare the chart with install.yaml")
 		p.does(`ln -s "$(GOWORK=off go -C "$ROOT/hack/release" tool -n helm)" helm`)
 		p := p.installs(t, "helm install omnia-sandboxes v0.0.1/omnia-sandboxes-0.0.1.tgz -n omnia-sandboxes --create-namespace --set crds=true")
 		p.upgrades("helm upgrade omnia-sandboxes v0.0.2/omnia-sandboxes-0.0.2.tgz -n omnia-sandboxes --reset-then-reuse-values")
-		p.removes(last, "helm uninstall omnia-sandboxes -n omnia-sandboxes --wait")
+		p.removes("v0.0.2", "helm uninstall omnia-sandboxes -n omnia-sandboxes --wait")
 	})
 }
 

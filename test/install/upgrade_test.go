@@ -12,11 +12,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
-	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
 // upgradeAndBack plays another build: its template differs, and it has stored claims and a Sandbox with fields that this one does
-// not know. The long form also rolls the replicas back.
+// not know. Then it rolls the replicas back.
 func (h *ha) upgradeAndBack() {
 	claim := h.claimOf("every")
 	acquires := h.startAcquires()
@@ -26,11 +25,9 @@ func (h *ha) upgradeAndBack() {
 	h.storedByALaterBuild("sandboxclaims", claim.Name)
 	h.storedByALaterBuild("sandboxclaims", h.claimOf(standing[0]).Name)
 	h.storedByALaterBuild("sandboxes", claim.Status.SandboxName)
-	if framework.Full() {
-		h.rolled("rollout", "undo", haDeployment)
-		for _, pod := range h.servers() {
-			assert.NotContains(h.t, pod.Annotations, "sandbox.omnia/build", "it was gone back")
-		}
+	h.rolled("rollout", "undo", haDeployment)
+	for _, pod := range h.servers() {
+		assert.NotContains(h.t, pod.Annotations, "sandbox.omnia/build", "it was rolled back")
 	}
 	acquires.noneFails()
 	require.Equal(h.t, claim.UID, h.acquire("every").UID, "what is not known is no hindrance")

@@ -1,15 +1,21 @@
-// Command prepare installs and builds what several suites share, before they run side by side. Those on a side cluster have no network, and apt
-// allows only one user at a time.
+// Command prepare installs and builds what several suites share, before they run side by side. Those on a side cluster
+// have no network, and apt allows only one user at a time. It needs no cluster.
 package main
 
 import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 
+	"github.com/altairalabs/omnia-sandboxes/hack/cluster/info"
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
+
+var programs = []string{
+	"kubectl-sandbox", "sandbox-apiserver", "sandbox-browser", "sandbox-egress", "sandbox-gateway", "sandbox-tools",
+}
 
 func main() {
 	if err := prepare(context.Background()); err != nil {
@@ -19,8 +25,12 @@ func main() {
 }
 
 func prepare(ctx context.Context) error {
-	c, err := framework.Open()
+	root, err := os.Getwd()
 	if err != nil {
+		return err
+	}
+	c := &framework.Cluster{Root: root, Info: &info.Cluster{Dir: filepath.Join(root, ".cluster")}}
+	if err := os.MkdirAll(c.Info.Bin(""), 0o755); err != nil {
 		return err
 	}
 	if _, err := image.DebianFiles(ctx, image.Browser...); err != nil {
@@ -29,9 +39,8 @@ func prepare(ctx context.Context) error {
 	if _, err := c.DebianProgram(ctx, "busybox-static", "busybox"); err != nil {
 		return err
 	}
-	// verify needs these too. If it built them at its low priority, the suites would wait for its lock.
-	for _, program := range []string{"sandbox-apiserver", "sandbox-browser", "sandbox-egress", "sandbox-gateway", "sandbox-tools"} {
-		if _, err := image.Built(ctx, c.Root, "./cmd/"+program); err != nil {
+	for _, program := range programs {
+		if _, err := image.Built(ctx, root, "./cmd/"+program); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,44 @@
+# Runs one target of the Makefile on Debian 12, with Debian's own Node and Python.
+name: Make
+
+on:
+  workflow_call:
+    inputs:
+      target:
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  make:
+    name: make ${{ inputs.target }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: golang:1.26-bookworm
+      # The local cluster runs a kubelet and a container runtime in here.
+      options: --privileged --cgroupns=host --init --shm-size=1g
+      volumes:
+        - /lib/modules:/lib/modules:ro
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # the upgrade tests build earlier releases
+      - name: Let git read a checkout that another user owns
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Share the mounts, as the kubelet expects
+        run: mount --make-rshared /
+      - run: make "$TARGET"
+        env:
+          TARGET: ${{ inputs.target }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ inputs.target }}
+          include-hidden-files: true
+          path: |
+            test-results/
+            .cluster/log/

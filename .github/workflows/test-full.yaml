@@ -1,0 +1,41 @@
+# Runs all of make test-full, each part on a runner of its own.
+name: Test in full
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    uses: ./.github/workflows/test.yaml
+
+  part:
+    uses: ./.github/workflows/make.yaml
+    with:
+      target: ${{ matrix.target }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # A test in hack/suites compares this list with the plan of make test-full.
+        target:
+          - e2e-sandboxes
+          - integration
+          - property
+          - test-abuse
+          - test-browser
+          - test-chaos
+          - test-coding-agent
+          - test-doctor
+          - test-ha
+          - test-install
+          - test-isolation
+          - test-manual
+          - test-nodes
+          - test-release
+          - test-upgrade-format-1
+          - test-upgrade-format-3
+          - test-upgrade-format-2
