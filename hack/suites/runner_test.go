@@ -94,5 +94,6 @@ ok 2 - as TAP # SKIP
         ✔ another test that ran (1.5ms)
         ﹣ as spec (0.12ms) # needs the newest SDK
 `
-	assert.Equal(t, []string{"TestGo/a_case", "test_two (test_a.Tests.test_two)", "as TAP", "as spec"}, skippedTests(output))
+	want := []string{"TestGo/a_case", "test_two (test_a.Tests.test_two)", "as TAP", "as spec"}
+	assert.Equal(t, want, skippedTests(output))
 }

@@ -29,7 +29,8 @@ type connection struct {
 // startsSandbox returns the pod of a new busybox sandbox.
 func (c coder) startsSandbox() *corev1.Pod {
 	c.inits(framework.BusyboxImage, "")
-	claim, err := c.Sandbox.SandboxV1alpha1().SandboxClaims(c.namespace).Get(c.t.Context(), c.keeps(), metav1.GetOptions{})
+	claims := c.Sandbox.SandboxV1alpha1().SandboxClaims(c.namespace)
+	claim, err := claims.Get(c.t.Context(), c.keeps(), metav1.GetOptions{})
 	require.NoError(c.t, err)
 	return c.PodOf(c.t, c.namespace, claim.UID)
 }

@@ -95,7 +95,7 @@ func (c coder) promotesAndUndoes() {
 	assert.Contains(c.t, c.does("kubectl sandbox sync -n $NS $1", claim), "Completed: 0 added, 1 changed")
 	assert.Equal(c.t, "changed", project())
 
-	version := c.does("kubectl get projectversions -n $NS --sort-by=.status.queuedAt -o jsonpath={.items[-1].metadata.name}")
+	version := c.does("kubectl get projectversions -n $NS -o name | tail -1 | cut -d/ -f2") // they are numbered
 	c.does("kubectl sandbox undo -n $NS $1", version)
 	assert.Equal(c.t, "kept", project())
 }
