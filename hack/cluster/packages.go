@@ -27,6 +27,7 @@ var debianPackages = map[string]string{
 	"iproute2":                    "/usr/*bin/ip",
 	"socat":                       "/usr/*bin/socat",
 	"ethtool":                     "/usr/*bin/ethtool",
+	"kmod":                        "/usr/*bin/modprobe",
 	// For test/chaos, which makes a disk slow by it.
 	"strace": "/usr/*bin/strace",
 	// For the image in which examples/agent runs.
