@@ -36,11 +36,11 @@ func (c coder) usesE2B(node string, ofNode error) {
 	c.passes(c.withKey()+"$1"+nodeTest+"sdk.test.js frameworks.test.js", node)
 }
 
-// usesOlderE2B needs only the machine's own Node.
+// usesOlderE2B needs only the machine's own Node, which may be too old for the options of nodeTest.
 func (c coder) usesOlderE2B() {
 	require.NoError(c.t, c.InstallE2BPackages(c.t.Context()))
 	c.inits(framework.DebianImage, "--e2b")
-	c.passes(c.withKey() + "node --version; SDK=e2b-older node" + nodeTest + "sdk.test.js")
+	c.passes(c.withKey() + "node --version; SDK=e2b-older timeout 600 node --test --test-reporter=spec sdk.test.js")
 }
 
 func (c coder) isRefusedByE2B(node string, ofNode error) {
