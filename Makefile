@@ -15,6 +15,8 @@ LINT = $$(GOWORK=off $(FAST_BUILD) go tool -n -modfile=hack/tools/dev/go.mod gol
 # The linter runs govet, so go test need not do that again. -count=1, because Go does not see that a cluster has changed.
 GO_TEST := go test -vet=off
 SUITE := $(GO_TEST) -count=1 -v -timeout 30m
+# TestRecord is a tool that writes a fixture, so it should not show as a skipped test.
+NO_RECORD := -skip='^TestRecord$$'
 PROPERTY_TIMEOUT := 60m
 CHAOS_ROUND_TIMEOUT := 170m
 ABUSE_DURATION ?= 10m
@@ -83,7 +85,7 @@ test-cluster:
 
 .PHONY: unit
 unit: ## Run all tests that need no cluster, browser or client package (VERBOSE=1 names each test)
-	$(GO_TEST) -short $(if $(VERBOSE),-v) $(PACKAGES)
+	$(GO_TEST) -short $(if $(VERBOSE),-v) $(PACKAGES) $(NO_RECORD)
 
 .PHONY: test-release-tool
 test-release-tool: ## Test what writes a release, and its chart
@@ -100,7 +102,7 @@ test-smoke: test-cluster ## Make one pass through the installed product, in real
 
 .PHONY: test-formats
 test-formats: test-cluster ## Open and use what earlier versions have stored
-	$(SUITE) ./test/formats -skip='^TestRecord$$'
+	$(SUITE) ./test/formats $(NO_RECORD)
 
 # The further suites of make test-full.
 

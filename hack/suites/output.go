@@ -12,6 +12,8 @@ var (
 	failureStart = regexp.MustCompile(`^\s*(Error Trace:|panic:|--- FAIL)`)
 	// progress matches the lines in which go test -v only says that a test runs or has passed.
 	progress = regexp.MustCompile(`(?m)^\s*(=== (RUN|PAUSE|CONT) |--- PASS: ).*\n`)
+	// skippedByShort matches the reason that framework.Get gives, and the line that follows it.
+	skippedByShort = regexp.MustCompile(`not with -short\n.*--- SKIP: .*`)
 	// skips match the line of a skipped test, and capture its name.
 	skips = []*regexp.Regexp{
 		regexp.MustCompile(`^\s*--- SKIP: (\S+)`),              // go test -v
@@ -38,10 +40,11 @@ func firstFailure(output string) string {
 
 func withoutProgress(output string) string { return progress.ReplaceAllString(output, "") }
 
-// skippedTests returns the names of the tests that a suite's output reports as skipped.
+// skippedTests returns the names of the tests that a suite's output reports as skipped. It leaves out those that
+// -short skips, because another suite runs them.
 func skippedTests(output string) []string {
 	var names []string
-	for line := range strings.Lines(output) {
+	for line := range strings.Lines(skippedByShort.ReplaceAllString(output, "")) {
 		for _, skip := range skips {
 			if match := skip.FindStringSubmatch(line); match != nil {
 				names = append(names, match[1])

@@ -86,6 +86,8 @@ func TestRun_LanesRunSideBySide(t *testing.T) {
 func TestSkippedTests_OfEachTestRunner(t *testing.T) {
 	const output = `--- PASS: TestGo (0.00s)
     --- SKIP: TestGo/a_case (0.00s)
+    ha_test.go:40: a test of the whole system: not with -short
+--- SKIP: TestOfAnotherSuite (0.00s)
 test_one (test_a.Tests.test_one) ... ok
 test_two (test_a.Tests.test_two) ... skipped 'no IPython'
 ok 1 - a test that ran

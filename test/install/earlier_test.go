@@ -31,10 +31,11 @@ var fromEarlier = flag.Bool("earlier", false, "build earlier commits from git's 
 
 // withEarlier returns a person on an empty cluster, in whose folder "earlier" has the files of a commit.
 func withEarlier(t *testing.T, commit string) person {
+	cluster := framework.Get(t)
 	if !*fromEarlier {
 		t.Skip("it builds an earlier commit: run make test-upgrade")
 	}
-	p := person{world: &world{Cluster: framework.Get(t), t: t}, dir: t.TempDir()}
+	p := person{world: &world{Cluster: cluster, t: t}, dir: t.TempDir()}
 	p.kubeconfig = p.Info.Kubeconfig()
 	p.Vacate(t)
 	p.does(`set -o pipefail; mkdir earlier; git -C "$ROOT" archive $1 | tar -xC earlier`, commit)
