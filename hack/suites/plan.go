@@ -35,9 +35,9 @@ var quick = plan{
 		{{{target: "test-prepare", budget: time.Minute}, {target: "test-cluster", budget: time.Minute}}},
 		{
 			{
-				{target: "test-smoke", budget: 6 * time.Minute},
-				{target: "test-formats", budget: 3 * time.Minute},
-				{target: "test-clients", budget: 3 * time.Minute},
+				{target: "test-smoke", budget: 4 * time.Minute},
+				{target: "test-formats", budget: 2 * time.Minute},
+				{target: "test-clients", budget: 4 * time.Minute},
 			},
 			{
 				{target: "verify", budget: 5 * time.Minute},
