@@ -189,6 +189,10 @@ func Built(ctx context.Context, root, pkg string) (string, error) {
 // CompileFor builds the Go main package pkg, a folder below dir, into the static executable out. The go.mod of its own module alone says of which
 // versions it is built, whatever the workspace would take.
 func CompileFor(ctx context.Context, target Target, dir, pkg, out string) error {
+	out, err := filepath.Abs(out) // the compiler runs in another folder
+	if err != nil {
+		return err
+	}
 	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", "-s -w "+target.LinkerFlags, "-o", out, ".")
 	cmd.Dir = filepath.Join(dir, pkg)
 	cmd.Env = append(os.Environ(), "GOOS="+cmp.Or(target.OS, "linux"), "GOARCH="+cmp.Or(target.Arch, runtime.GOARCH),

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -168,5 +169,23 @@ func TestWriteReferenceWithoutTag_Refused(t *testing.T) {
 	binary := writeBinary(t, 0o755, time.Now())
 	if _, err := Write(filepath.Join(t.TempDir(), "x.tar"), Spec{Reference: "server", Binary: binary}); err == nil {
 		t.Error("a reference without registry and tag was accepted")
+	}
+}
+
+func TestBuilt_RelativeRoot_ReturnsWhereTheProgramIs(t *testing.T) {
+	t.Chdir(t.TempDir())
+	source := fstest.MapFS{
+		"go.mod":            {Data: []byte("module example.com/tiny\ngo 1.26\n")},
+		"cmd/hello/main.go": {Data: []byte("package main\nfunc main() {}\n")},
+	}
+	if err := os.CopyFS(".", source); err != nil {
+		t.Fatal(err)
+	}
+	program, err := Built(t.Context(), ".", "./cmd/hello")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(program); err != nil {
+		t.Error(err)
 	}
 }

@@ -73,6 +73,8 @@ func TestUpgrade_FromFormat2_SandboxesKeepPodsFilesAndAddresses_AndItsClientsWor
 func installsEarlier(t *testing.T, commit string) person {
 	p := withEarlier(t, commit)
 	require.NoError(t, p.LoadBusyboxImage(t.Context()))
+	// Without this link, format 3's make browser-image writes its program where it does not look for it.
+	p.does("ln -s ../../bin earlier/cmd/sandbox-browser/bin")
 	p.does(`make -C earlier release browser-image VERSION=v0.0.1 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.1"
 		go -C "$ROOT" run ./hack/cluster load "$PWD"/v0.0.1/images/*.tar "$PWD/earlier/bin/sandbox-browser.tar"
 		tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz`)
