@@ -31,7 +31,7 @@ func TestHostileTenant_ServerLives_AndServesTheOthers(t *testing.T) {
 	length := *duration / time.Duration(rounds)
 	for round := range rounds {
 		if round > 0 {
-			require.NoError(t, h.clear(), "removing the hostile tenant's claims, so that it begins anew")
+			h.clear() // so that it begins anew
 		}
 		v.during(calm, func() { pause(t, length/4) })
 		if round == 0 {

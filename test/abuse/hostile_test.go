@@ -105,12 +105,17 @@ func (h *hostile) attack(lasts time.Duration) []flood.Result {
 	return append(ofTenant, ofPod...)
 }
 
-// clear deletes the tenant's claims, and returns when their sandboxes are gone.
-func (h *hostile) clear() error {
-	ctx, cancel := context.WithTimeout(h.t.Context(), framework.GoneTimeout)
-	defer cancel()
-	_, err := h.Kubectl(ctx, "--namespace", h.namespace, "delete", "sandboxclaims.sandbox.omnia", "--all", "--cascade=foreground")
-	return err
+// clear deletes the tenant's claims, and returns when their sandboxes are gone. There are hundreds, so it uses one
+// request, and leaves out the garbage collector, which handles only a few objects a second.
+func (h *hostile) clear() {
+	h.t.Helper()
+	claims := h.Sandbox.SandboxV1alpha1().SandboxClaims(h.namespace)
+	require.NoError(h.t, claims.DeleteCollection(h.t.Context(), metav1.DeleteOptions{}, metav1.ListOptions{}))
+	left := func(ctx context.Context) (string, error) {
+		return h.Kubectl(ctx, "--namespace", h.namespace, "get", "sbclaim,sbx", "--output", "name")
+	}
+	none := func(names string) bool { return names == "" }
+	framework.Eventually(h.t, framework.GoneTimeout, "the hostile tenant's claims and Sandboxes are gone", left, none)
 }
 
 // send sends a request to the Kubernetes API server.
