@@ -37,5 +37,5 @@ jobs:
           - test-nodes
           - test-release
           - test-upgrade-format-1
-          - test-upgrade-format-3
           - test-upgrade-format-2
+          - test-upgrade-format-3

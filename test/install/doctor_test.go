@@ -24,7 +24,7 @@ func TestDoctor(t *testing.T) {
 	strict.does("kubectl label namespace $NS test-policy=on")
 	strict.sees("every pod needs the label team", "! kubectl sandbox doctor -n $NS")
 	assert.Regexp(t, "(?s)team: shop.*ignoredWebhooks:\n- warden.example.com", strict.does("kubectl sandbox doctor -n $NS --pod-labels=team=shop"))
-	p.does("kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
+	p.does(applyInstallYAML)
 	t.Cleanup(func() {
 		if t.Failed() {
 			p.showServer()

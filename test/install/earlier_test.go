@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -79,7 +78,7 @@ func installsEarlier(t *testing.T, commit string) person {
 		go -C "$ROOT" run ./hack/cluster load "$PWD"/v0.0.1/images/*.tar "$PWD/earlier/bin/sandbox-browser.tar"
 		tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz`)
 	p.releases("v0.0.2")
-	p = p.installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
+	p = p.installs(t, applyInstallYAML)
 	p.does("kubectl delete sbclaim -n $NS --all --cascade=foreground") // that of the greeting would end at any time
 	return p
 }
@@ -142,10 +141,8 @@ func (a agent) createsWithVariable(session string) *sandboxclient.Sandbox {
 // runsInSession runs a command through the gateway, and returns the whole answer.
 func (a agent) runsInSession(session, command string) string {
 	a.t.Helper()
-	// No connection is kept, because the upgrade replaces the gateway's pods.
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	url := fmt.Sprintf("http://%s:8080/mcp/%s/my-agent/%s", a.ip, a.namespace, session)
-	said, err := framework.ToolCaller{Client: client, Token: a.token}.Run(a.t.Context(), url, command)
+	said, err := framework.ToolCaller{Client: directClient, Token: a.token}.Run(a.t.Context(), url, command)
 	require.NoError(a.t, err)
 	return said
 }

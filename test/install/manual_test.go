@@ -76,7 +76,7 @@ func (p person) follows(page, prepare string, replacements ...string) {
 
 // TestManual_OnARelease follows the pages that need nothing but the default installation.
 func TestManual_OnARelease(t *testing.T) {
-	p := newcomer(t).installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
+	p := newcomer(t).installs(t, applyInstallYAML)
 	require.NoError(t, p.LoadDebianImage(t.Context()))
 	const withRelease = `ln -s "$OLDPWD/v0.0.1" dist`
 	t.Run("pages", func(t *testing.T) {

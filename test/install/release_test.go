@@ -17,8 +17,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-const deleteInstallYAML = "kubectl delete apiservice v1alpha1.sandbox.omnia; " +
-	"kubectl delete -f $1/install.yaml --ignore-not-found"
+const (
+	applyInstallYAML  = "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml"
+	deleteInstallYAML = "kubectl delete apiservice v1alpha1.sandbox.omnia; " +
+		"kubectl delete -f $1/install.yaml --ignore-not-found"
+)
 
 // person has a terminal with kubectl, helm and the plugin, in a folder that has releases. Of the repository, only examples and clients are used.
 type person struct {
@@ -42,7 +45,7 @@ func TestRelease(t *testing.T) {
 	p.releases("v0.0.2")
 
 	t.Run("by install.yaml", func(t *testing.T) {
-		p := p.installs(t, "kubectl apply --server-side -f v0.0.1/omnia-crds.yaml -f v0.0.1/install.yaml")
+		p := p.installs(t, applyInstallYAML)
 		var streams sync.WaitGroup // they only wait
 		streams.Go(func() { t.Run("streams", func(t *testing.T) { p.in(t).streams() }) })
 		for name, test := range map[string]func(person){"commands": person.works, "why": person.asksWhy, "the example": person.runsExample} {

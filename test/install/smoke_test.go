@@ -26,8 +26,9 @@ func TestSmoke(t *testing.T) {
 	})
 }
 
-// directClient ignores the proxy variables of the machine.
-var directClient = &http.Client{Transport: &http.Transport{}}
+// directClient ignores the proxy variables of the machine. It keeps no connection, because an upgrade replaces the
+// gateway's pods.
+var directClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 // computes runs a command that prints 42 through the gateway, with this token or key. It returns the status and the
 // body of the response.
