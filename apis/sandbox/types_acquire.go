@@ -23,6 +23,7 @@ type SandboxAcquireSpec struct {
 	UsedAt        *metav1.MicroTime
 	UID           types.UID
 	KeepSuspended bool
+	Replaces      types.UID
 
 	Settings   *SandboxSettings
 	KeepUntil  *metav1.Time
@@ -70,6 +71,7 @@ type SandboxAcquireStatus struct {
 	AnsweredAt         *metav1.MicroTime
 	Info               *SandboxInfo
 	Token              string
+	RenewalToken       string
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

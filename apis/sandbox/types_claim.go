@@ -106,6 +106,7 @@ type SandboxClaimStatus struct {
 	QueuedAt           *metav1.MicroTime
 	BoundAt            *metav1.MicroTime
 	WokenAt            *metav1.MicroTime
+	AwaitingCaller     bool
 	LastUsedAt         *metav1.MicroTime
 	ReleaseAt          *metav1.MicroTime
 	ReleasedAt         *metav1.MicroTime
@@ -115,6 +116,7 @@ type SandboxClaimStatus struct {
 	Variables          *SealedVariables
 	Wait               *WaitLease
 	Replaces           types.UID
+	KeyUID             types.UID
 	ViewAddress        string
 	ExpiresAt          *metav1.MicroTime
 	VolumeSubPath      string

@@ -26,6 +26,7 @@ type SandboxKeySpec struct {
 	AgentRuntimeRef AgentRuntimeReference
 	Hash            string
 	ExpiresAt       *metav1.Time
+	AllUsers        bool
 }
 
 type SandboxKeyStatus struct {

@@ -4392,6 +4392,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 							Format:      "",
 						},
 					},
+					"replaces": {
+						SchemaProps: spec.SchemaProps{
+							Description: "replaces is the UID of a Failed claim to replace, even if that claim was itself a replacement. The new claim keeps its mount, settings and lifetime. It has no effect if the handle's claim has another UID, or has not failed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
 							Description: "settings apply if this call creates the claim.",
@@ -4557,6 +4564,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					"token": {
 						SchemaProps: spec.SchemaProps{
 							Description: "token gives access to this claim's processes, files and ports through the gateway, and to nothing else. It is set together with info, for requests made through the gateway. It is valid until the claim ends, or until the caller's own credential expires or is revoked.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"renewalToken": {
+						SchemaProps: spec.SchemaProps{
+							Description: "renewalToken lets the gateway touch this claim for a call that is still running after the caller's token has expired. It allows nothing else, and ends 24 hours after that token. It is set for requests made through the gateway with a token of the cluster.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4997,6 +5011,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
+					"awaitingCaller": {
+						SchemaProps: spec.SchemaProps{
+							Description: "awaitingCaller is true from when an acquire resumes the sandbox until a caller has been given it. Meanwhile, the sandbox is suspended again instead of deleted when it becomes idle or reaches its endAt.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"lastUsedAt": {
 						SchemaProps: spec.SchemaProps{
 							Description: "lastUsedAt is when the claim was last used. The idle timeout counts from this time. A claim without lastUsedAt never becomes idle.",
@@ -5048,6 +5069,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					"replaces": {
 						SchemaProps: spec.SchemaProps{
 							Description: "replaces is the UID of the failed claim that this one replaces.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"keyUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keyUID is the UID of the SandboxKey with which the claim was created, if any.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6159,6 +6187,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeySpec(ref common.Refe
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
+					"allUsers": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allUsers lets the key use sandboxes that are signed in to a perUser Connection as any user. Setting it requires the verb acquire-for-all-users on the AgentRuntime. Without it, the key can use such a sandbox only if it created the sandbox, or together with that user's delegation token.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"agentRuntimeRef", "hash"},
 			},
@@ -6822,7 +6857,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 					},
 					"sandbox": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sandbox selects the sandboxes with this name in the ToolRegistry.",
+							Description: "sandbox selects the sandboxes with this name in the ToolRegistry. As in a handle, \"-\" stands for its only one.",
 							Type:        []string{"string"},
 							Format:      "",
 						},

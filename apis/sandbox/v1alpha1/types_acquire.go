@@ -81,6 +81,10 @@ type SandboxAcquireSpec struct {
 	// keepSuspended makes the call fail with Suspended if the sandbox is suspended, instead of resuming it.
 	// +optional
 	KeepSuspended bool `json:"keepSuspended,omitempty"`
+	// replaces is the UID of a Failed claim to replace, even if that claim was itself a replacement. The new claim keeps
+	// its mount, settings and lifetime. It has no effect if the handle's claim has another UID, or has not failed.
+	// +optional
+	Replaces types.UID `json:"replaces,omitempty"`
 
 	// settings apply if this call creates the claim.
 	// +optional
@@ -214,6 +218,11 @@ type SandboxAcquireStatus struct {
 	// expires or is revoked.
 	// +optional
 	Token string `json:"token,omitempty"`
+	// renewalToken lets the gateway touch this claim for a call that is still running after the caller's token has
+	// expired. It allows nothing else, and ends 24 hours after that token. It is set for requests made through the gateway
+	// with a token of the cluster.
+	// +optional
+	RenewalToken string `json:"renewalToken,omitempty"`
 }
 
 // +k8s:validation-gen=false

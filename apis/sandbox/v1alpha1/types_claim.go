@@ -259,6 +259,10 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	WokenAt *metav1.MicroTime `json:"wokenAt,omitempty"`
+	// awaitingCaller is true from when an acquire resumes the sandbox until a caller has been given it. Meanwhile, the
+	// sandbox is suspended again instead of deleted when it becomes idle or reaches its endAt.
+	// +optional
+	AwaitingCaller bool `json:"awaitingCaller,omitempty"`
 	// lastUsedAt is when the claim was last used. The idle timeout counts from this time. A claim without lastUsedAt never becomes
 	// idle.
 	// +optional
@@ -297,6 +301,9 @@ type SandboxClaimStatus struct {
 	// replaces is the UID of the failed claim that this one replaces.
 	// +optional
 	Replaces types.UID `json:"replaces,omitempty"`
+	// keyUID is the UID of the SandboxKey with which the claim was created, if any.
+	// +optional
+	KeyUID types.UID `json:"keyUID,omitempty"`
 	// viewAddress is the host:port of an enrolment's live view. It is set while the enrolment is Bound.
 	// +optional
 	ViewAddress string `json:"viewAddress,omitempty"`

@@ -48,6 +48,11 @@ type SandboxKeySpec struct {
 	// expiresAt is when the key stops working. Unset means never.
 	// +optional
 	ExpiresAt *metav1.Time `json:"expiresAt,omitempty"`
+	// allUsers lets the key use sandboxes that are signed in to a perUser Connection as any user. Setting it requires the
+	// verb acquire-for-all-users on the AgentRuntime. Without it, the key can use such a sandbox only if it created the
+	// sandbox, or together with that user's delegation token.
+	// +optional
+	AllUsers bool `json:"allUsers,omitempty"`
 }
 
 // SandboxKeyStatus is what the server records about a key.

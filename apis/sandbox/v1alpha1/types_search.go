@@ -34,7 +34,7 @@ type SandboxSearchSpec struct {
 	// sessionID selects the sandboxes of one session.
 	// +optional
 	SessionID string `json:"sessionID,omitempty"`
-	// sandbox selects the sandboxes with this name in the ToolRegistry.
+	// sandbox selects the sandboxes with this name in the ToolRegistry. As in a handle, "-" stands for its only one.
 	// +optional
 	Sandbox string `json:"sandbox,omitempty"`
 	// uid selects the claim with this UID.

@@ -2978,6 +2978,7 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.QueuedAt has no validation
 	// field SandboxClaimStatus.BoundAt has no validation
 	// field SandboxClaimStatus.WokenAt has no validation
+	// field SandboxClaimStatus.AwaitingCaller has no validation
 	// field SandboxClaimStatus.LastUsedAt has no validation
 	// field SandboxClaimStatus.ReleaseAt has no validation
 	// field SandboxClaimStatus.ReleasedAt has no validation
@@ -3017,6 +3018,7 @@ func Validate_SandboxClaimStatus(
 	}
 
 	// field SandboxClaimStatus.Replaces has no validation
+	// field SandboxClaimStatus.KeyUID has no validation
 	// field SandboxClaimStatus.ViewAddress has no validation
 	// field SandboxClaimStatus.ExpiresAt has no validation
 	// field SandboxClaimStatus.VolumeSubPath has no validation

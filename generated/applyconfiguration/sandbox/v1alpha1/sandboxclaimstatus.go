@@ -33,6 +33,9 @@ type SandboxClaimStatusApplyConfiguration struct {
 	BoundAt *v1.MicroTime `json:"boundAt,omitempty"`
 	// wokenAt is when the claim was last acquired while suspended. A resuming claim is queued by this time instead of queuedAt.
 	WokenAt *v1.MicroTime `json:"wokenAt,omitempty"`
+	// awaitingCaller is true from when an acquire resumes the sandbox until a caller has been given it. Meanwhile, the
+	// sandbox is suspended again instead of deleted when it becomes idle or reaches its endAt.
+	AwaitingCaller *bool `json:"awaitingCaller,omitempty"`
 	// lastUsedAt is when the claim was last used. The idle timeout counts from this time. A claim without lastUsedAt never becomes
 	// idle.
 	LastUsedAt *v1.MicroTime `json:"lastUsedAt,omitempty"`
@@ -55,6 +58,8 @@ type SandboxClaimStatusApplyConfiguration struct {
 	Wait *WaitLeaseApplyConfiguration `json:"wait,omitempty"`
 	// replaces is the UID of the failed claim that this one replaces.
 	Replaces *types.UID `json:"replaces,omitempty"`
+	// keyUID is the UID of the SandboxKey with which the claim was created, if any.
+	KeyUID *types.UID `json:"keyUID,omitempty"`
 	// viewAddress is the host:port of an enrolment's live view. It is set while the enrolment is Bound.
 	ViewAddress *string `json:"viewAddress,omitempty"`
 	// expiresAt is when an enrolment fails if no browser session has been stored by then.
@@ -151,6 +156,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithWokenAt(value v1.MicroTime) *
 	return b
 }
 
+// WithAwaitingCaller sets the AwaitingCaller field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AwaitingCaller field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithAwaitingCaller(value bool) *SandboxClaimStatusApplyConfiguration {
+	b.AwaitingCaller = &value
+	return b
+}
+
 // WithLastUsedAt sets the LastUsedAt field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the LastUsedAt field is set to the value of the last call.
@@ -220,6 +233,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithWait(value *WaitLeaseApplyCon
 // If called multiple times, the Replaces field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithReplaces(value types.UID) *SandboxClaimStatusApplyConfiguration {
 	b.Replaces = &value
+	return b
+}
+
+// WithKeyUID sets the KeyUID field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the KeyUID field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithKeyUID(value types.UID) *SandboxClaimStatusApplyConfiguration {
+	b.KeyUID = &value
 	return b
 }
 

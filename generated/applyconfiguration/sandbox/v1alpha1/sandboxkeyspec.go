@@ -20,6 +20,10 @@ type SandboxKeySpecApplyConfiguration struct {
 	Hash *string `json:"hash,omitempty"`
 	// expiresAt is when the key stops working. Unset means never.
 	ExpiresAt *v1.Time `json:"expiresAt,omitempty"`
+	// allUsers lets the key use sandboxes that are signed in to a perUser Connection as any user. Setting it requires the
+	// verb acquire-for-all-users on the AgentRuntime. Without it, the key can use such a sandbox only if it created the
+	// sandbox, or together with that user's delegation token.
+	AllUsers *bool `json:"allUsers,omitempty"`
 }
 
 // SandboxKeySpecApplyConfiguration constructs a declarative configuration of the SandboxKeySpec type for use with
@@ -49,5 +53,13 @@ func (b *SandboxKeySpecApplyConfiguration) WithHash(value string) *SandboxKeySpe
 // If called multiple times, the ExpiresAt field is set to the value of the last call.
 func (b *SandboxKeySpecApplyConfiguration) WithExpiresAt(value v1.Time) *SandboxKeySpecApplyConfiguration {
 	b.ExpiresAt = &value
+	return b
+}
+
+// WithAllUsers sets the AllUsers field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AllUsers field is set to the value of the last call.
+func (b *SandboxKeySpecApplyConfiguration) WithAllUsers(value bool) *SandboxKeySpecApplyConfiguration {
+	b.AllUsers = &value
 	return b
 }
