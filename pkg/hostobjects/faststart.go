@@ -88,9 +88,12 @@ func HasImageVolume(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Image != nil })
 }
 
-// ImageVolumeFailure returns the container runtime's message if it has failed to mount a pod's image volume. CRI defines the word.
+// ImageVolumeFailure returns the container runtime's message if it seems to have failed to mount a pod's image volume.
+// CRI defines the word. The message may quote the pod's image, so the result is evidence about this pod only.
 func ImageVolumeFailure(pod *corev1.Pod) string {
-	if seen := ObservePod(pod); strings.Contains(seen.WaitingReason+seen.WaitingMessage, "ImageVolumeMountFailed") {
+	const word = "ImageVolumeMountFailed"
+	seen := ObservePod(pod)
+	if seen.WaitingReason == word || seen.WaitingReason == "CreateContainerError" && strings.Contains(seen.WaitingMessage, word) {
 		return cmp.Or(seen.WaitingMessage, seen.WaitingReason)
 	}
 	return ""

@@ -31,6 +31,8 @@ type ImageVolumes struct {
 	loaded bool // the findings of an earlier leader have been read
 	proven map[string]bool
 	due    map[string]time.Time
+	// rechecked has when Recheck last took effect for a kind.
+	rechecked map[string]time.Time
 }
 
 type volumeProbe struct {
@@ -41,7 +43,10 @@ type volumeProbe struct {
 
 // NewImageVolumes returns a prober that knows nothing yet.
 func NewImageVolumes(runner Runner) *ImageVolumes {
-	return &ImageVolumes{Runner: runner, queue: make(chan volumeProbe, maxQueued), proven: map[string]bool{}, due: map[string]time.Time{}}
+	return &ImageVolumes{
+		Runner: runner, queue: make(chan volumeProbe, maxQueued),
+		proven: map[string]bool{}, due: map[string]time.Time{}, rechecked: map[string]time.Time{},
+	}
 }
 
 func volumeKind(node hostobjects.Node, hostUsers bool) string {
@@ -80,17 +85,17 @@ func (v *ImageVolumes) Proven(nodes []hostobjects.Node, hostUsers bool) (proven,
 	return proven, v.loaded
 }
 
-// Disprove records that a sandbox's image volume has failed on a node. Its kind is probed again after a pause.
-func (v *ImageVolumes) Disprove(node hostobjects.Node, hostUsers bool) {
+// Recheck has a node's kind probed again, at most once in volumeRetry, because a sandbox's image volume seems to have
+// failed there. Only the probe can change the finding: it applies to all tenants, and they control what their pods report.
+func (v *ImageVolumes) Recheck(node hostobjects.Node, hostUsers bool) {
 	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.failed(volumeKind(node, hostUsers))
-}
-
-// failed needs the lock.
-func (v *ImageVolumes) failed(kind string) {
-	delete(v.proven, kind)
-	v.due[kind] = time.Now().Add(volumeRetry)
+	kind := volumeKind(node, hostUsers)
+	if v.proven[kind] && time.Since(v.rechecked[kind]) >= volumeRetry {
+		v.rechecked[kind] = time.Now()
+		delete(v.due, kind)
+	}
+	v.mu.Unlock()
+	v.Proven([]hostobjects.Node{node}, hostUsers) // which queues the probe
 }
 
 // Start probes what Proven asks for, until ctx ends. It trusts what an earlier leader has proven until its own probe disagrees.
@@ -115,8 +120,10 @@ func (v *ImageVolumes) Start(ctx context.Context) error {
 }
 
 // refresh probes one kind of node, and publishes the result. A probe that cannot tell counts as a failure, which only costs time.
+// One that finds no room changes nothing, because any tenant can fill a node.
 func (v *ImageVolumes) refresh(ctx context.Context, probe volumeProbe) error {
-	failure, err := v.startPod(ctx, hostobjects.ImageVolumeProbe(v.ServerNamespace, v.ToolsImage, probe.nodes, probe.hostUsers))
+	objects := hostobjects.ImageVolumeProbe(v.ServerNamespace, v.ToolsImage, probe.nodes, probe.hostUsers)
+	failure, err := v.startPod(ctx, objects)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -127,7 +134,10 @@ func (v *ImageVolumes) refresh(ctx context.Context, probe volumeProbe) error {
 	if err == nil {
 		v.proven[probe.kind] = true
 	} else {
-		v.failed(probe.kind)
+		v.due[probe.kind] = time.Now().Add(volumeRetry)
+		if hostobjects.ObservePod(objects.Pod).Unschedulable == "" {
+			delete(v.proven, probe.kind)
+		}
 	}
 	kinds := strings.Join(slices.Sorted(maps.Keys(v.proven)), "\n")
 	v.mu.Unlock()

@@ -46,8 +46,19 @@ func TestImageVolumes_AreProvenForOneKindOfNodeAndPod_UntilAProbeFails(t *testin
 		assert.Equal(t, 2, probes)
 		assert.False(t, proven(true, debian, hostobjects.Node{System: "Debian", Kubelet: "v1.34.0", ImageVolumes: true}))
 
-		v.Disprove(debian, true)
-		assert.False(t, proven(true, debian), "a sandbox's volume has failed")
+		probes = 0
+		for range 3 {
+			v.Recheck(debian, true)
+			assert.True(t, proven(true, debian), "a sandbox's report alone changes nothing")
+		}
+		assert.Equal(t, 1, probes)
+
+		time.Sleep(volumeRetry)
+		broken = true
+		v.Recheck(debian, true)
+		proven(true, debian)
+		assert.False(t, proven(true, debian), "the probe confirms the report")
+		broken = false
 		time.Sleep(volumeRetry)
 		assert.False(t, proven(true, debian))
 		assert.True(t, proven(true, debian), "after the next probe")

@@ -19,13 +19,16 @@ const (
 	// userFilesTTL is long, because files of an image that has changed are found out. noUserFilesTTL is how long no further pod is read if one
 	// has reported none.
 	userFilesTTL, noUserFilesTTL = 30 * 24 * time.Hour, time.Minute
+	// failedMountTTL is how long the pods of a Sandbox copy the tools after one of them has failed to mount them.
+	failedMountTTL = time.Hour
 )
 
 // withFewerInitContainers returns a copy of a finished pod that has the tools as an image volume, or the files that add-user wrote in an earlier pod of
 // its class, or both. It returns nil if neither is possible.
 func (r *Reconciler) withFewerInitContainers(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) *corev1.Pod {
 	var mounts bool
-	if r.Platform.ImageVolumes && hostobjects.MayMountTools(s) {
+	_, failed := r.failedMounts.Get(s.UID)
+	if r.Platform.ImageVolumes && hostobjects.MayMountTools(s) && !failed {
 		mounts, _ = r.found.ImageVolumes(hostobjects.Schedulable(pod, r.listedNodes(ctx)), ptr.Deref(pod.Spec.HostUsers, true))
 	}
 	user, _ := r.knownUserFiles(s)
@@ -89,8 +92,9 @@ func (r *Reconciler) startsWrongly(ctx context.Context, s *v1alpha1.Sandbox, pod
 	}
 	hostUsers := ptr.Deref(pod.Spec.HostUsers, true)
 	if failure := hostobjects.ImageVolumeFailure(pod); failure != "" {
-		klog.FromContext(ctx).Info("A node cannot mount the tools, so they are copied", "pod", klog.KObj(pod), "node", node.Name, "failure", failure)
-		r.found.ImageVolumeFailed(node, hostUsers)
+		klog.FromContext(ctx).Info("A pod cannot mount the tools, so the next one copies them", "pod", klog.KObj(pod), "node", node.Name, "failure", failure)
+		r.failedMounts.Set(s.UID, nil, failedMountTTL)
+		r.found.RecheckImageVolumes(node, hostUsers)
 		return true
 	}
 	proven, known := r.found.ImageVolumes([]hostobjects.Node{node}, hostUsers)

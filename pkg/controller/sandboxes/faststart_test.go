@@ -107,6 +107,24 @@ func TestSecondPodOfAClass_HasNoInitContainer_UntilItsImageChanges(t *testing.T)
 	assert.Equal(t, w.name+"-3", w.status().PodName)
 }
 
+// waits creates the first pod, and has its kubelet report why a container does not start.
+func (w *toolWorld) waits(reason, message string) {
+	w.settle()
+	w.pod("-0", func(pod *corev1.Pod) {
+		state := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}
+		pod.Spec.NodeName = "node-1"
+		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: v1alpha1.UserContainer, State: state}}
+	})
+	w.settle()
+}
+
+func TestImageVolume_IsNotBlamedForTheNameOfAnImage(t *testing.T) {
+	w := newToolWorld(t)
+	w.r.found.RecheckImageVolumes = func(hostobjects.Node, bool) { t.Error("the node is suspected") }
+	w.waits("ImagePullBackOff", `Back-off pulling image "x:ImageVolumeMountFailed"`)
+	assert.Equal(t, w.name+"-0", w.status().PodName)
+}
+
 func TestImageVolume_IsGivenUp(t *testing.T) {
 	copies := []string{v1alpha1.PrepareContainer, v1alpha1.UserContainer}
 	t.Run("by the flag", func(t *testing.T) {
@@ -126,20 +144,12 @@ func TestImageVolume_IsGivenUp(t *testing.T) {
 		assert.Equal(t, copies, w.initContainers("-0"))
 		assert.Equal(t, v1alpha1.ReasonCreating, w.ready().Reason)
 	})
-	t.Run("if its node fails to mount it", func(t *testing.T) {
-		w := newToolWorld(t)
-		w.r.found.ImageVolumeFailed = func(node hostobjects.Node, _ bool) {
-			assert.Equal(t, "node-1", node.Name)
-			w.r.found.ImageVolumes = func([]hostobjects.Node, bool) (bool, bool) { return false, true }
-		}
-		w.settle()
-		w.pod("-0", func(pod *corev1.Pod) {
-			waiting := &corev1.ContainerStateWaiting{Reason: "CreateContainerError", Message: "ImageVolumeMountFailed: not found"}
-			pod.Spec.NodeName = "node-1"
-			pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: v1alpha1.UserContainer, State: corev1.ContainerState{Waiting: waiting}}}
-		})
-		w.settle()
+	t.Run("by a Sandbox whose node fails to mount it", func(t *testing.T) {
+		w, rechecked := newToolWorld(t), ""
+		w.r.found.RecheckImageVolumes = func(node hostobjects.Node, _ bool) { rechecked = node.Name }
+		w.waits("CreateContainerError", "ImageVolumeMountFailed: not found")
 		assert.Equal(t, copies, w.initContainers("-1"))
+		assert.Equal(t, "node-1", rechecked)
 	})
 	t.Run("if the pod lands on a new kind of node", func(t *testing.T) {
 		w := newToolWorld(t)

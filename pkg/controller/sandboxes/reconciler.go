@@ -43,8 +43,8 @@ type Findings struct {
 	VerifyNodes func(nodes []hostobjects.Node, required bool) bool
 	// ImageVolumes returns whether an image volume has worked on the kinds of all these nodes, and whether that is known yet.
 	ImageVolumes func(nodes []hostobjects.Node, hostUsers bool) (proven, known bool)
-	// ImageVolumeFailed revokes that for the kind of a node.
-	ImageVolumeFailed func(node hostobjects.Node, hostUsers bool)
+	// RecheckImageVolumes asks for another probe of the kind of a node.
+	RecheckImageVolumes func(node hostobjects.Node, hostUsers bool)
 }
 
 // Reconciler reconciles Sandboxes.
@@ -62,6 +62,8 @@ type Reconciler struct {
 	nodes knownNodes
 	// userFiles has the *hostobjects.UserFiles of classes, by hostobjects.UserFilesKey; nil if their pods report none.
 	userFiles *expiring.LRUExpireCache
+	// failedMounts has the UIDs of the Sandboxes whose image volume has failed.
+	failedMounts *expiring.Expiring
 	// toolServers asks new pods whether they are ready.
 	toolServers *toolServers
 }
