@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apiserver/pkg/authentication/user"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -20,6 +21,8 @@ const (
 	grantPurpose = "sandbox token"
 	// defaultLinkLifetime is for a request that sets no expirationSeconds.
 	defaultLinkLifetime = time.Hour
+	// maxRenewal is how long a renewal token outlives the token that it was issued for.
+	maxRenewal = 24 * time.Hour
 )
 
 var (
@@ -44,6 +47,8 @@ type Grant struct {
 	// Port and Expires, in Unix seconds, are set for a link. It opens only the preview of that port.
 	Port    int32 `json:"p,omitempty"`
 	Expires int64 `json:"e,omitempty"`
+	// Renewal is set for a renewal token. It opens nothing, and only keeps the claim in use for calls that have begun.
+	Renewal bool `json:"l,omitempty"`
 }
 
 // GrantFor returns the grant of a sandbox's own token.
@@ -88,10 +93,34 @@ func (g Grant) Instance() string { return path.Base(g.Handle) }
 type Holder struct {
 	// Credential is the token or the key of the caller. A sandbox's token has it, and works only as long as it does.
 	Credential string `json:"c,omitempty"`
-	// A link has the user in place of the credential, because people have none for the gateway. Key names the SandboxKey of that user, if any.
+	// A link has the user in place of the credential, because people have none for the gateway. A renewal token has both.
+	// Key names the SandboxKey of that user, if any.
 	User   string   `json:"u,omitempty"`
+	UID    string   `json:"i,omitempty"`
 	Groups []string `json:"g,omitempty"`
 	Key    *KeyRef  `json:"k,omitempty"`
+}
+
+// HolderOf returns a Holder that has a user, and no credential.
+func HolderOf(who user.Info) Holder {
+	return Holder{User: who.GetName(), UID: who.GetUID(), Groups: who.GetGroups()}
+}
+
+// Outlived reports whether a renewal token's user stands in for its credential now, because that has expired less than
+// a day ago. A review refuses an expired token and a revoked one alike.
+func (h Holder) Outlived(now time.Time) bool {
+	parts := strings.Split(h.Credential, ".")
+	if len(parts) != 3 {
+		return false
+	}
+	// The signature needs no check: the token was reviewed before it was sealed.
+	var claims struct{ Exp float64 }
+	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
+	if err != nil || json.Unmarshal(payload, &claims) != nil {
+		return false
+	}
+	expired := time.Unix(int64(claims.Exp), 0)
+	return !now.Before(expired) && now.Before(expired.Add(maxRenewal))
 }
 
 // KeyRef names a SandboxKey in a grant's namespace.

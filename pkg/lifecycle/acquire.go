@@ -24,6 +24,7 @@ type AcquireFacts struct {
 	ByUID         bool // the call is only for the claim with a certain UID, so that is never replaced
 	OtherUID      bool // the claim has another UID than that
 	KeepSuspended bool // the call may not resume the sandbox
+	Retries       bool // the call asks for this very claim to be replaced if it has failed
 
 	Recorded  bool // this call has already recorded on the claim that it is in use
 	Vanished  bool // somebody else deleted the claim that this call found last
@@ -127,14 +128,14 @@ func stepWithoutClaim(in AcquireFacts) AcquireStep {
 }
 
 // mayBeReplaced says whether an acquire may create a new claim in place of one that failed. If the new claim fails too, it is only replaced
-// when the cause has been fixed.
+// when the cause has been fixed, or on request.
 func mayBeReplaced(in AcquireFacts) bool {
 	if in.Named || in.ByUID || in.DryRun || in.Renews || in.Replaced {
 		return false
 	}
 	status := &in.Claim.Status
 	failedAgain := status.Replaces != "" && status.BoundAt == nil
-	return v1alpha1.WrittenByAcquire(status.Conditions) && (!failedAgain || causeFixed(in))
+	return v1alpha1.WrittenByAcquire(status.Conditions) && (!failedAgain || in.Retries || causeFixed(in))
 }
 
 // causeFixed says whether the cause of a claim's failure has been fixed. An acquire has already checked that the AgentRuntime exists and

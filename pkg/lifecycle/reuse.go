@@ -19,6 +19,9 @@ const (
 	maxReuse = 4 * time.Second
 )
 
+// OutageGrace is how long a connection to a sandbox stays open while its caller's rights cannot be checked.
+const OutageGrace = 5 * time.Minute
+
 // ReusableFor returns how long the gateway may call a claim's sandbox without asking again, in whole seconds. The report of those calls must
 // arrive before the claim is idle, and before the grace of a release ends. It may cancel the release of the session's other claims too, so the
 // shorter of the two graces counts.

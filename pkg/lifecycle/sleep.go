@@ -59,6 +59,7 @@ func Wake(claim *v1alpha1.SandboxClaim, now time.Time) bool {
 		return false
 	}
 	claim.Status.WokenAt = &metav1.MicroTime{Time: now}
+	claim.Status.AwaitingCaller = true
 	SetStatus(claim, pending(v1alpha1.ReasonResuming, "the sandbox was suspended, and gets a new pod once its earlier one has ended"), *claim.Status.WokenAt)
 	return true
 }
@@ -94,15 +95,14 @@ func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 	case Suspending(claim):
 		return Expiry{Suspend: ptr.To(suspended("its caller requested the suspension"))}, 0
 	case expiry.Stop != nil:
-		// A wake that has not succeeded must not cost the files.
-		expiry.Stop.Suspend = claim.Spec.SuspendAtEnd || wasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
+		expiry.Stop.Suspend = suspendsAtEnd(claim) || wasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
 	case Asleep(claim) && claim.Status.LastUsedAt != nil:
 		end := slices.MaxFunc([]time.Time{claim.Status.LastUsedAt.Time, s.StoreSince}, time.Time.Compare).Add(s.Retention)
 		if left := end.Sub(now); left > 0 {
 			return Expiry{}, min(cmp.Or(after, left), left)
 		}
 		return Expiry{Delete: true, Cause: ExpiredAsleep, retainedUntil: end}, 0
-	case !s.Sandbox.Spec.Class.SuspendIdle && !claim.Spec.SuspendAtEnd && (expiry.Cause == ExpiredIdle || !wasWoken(claim)):
+	case !s.Sandbox.Spec.Class.SuspendIdle && !suspendsAtEnd(claim) && (expiry.Cause == ExpiredIdle || !wasWoken(claim)):
 	case expiry.Cause == ExpiredIdle:
 		return Expiry{Suspend: ptr.To(suspended(fmt.Sprintf("nobody used it for %s", runtime.IdleTimeout())))}, 0
 	case expiry.Failed != nil:
@@ -111,6 +111,12 @@ func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 		return Expiry{Suspend: ptr.To(suspended("its last caller stopped waiting for capacity"))}, 0
 	}
 	return expiry, after
+}
+
+// suspendsAtEnd reports whether a claim is suspended instead of deleted when it is idle or reaches its endAt. A resume
+// that no caller was given must not cost the files.
+func suspendsAtEnd(claim *v1alpha1.SandboxClaim) bool {
+	return claim.Spec.SuspendAtEnd || claim.Status.AwaitingCaller
 }
 
 // wake decides about a claim whose Sandbox is at rest, and is asked for. It never fails the claim, because the files would end with it.

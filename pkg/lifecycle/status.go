@@ -20,6 +20,7 @@ func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTi
 	sleeps := verdict.Reason == v1alpha1.ReasonSuspended
 	if sleeps {
 		status.Wait = nil
+		status.AwaitingCaller = false
 		status.KeepUntil, status.EndAt = nil, nil
 	}
 	if Suspending(claim) && (sleeps || Terminal(verdict.Phase)) {

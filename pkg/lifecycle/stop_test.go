@@ -59,3 +59,20 @@ func TestEndAt_SuspendsOrEnds(t *testing.T) {
 		assert.Equal(t, tt.suspends, expiry.Stop.Suspend, name)
 	}
 }
+
+func TestResume_ThatNoCallerWasGiven_EndsInASuspension(t *testing.T) {
+	start := time.Unix(1000, 0)
+	claim, sleep := usedAtStart(start)
+	now := metav1.MicroTime{Time: start}
+	SetStatus(claim, suspended(""), now)
+	require.True(t, Wake(claim, start))
+	SetStatus(claim, Verdict{Phase: v1alpha1.PhaseBound}, now)
+
+	idle, _ := sleep.Expire(claim, nil, start.Add(time.Hour))
+	assert.False(t, idle.Delete)
+	assert.NotNil(t, idle.Suspend)
+
+	claim.Status.EndAt = &metav1.Time{Time: start}
+	ended, _ := sleep.Expire(claim, nil, start)
+	assert.Equal(t, StopAt(start, true), ended.Stop)
+}

@@ -11,12 +11,18 @@ import (
 type Caller struct {
 	// Credential is the caller's own token or key. It is empty with a Grant.
 	Credential string
+	// Token is the token of the host cluster that was reviewed, if any. It may come from within a Grant.
+	Token string
 	// Namespace and Runtime confine the request to one AgentRuntime. They are set for a key and for a grant.
 	Namespace, Runtime string
 	// Key is set if the credential is a key.
 	Key *callertoken.KeyRef
+	// AllUsers is the key's spec.allUsers.
+	AllUsers bool
 	// Grant confines the request to one claim.
 	Grant *callertoken.Grant
+	// Unverified is set if the credential could be neither accepted nor refused. The request is not served then.
+	Unverified bool
 }
 
 // MayActFor reports whether the credential leaves this AgentRuntime open. The user's rights must still be checked.

@@ -167,6 +167,7 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 			resumeSession:   spec.ResumeSession,
 			usedAt:          spec.UsedAt,
 			uid:             spec.UID,
+			replaces:        spec.Replaces,
 			keepSuspended:   spec.KeepSuspended,
 			issueToken:      spec.IssueToken,
 			lifetime:        lifecycle.Lifetime{KeepUntil: spec.KeepUntil, EndAt: spec.EndAt},
@@ -180,16 +181,11 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 
 // declaredSandbox is the sandbox of the ToolRegistry that the handle names.
 func (r *AcquireREST) declaredSandbox(ctx context.Context, owner *omniav1alpha1.AgentRuntime, handle string) (*omniav1alpha1.RegistrySandbox, error) {
-	name := lifecycle.SandboxOf(handle)
-	registry, err := r.neighbours.ToolRegistry(ctx, owner)
-	switch {
-	case apierrors.IsNotFound(err):
-		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "%s", lifecycle.RegistryMissing(owner))
-	case err != nil:
-		return nil, fmt.Errorf("reading the ToolRegistry of AgentRuntime %s/%s: %w", owner.Namespace, owner.Name, err)
-	case registry.Invalid != "":
-		return nil, invalidConfiguration(registry.Invalid)
+	registry, err := toolRegistryOf(ctx, r.neighbours, owner)
+	if err != nil {
+		return nil, err
 	}
+	name := lifecycle.SandboxOf(handle)
 	if name == v1alpha1.OnlySandbox {
 		if name, err = onlySandbox(registry); err != nil {
 			return nil, err
@@ -204,6 +200,19 @@ func (r *AcquireREST) declaredSandbox(ctx context.Context, owner *omniav1alpha1.
 		return nil, err
 	}
 	return &declared, nil
+}
+
+func toolRegistryOf(ctx context.Context, from Neighbours, owner *omniav1alpha1.AgentRuntime) (*omniav1alpha1.ToolRegistry, error) {
+	registry, err := from.ToolRegistry(ctx, owner)
+	switch {
+	case apierrors.IsNotFound(err):
+		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "%s", lifecycle.RegistryMissing(owner))
+	case err != nil:
+		return nil, fmt.Errorf("reading the ToolRegistry of AgentRuntime %s/%s: %w", owner.Namespace, owner.Name, err)
+	case registry.Invalid != "":
+		return nil, invalidConfiguration(registry.Invalid)
+	}
+	return registry, nil
 }
 
 func onlySandbox(registry *omniav1alpha1.ToolRegistry) (string, error) {
@@ -262,7 +271,15 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 			return status, err
 		}
 	}
-	return status, nil
+	status.RenewalToken = a.grants.renewalToken(ctx, claim)
+	if a.req.usedAt != nil { // such a call does not resume a sandbox, so it is not the caller that a resume awaits
+		return status, nil
+	}
+	err := a.claims.confirmResume(ctx, claim)
+	if changedSince(err) { // it has been suspended or has ended since it was read
+		return status, stillBeingSuspended(claim.Name)
+	}
+	return status, err
 }
 
 func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireStatus {

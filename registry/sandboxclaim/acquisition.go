@@ -32,6 +32,7 @@ type acquireRequest struct {
 	replacesSession string            // empty if the declaration names none
 	waitSeconds     int32
 	uid             types.UID // empty if any claim of the handle will do
+	replaces        types.UID // of a Failed claim that the caller wants replaced
 	keepSuspended   bool
 	issueToken      bool
 	lifetime        lifecycle.Lifetime

@@ -57,6 +57,22 @@ func (g *grants) addToken(ctx context.Context, claim *sandbox.SandboxClaim, answ
 	return nil
 }
 
+// renewalToken returns the renewal token for a request with a token of the host cluster, and nothing for any other.
+// Keys and links need none, because their expiry is meant to end open connections too.
+func (g *grants) renewalToken(ctx context.Context, claim *sandbox.SandboxClaim) string {
+	token := access.CallerOf(ctx).Token
+	user, known := request.UserFrom(ctx)
+	if token == "" || !known {
+		return ""
+	}
+	holder := callertoken.HolderOf(user)
+	holder.Credential = token
+	grant := callertoken.Grant{
+		Namespace: claim.Namespace, Runtime: runtimeOf(claim), Claim: claim.Name, UID: claim.UID, Renewal: true,
+	}
+	return grant.Token(g.seal(), holder)
+}
+
 // link returns a link for the user of the request.
 func (g *grants) link(ctx context.Context, claim *sandbox.SandboxClaim, asked sandbox.PreviewLinkRequest) (*sandbox.PreviewLink, error) {
 	info, s, err := g.describe(ctx, claim)
@@ -68,7 +84,7 @@ func (g *grants) link(ctx context.Context, claim *sandbox.SandboxClaim, asked sa
 	}
 	holder := callertoken.Holder{Key: access.CallerOf(ctx).Key}
 	if user, known := request.UserFrom(ctx); known && holder.Key == nil {
-		holder.User, holder.Groups = user.GetName(), user.GetGroups()
+		holder = callertoken.HolderOf(user)
 	}
 	grant := callertoken.GrantFor(claim.Namespace, runtimeOf(claim), info).Link(v1alpha1.PreviewLinkRequest(asked), g.clock.Now())
 	token := grant.Token(g.seal(), holder)
@@ -95,7 +111,7 @@ func confineAcquire(ctx context.Context, spec *sandbox.SandboxAcquireSpec) error
 		return nil
 	}
 	if spec.SessionID != grant.Session || spec.Handle != grant.Handle || spec.Declaration != nil || spec.Settings != nil ||
-		spec.KeepUntil != nil || spec.EndAt != nil || spec.IssueToken {
+		spec.KeepUntil != nil || spec.EndAt != nil || spec.IssueToken || grant.Renewal {
 		return errBeyondGrant
 	}
 	var confined v1alpha1.SandboxAcquireSpec
@@ -106,13 +122,17 @@ func confineAcquire(ctx context.Context, spec *sandbox.SandboxAcquireSpec) error
 	return nil
 }
 
-// confineTouch limits a touch with a sandbox's token to keeping that sandbox in use, and finding its pod.
+// confineTouch limits a touch with a sandbox's token to keeping that sandbox in use, finding its pod, and reporting its
+// disruption. A link may not do the last of these, and a renewal token only the first.
 func confineTouch(ctx context.Context, name string, spec *sandbox.SandboxTouchSpec) error {
 	grant := access.CallerOf(ctx).Grant
 	if grant == nil {
 		return nil
 	}
-	if name != grant.Claim || spec.KeepUntil != nil || spec.EndAt != nil || spec.Suspend || spec.Link != nil || spec.ReportedDisruption != nil {
+	if name != grant.Claim || spec.KeepUntil != nil || spec.EndAt != nil || spec.Suspend || spec.Link != nil {
+		return errBeyondGrant
+	}
+	if spec.ReportedDisruption != nil && (grant.IsLink() || grant.Renewal) || spec.FindPod && grant.Renewal {
 		return errBeyondGrant
 	}
 	spec.UID, spec.KeepRelease = grant.UID, true

@@ -85,6 +85,13 @@ type world struct {
 	broken error
 	// allowed are the verbs and resources that RBAC allows everybody.
 	allowed map[string]bool
+	// verdict replaces that, if it is set.
+	verdict atomic.Pointer[verdict]
+}
+
+type verdict struct {
+	decision authorizer.Decision
+	err      error
 }
 
 func newWorld(t *testing.T, maxWaiters int) *world {
@@ -248,6 +255,9 @@ func (w *world) class(_ context.Context, _ string, ref v1alpha1.ClassReference, 
 
 // authorize answers as RBAC would.
 func (w *world) authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+	if fixed := w.verdict.Load(); fixed != nil {
+		return fixed.decision, "", fixed.err
+	}
 	if w.allowed[a.GetVerb()+" "+path.Join(a.GetResource(), a.GetSubresource())] {
 		return authorizer.DecisionAllow, "", nil
 	}

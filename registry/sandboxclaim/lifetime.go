@@ -26,6 +26,18 @@ func (c *claims) changeLifetime(ctx context.Context, claim *sandbox.SandboxClaim
 	})
 }
 
+// confirmResume records that a caller has been given a sandbox that was resumed. From then on it ends like any other.
+func (c *claims) confirmResume(ctx context.Context, claim *sandbox.SandboxClaim) error {
+	_, err := c.changeLifetime(ctx, claim, func(status *v1alpha1.SandboxClaimStatus) bool {
+		if !status.AwaitingCaller || status.Phase != v1alpha1.PhaseBound {
+			return false
+		}
+		status.AwaitingCaller = false
+		return true
+	})
+	return err
+}
+
 // suspend asks controller/claim to suspend a sandbox. It is no error if the sandbox is suspended already.
 func (r *TouchREST) suspend(ctx context.Context, claim *sandbox.SandboxClaim, dryRun bool) (*sandbox.SandboxClaim, error) {
 	if err := usable(claim); err != nil || isSuspended(claim) {

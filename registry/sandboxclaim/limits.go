@@ -63,39 +63,54 @@ type transaction struct {
 	class      *v1alpha1.SandboxClassSpec                         // nil if it does not exist
 }
 
-// prepare reads what a new claim depends on, and refuses it or gives its transaction. A claim with a mount is written with its WorkspaceDirectory, so the
-// record exists however the claim is deleted. A scratch claim demands that the record is still as it was read, which mostly means absent.
-func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbox.SandboxClaim, version string) (transaction, error) {
-	record, sameRecord, err := a.workspaces.Directories.Read(ctx, a.req.name, version)
-	if err = cmp.Or(err, a.checkRecord(record)); err != nil {
-		return transaction{}, err
+// prerequisites are what a new claim depends on, as it was read.
+type prerequisites struct {
+	record *sandbox.WorkspaceDirectory // nil if the handle has none
+	want   *v1alpha1.SandboxSpec       // nil if the class does not exist
+	// revision is when the session's claims were counted.
+	revision int64
+	// sameRecord and sameSpec are true while record and want are up to date.
+	sameRecord, sameSpec []txn.Condition
+}
+
+// check reads what a new claim depends on, and completes or refuses the claim. It writes nothing.
+func (a *acquisition) check(ctx context.Context, fresh *sandbox.SandboxClaim, version string) (read prerequisites, err error) {
+	read.record, read.sameRecord, err = a.workspaces.Directories.Read(ctx, a.req.name, version)
+	if err = cmp.Or(err, a.checkRecord(read.record)); err != nil {
+		return read, err
 	}
-	use, revision, err := a.countSession(ctx, version)
-	if err != nil {
-		return transaction{}, err
+	var use lifecycle.SessionUse
+	if use, read.revision, err = a.countSession(ctx, version); err != nil {
+		return read, err
 	}
 	limits := lifecycle.SessionLimits{PerSession: a.terms.owner.MaxPerSession(), Instances: *fresh.Spec.MaxInstances}
 	if limit := lifecycle.FullLimit(use, limits); limit != "" {
-		return transaction{}, sessionFull(limit, fresh, limits)
+		return read, sessionFull(limit, fresh, limits)
 	}
-	want, sameSpec, err := a.bind(ctx, fresh, version)
+	if read.want, read.sameSpec, err = a.bind(ctx, fresh, version); err != nil {
+		return read, err
+	}
+	return read, a.applySettings(fresh, read.want)
+}
+
+// prepare refuses a new claim or gives its transaction. A claim with a mount is written with its WorkspaceDirectory, so the
+// record exists however the claim is deleted. A scratch claim demands that the record is still as it was read, which mostly means absent.
+func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbox.SandboxClaim, version string) (transaction, error) {
+	read, err := a.check(ctx, fresh, version)
 	if err != nil {
 		return transaction{}, err
 	}
-	if err := a.applySettings(fresh, want); err != nil {
-		return transaction{}, err
-	}
 	var class *v1alpha1.SandboxClassSpec
-	if want != nil {
-		class = &want.Class
+	if read.want != nil {
+		class = &read.want.Class
 	}
-	if !a.terms.mount.Scratch() || record != nil && notScratch(record.Spec.Mount) {
-		return transaction{class: class, conditions: unlessJoined(revision, sameSpec...), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
-			return a.workspaces.Directories.Write(ctx, record, claim)
+	if !a.terms.mount.Scratch() || read.record != nil && notScratch(read.record.Spec.Mount) {
+		return transaction{class: class, conditions: unlessJoined(read.revision, read.sameSpec...), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
+			return a.workspaces.Directories.Write(ctx, read.record, claim)
 		}}, nil
 	}
-	free := search.next(want)
-	out := transaction{conditions: unlessJoined(revision, slices.Concat(sameRecord, sameSpec)...), free: free, class: class}
+	free := search.next(read.want)
+	out := transaction{conditions: unlessJoined(read.revision, slices.Concat(read.sameRecord, read.sameSpec)...), free: free, class: class}
 	if free != nil {
 		out.also = func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 			return a.free.Bind(ctx, free, sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID})

@@ -105,6 +105,7 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 	facts.Recorded = a.history.recorded == claim.UID
 	facts.OtherKey = keyOf(claim) != a.req.key
 	facts.OtherUID = a.req.uid != "" && a.req.uid != claim.UID
+	facts.Retries = a.req.replaces == claim.UID
 	facts.OfEarlier = ofEarlier(claim, a.terms.owner)
 	if !a.isOwn(claim) {
 		return facts, nil

@@ -168,10 +168,10 @@ func checkPort(claim *sandbox.SandboxClaim, port string) error {
 	return nil
 }
 
-// follow returns when the request or the server ends, the claim has gone, or the caller may no longer use it. Until then it touches the claim,
-// unless the request is passive.
+// follow returns when the request or the server ends, the claim has gone, the caller may no longer use it, or that could
+// not be checked for too long. Until then it touches the claim, unless the request is passive.
 func (r *ProxyREST) follow(ctx context.Context, claim *sandbox.SandboxClaim, idleTimeout time.Duration, passive bool) {
-	for {
+	for verified := r.claims.clock.Now(); r.claims.clock.Since(verified) < lifecycle.OutageGrace; {
 		select {
 		case <-r.claims.clock.After(touchInterval(idleTimeout)):
 		case <-r.closing:
@@ -188,6 +188,9 @@ func (r *ProxyREST) follow(ctx context.Context, claim *sandbox.SandboxClaim, idl
 		}
 		if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
 			return
+		}
+		if err == nil {
+			verified = r.claims.clock.Now()
 		}
 	}
 }

@@ -2,6 +2,7 @@ package sandboxclaim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
@@ -52,6 +54,11 @@ func newProxied(t *testing.T) proxied {
 	pod.Status = corev1.PodStatus{PodIP: "127.0.0.1", Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
 	w.Proxy.pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) { return box, pod, nil }
 	return proxied{w, got.ClaimName, pod}
+}
+
+// decide changes what the authorizer answers, also while a request is open.
+func (p proxied) decide(decision authorizer.Decision, err error) {
+	p.verdict.Store(&verdict{decision, err})
 }
 
 type errorResponder struct {
@@ -135,6 +142,8 @@ func TestProxyRefusals(t *testing.T) {
 func TestProxy_AnOpenRequest_KeepsItsClaim_AndEndsWith(t *testing.T) {
 	for name, end := range map[string]func(proxied){
 		"the server": func(p proxied) { p.Waiters.Close() },
+		"its right":  func(p proxied) { p.decide(authorizer.DecisionNoOpinion, nil) },
+		"an outage":  func(p proxied) { p.decide(authorizer.DecisionNoOpinion, errors.New("connection refused")) },
 		"the claim":  func(p proxied) { p.becomes(p.name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "") },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -58,7 +58,7 @@ func (a *acquisition) otherKey(ctx context.Context, claim *sandbox.SandboxClaim)
 
 func sandboxFailed(claim *sandbox.SandboxClaim) error {
 	ready := v1alpha1.ReadyCondition(claim.Status.Conditions)
-	remedy := "delete the claim and acquire again once the cause is fixed"
+	remedy := fmt.Sprintf("once the cause is fixed, run kubectl sandbox retry %s -n %s", claim.Name, claim.Namespace)
 	if !v1alpha1.WrittenByAcquire(claim.Status.Conditions) {
 		remedy = "delete it and create it again"
 	}

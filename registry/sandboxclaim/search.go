@@ -49,6 +49,15 @@ func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object
 	if err != nil {
 		return nil, err
 	}
+	if body.Spec.Sandbox == v1alpha1.OnlySandbox {
+		registry, err := toolRegistryOf(ctx, r.callers.neighbours, owner)
+		if err != nil {
+			return nil, err
+		}
+		if body.Spec.Sandbox, err = onlySandbox(registry); err != nil {
+			return nil, err
+		}
+	}
 	selector := fields.Set{"spec.agentRuntimeRef.name": owner.Name}
 	if body.Spec.SessionID != "" {
 		selector[sessionField] = body.Spec.SessionID

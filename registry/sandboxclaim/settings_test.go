@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -45,6 +46,42 @@ func TestSettings_AreFixed_AndAReplacementKeepsThem(t *testing.T) {
 	opened, err := keys.Ring{{}}.OpenVariables((*keys.SealedVariables)(replacement.Status.Variables), namespace, replacement.Name)
 	require.NoError(t, err)
 	assert.Equal(t, variables, opened)
+}
+
+func TestRetry_ReplacesAClaimThatHasFailedAgain_WithItsSettings(t *testing.T) {
+	w := newWorld(t, 10)
+	body := acquireWith("s", sandbox.SandboxSettings{RequireNoEgress: true, Metadata: map[string]string{"user": "a"}})
+	first, err := w.acquire(w.agent(), anyClaim, body)
+	require.NoError(t, err)
+	name := first.ClaimName
+	retry := func(uid types.UID) error {
+		w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "")
+		body := acquireOf("s", "shell/default", 0)
+		body.Spec.MustExist, body.Spec.Replaces = true, uid
+		_, err := w.acquire(w.agent(), anyClaim, body)
+		return err
+	}
+	require.NoError(t, retry(first.ClaimUID))
+	second := w.get(name)
+
+	assert.True(t, v1alpha1.IsSandboxFailed(retry(first.ClaimUID)), "a repeated request does not replace its own result")
+	require.NoError(t, retry(second.UID))
+	assert.Equal(t, second.UID, w.get(name).Status.Replaces)
+	assert.Equal(t, second.Spec, w.get(name).Spec)
+	assert.True(t, second.Spec.RequireNoEgress)
+}
+
+func TestReplacement_ThatIsRefused_LeavesTheFailedClaimWithItsRestrictions(t *testing.T) {
+	w := newWorld(t, 10)
+	first, err := w.acquire(w.agent(), anyClaim, acquireWith("s", sandbox.SandboxSettings{RequireNoEgress: true}))
+	require.NoError(t, err)
+	w.becomes(first.ClaimName, sandbox.PhaseFailed, string(v1alpha1.StatusReasonEgressNotExcluded), "")
+
+	for range 2 { // the second would find no claim, and get a sandbox with egress
+		_, err := w.binds("a")
+		assert.Equal(t, v1alpha1.StatusReasonEgressNotExcluded, apierrors.ReasonForError(err), "%v", err)
+	}
+	assert.Equal(t, first.ClaimUID, w.get(first.ClaimName).UID)
 }
 
 func TestSettings_ThatCannotBeHonoured_AreRefused(t *testing.T) {
@@ -88,6 +125,46 @@ func TestSearch_FindsByMetadata_InPages_AndOnlyForTheRuntime(t *testing.T) {
 	assert.Empty(t, spec.Continue)
 	_, err := w.search(w.as("stranger"), spec)
 	assert.True(t, apierrors.IsForbidden(err), "%v", err)
+}
+
+func TestSearch_ForTheOnlySandbox_AsksTheToolRegistry(t *testing.T) {
+	w := newWorld(t, 10)
+	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
+	require.NoError(t, err)
+	only := sandbox.SandboxSearchSpec{Sandbox: v1alpha1.OnlySandbox}
+
+	_, err = w.search(w.agent(), only)
+	assert.True(t, v1alpha1.IsUnknownSandbox(err), "%v", err)
+
+	w.registry.Spec.Sandboxes = w.registry.Spec.Sandboxes[:1]
+	page, err := w.search(w.agent(), only)
+	require.NoError(t, err)
+	assert.Len(t, page.Items, 1)
+}
+
+func TestRenewalToken_OnlyKeepsItsClaimInUse(t *testing.T) {
+	w := newWorld(t, 10)
+	own, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
+	require.NoError(t, err)
+	w.becomes(own.ClaimName, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+	ctx := access.ByGateway(w.agent())
+	access.CallerOf(ctx).Token = "reviewed"
+	answer, err := w.acquire(ctx, anyClaim, acquireOf("s", "shell/default", 0))
+	require.NoError(t, err)
+	grant, holder, err := callertoken.OpenGrant(keys.Ring{{}}, answer.RenewalToken, began)
+	require.NoError(t, err)
+	assert.Equal(t, callertoken.Holder{Credential: "reviewed", User: "system:serviceaccount:agents:my-agent-facade"}, holder)
+
+	*access.CallerOf(ctx) = access.Caller{Grant: &grant}
+	touch := func(spec sandbox.SandboxTouchSpec) error {
+		_, err := w.Touch.Create(ctx, own.ClaimName, &sandbox.SandboxTouch{Spec: spec}, nil, &metav1.CreateOptions{})
+		return err
+	}
+	require.NoError(t, touch(sandbox.SandboxTouchSpec{}))
+	assert.Equal(t, errBeyondGrant, touch(sandbox.SandboxTouchSpec{FindPod: true}))
+	assert.Equal(t, errBeyondGrant, touch(sandbox.SandboxTouchSpec{ReportedDisruption: &metav1.MicroTime{Time: began}}))
+	_, err = w.acquire(ctx, anyClaim, acquireOf("s", "shell/default", 0))
+	assert.Equal(t, errBeyondGrant, err)
 }
 
 func TestGrant_OnlyFindsItsOwnClaim(t *testing.T) {

@@ -103,3 +103,35 @@ func TestSleeper_IsNotWokenByTouchSyncOrDryRun(t *testing.T) {
 	require.NoError(t, err)
 	assert.Nil(t, w.get(projectClaim).Status.WokenAt)
 }
+
+func TestResume_AwaitsACaller_UntilOneIsGivenTheSandbox(t *testing.T) {
+	acquire := func(w *world, change func(*sandbox.SandboxAcquireSpec)) error {
+		body := acquireOf("s", "project/default", 0)
+		change(&body.Spec)
+		_, err := w.acquire(w.agent(), anyClaim, body)
+		return err
+	}
+	plainly := func(*sandbox.SandboxAcquireSpec) {}
+	for name, tt := range map[string]struct {
+		call  func(*world) error
+		given bool
+	}{
+		"an acquire": {func(w *world) error { return acquire(w, plainly) }, true},
+		"a touch": {func(w *world) error {
+			_, err := w.touch(w.agent(), projectClaim, "")
+			return err
+		}, true},
+		"a visit by link": {func(w *world) error {
+			return acquire(w, func(s *sandbox.SandboxAcquireSpec) { s.MustExist, s.UsedAt = true, &metav1.MicroTime{Time: began} })
+		}, false},
+	} {
+		w := sleepingWorld(t)
+		require.NoError(t, acquire(w, plainly))
+		require.NoError(t, tt.call(w))
+		require.True(t, w.get(projectClaim).Status.AwaitingCaller, "%s before it is Bound", name)
+
+		w.becomes(projectClaim, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+		require.NoError(t, tt.call(w))
+		assert.Equal(t, !tt.given, w.get(projectClaim).Status.AwaitingCaller, name)
+	}
+}

@@ -159,11 +159,16 @@ func (a *acquisition) await(ctx context.Context, claim *sandbox.SandboxClaim) (p
 	return waitFor(claim), nil
 }
 
-// replace deletes a failed claim. The new claim gets its requestedBy, its settings and its lifetime.
+// replace deletes a failed claim. The new claim gets its requestedBy, its settings and its lifetime. If the new claim
+// would be refused, the failed one stays: it is the only record of those settings, and a later call would create a
+// sandbox without them.
 func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) error {
 	if _, err := a.variables.open(claim); err != nil && len(a.terms.settings.Variables) == 0 {
 		return refusal.New(v1alpha1.StatusReasonSandboxFailed, claim.Name,
 			"sandbox %s has failed, and a new one would lack its variables (%v): give them again, or release it", claim.Name, err)
+	}
+	if _, err := a.check(ctx, a.newClaim(), txn.FromStore); err != nil && !errors.Is(err, errRecordEnding) {
+		return err
 	}
 	if err := a.waiters.backlog.admit(claim.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 		return err

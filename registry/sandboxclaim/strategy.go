@@ -23,6 +23,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 )
 
@@ -63,6 +64,9 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 		claim.Status.LastDisruption = (*sandbox.Disruption)(o.disruption)
 		claim.Status.KeepUntil, claim.Status.EndAt = o.lifetime.KeepUntil, o.lifetime.EndAt
 		claim.Status.Variables = o.variables
+		if key := access.CallerOf(ctx).Key; key != nil {
+			claim.Status.KeyUID = key.UID
+		}
 		for _, warning := range o.warnings {
 			if warning != nil {
 				warning.ObservedGeneration, warning.LastTransitionTime = claim.Generation, metav1.Time{Time: now}

@@ -96,6 +96,11 @@ func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec
 	if claim, err = r.claims.changeLifetime(ctx, claim, lifecycle.Lifetime{KeepUntil: spec.KeepUntil, EndAt: spec.EndAt}.Set); err != nil {
 		return nil, err
 	}
+	if !spec.KeepRelease {
+		if err := r.claims.confirmResume(ctx, claim); err != nil {
+			return nil, err
+		}
+	}
 	if !spec.FindPod { // A caller at the Service has no other way to get them into a new pod. The next touch tries again.
 		_ = r.variables.deliver(ctx, claim)
 	}

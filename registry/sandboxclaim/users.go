@@ -12,6 +12,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
@@ -39,20 +40,35 @@ func (c *callers) signedIn(ctx context.Context, runtimeName, session string) (de
 	return user, nil
 }
 
-// checkSubject keeps people from a claim that has another's browser session. A ServiceAccount that names no user, or whose token for one has expired, may go on using
-// the claims of its runtime.
+// checkSubject keeps callers from a claim that has the browser session of another user.
 func (c *callers) checkSubject(ctx context.Context, claim *sandbox.SandboxClaim) error {
 	i := slices.IndexFunc(claim.Spec.Connections, func(b sandbox.ConnectionBinding) bool { return b.Subject != "" })
 	if i < 0 {
 		return nil
 	}
+	binding := claim.Spec.Connections[i]
 	user, err := c.signedIn(ctx, runtimeOf(claim), claim.Spec.SessionID)
-	if caller, known := request.UserFrom(ctx); err != nil && known && delegation.IsServiceAccount(caller) {
-		return nil
-	}
-	if err == nil && user.Subject != claim.Spec.Connections[i].Subject {
+	switch {
+	case err == nil && user.Subject != binding.Subject:
 		return refusal.New(v1alpha1.StatusReasonUserNotVerified, claim.Name,
-			"claim %s is signed in to Connection %s as another user: acquire with a session of your own", claim.Name, claim.Spec.Connections[i].Connection)
+			"claim %s is signed in to Connection %s as another user: acquire with a session of your own", claim.Name, binding.Connection)
+	case err == nil, needsNoUser(ctx, claim):
+		return nil
+	case access.CallerOf(ctx).Key != nil && !delegation.HasToken(ctx):
+		return refusal.New(v1alpha1.StatusReasonUserNotVerified, claim.Name,
+			"claim %s is signed in to Connection %s as a user, and was not created with this key: "+
+				"send that user's delegation token, or use a key created with --all-users", claim.Name, binding.Connection)
 	}
 	return err
+}
+
+// needsNoUser reports whether the caller may use a claim with a user's browser session without naming that user. A
+// ServiceAccount may, so that an agent can go on when its delegation token has expired. A key acts as a ServiceAccount
+// too, but people create keys, so it needs more. A grant has passed this check when it was issued.
+func needsNoUser(ctx context.Context, claim *sandbox.SandboxClaim) bool {
+	if via := access.CallerOf(ctx); via.Key != nil {
+		return via.AllUsers || via.Key.UID == claim.Status.KeyUID || via.Grant != nil
+	}
+	caller, known := request.UserFrom(ctx)
+	return known && delegation.IsServiceAccount(caller)
 }

@@ -30,9 +30,9 @@ import (
 
 const (
 	namespace = "agents"
-	// creator is the only user who may acquire, and only for my-agent.
-	creator  = "alice"
-	patience = 2 * time.Minute
+	// creator may acquire for my-agent, and administrator has every verb on it. Nobody else has any right.
+	creator, administrator = "alice", "root"
+	patience               = 2 * time.Minute
 )
 
 var (
@@ -72,8 +72,9 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-	if a.GetUser().GetName() == creator && a.GetVerb() == "acquire" && a.GetResource() == "agentruntimes" &&
-		a.GetName() == "my-agent" {
+	name := a.GetUser().GetName()
+	granted := name == administrator || name == creator && a.GetVerb() == "acquire"
+	if granted && a.GetResource() == "agentruntimes" && a.GetName() == "my-agent" {
 		return authorizer.DecisionAllow, "", nil
 	}
 	return authorizer.DecisionNoOpinion, "", nil
@@ -259,6 +260,21 @@ func TestCreate_NeedsTheVerbAcquireOnTheRuntime(t *testing.T) {
 		assert.True(t, apierrors.IsForbidden(err), "%s got %v", caller, err)
 		assert.False(t, f.accepts(text))
 	}
+}
+
+func TestCreate_ForAllUsers_NeedsAVerbOfItsOwn(t *testing.T) {
+	f, text := newFixture(t), ciKey.New()
+	key := objectFor(text)
+	key.Spec.AllUsers = true
+
+	_, err := f.create(f.as(creator), key.DeepCopy())
+	require.ErrorContains(t, err, "ask for the verb acquire-for-all-users")
+
+	_, err = f.create(f.as(administrator), key)
+	require.NoError(t, err)
+	verified, err := f.Verify(t.Context(), text)
+	require.NoError(t, err)
+	assert.True(t, verified.AllUsers)
 }
 
 func TestCreate_NeedsAnExistingRuntime(t *testing.T) {

@@ -29,6 +29,9 @@ import (
 // maxKeys is how many keys a namespace may have. Kubernetes enforces no quota on an aggregated group.
 const maxKeys = 200
 
+// allUsersVerb is the right on an AgentRuntime to create a key with spec.allUsers. No role of the release has it.
+const allUsersVerb = "acquire-for-all-users"
+
 // Runtimes reads AgentRuntimes.
 type Runtimes interface {
 	AgentRuntime(ctx context.Context, namespace, name string) (*omniav1alpha1.AgentRuntime, error)
@@ -86,6 +89,13 @@ func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.Cr
 	if err := review.Require(ctx, "acquire", runtimes, name, missing); err != nil {
 		return nil, err
 	}
+	if key.Spec.AllUsers {
+		missing = fmt.Sprintf("spec.allUsers gives access to sandboxes that are signed in as other users: "+
+			"ask for the verb %s on AgentRuntime %s, or omit it", allUsersVerb, name)
+		if err := review.Require(ctx, allUsersVerb, runtimes, name, missing); err != nil {
+			return nil, err
+		}
+	}
 	owner, err := r.config.Runtimes.AgentRuntime(ctx, request.NamespaceValue(ctx), name)
 	if err != nil {
 		return nil, err
@@ -118,6 +128,7 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Created-By", Type: "string", Description: "The user who created it."},
 	{Name: "Expires", Type: "string", Description: "When it stops working."},
 	printing.AgeColumn,
+	{Name: "All-Users", Type: "boolean", Priority: 1, Description: "Whether it opens sandboxes that are signed in as any user."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
@@ -126,6 +137,6 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		if at := key.Spec.ExpiresAt; at != nil {
 			expires = at.UTC().Format(time.RFC3339)
 		}
-		return []any{key.Name, key.Spec.AgentRuntimeRef.Name, key.Status.CreatedBy, expires, age}
+		return []any{key.Name, key.Spec.AgentRuntimeRef.Name, key.Status.CreatedBy, expires, age, key.Spec.AllUsers}
 	})
 }

@@ -19,6 +19,8 @@ type Verified struct {
 	Ref callertoken.KeyRef
 	// User is the ServiceAccount of the key's runtime.
 	User user.Info
+	// AllUsers is the key's spec.allUsers.
+	AllUsers bool
 }
 
 // Verify checks the text of a key. It returns nil if the key is wrong, has expired or was revoked.
@@ -63,6 +65,7 @@ func (r *REST) verify(ctx context.Context, namespace, name string, matches func(
 			Name:   serviceaccount.MakeUsername(namespace, account),
 			Groups: append(serviceaccount.MakeGroupNames(namespace), user.AllAuthenticated),
 		},
+		AllUsers: key.Spec.AllUsers,
 	}, nil
 }
 
