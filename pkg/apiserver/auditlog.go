@@ -11,7 +11,7 @@ import (
 
 // secretFields are the fields of each action's body that no audit event may have, whatever level the policy asks for.
 var secretFields = map[string][][]string{
-	"acquire": {{"spec", "settings", "variables"}, {"status", "token"}},
+	"acquire": {{"spec", "settings", "variables"}, {"status", "token"}, {"status", "renewalToken"}},
 	"touch":   {{"status", "link"}},
 }
 

@@ -4,10 +4,12 @@ import (
 	"net/http"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
@@ -35,10 +37,26 @@ func withCallerToken(ordinary authenticator.Request, known *credentials) authent
 			return nil, false, nil
 		}
 		caller, err := known.authenticate(r.Context(), given[0], access.CallerOf(r.Context()))
-		if err != nil || caller == nil {
-			return nil, false, err
+		if err != nil { // Returning the error would cause a 401, which tells the caller that its credential is wrong.
+			klog.FromContext(r.Context()).Error(err, "A caller's credential could not be verified")
+			access.CallerOf(r.Context()).Unverified = true
+			return sender, true, nil
+		}
+		if caller == nil {
+			return nil, false, nil
 		}
 		return &authenticator.Response{User: caller, Audiences: sender.Audiences}, true, nil
+	})
+}
+
+// refuseUnverified responds with 503 if withCallerToken could not find out whether the caller's credential is valid.
+func refuseUnverified(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if access.CallerOf(r.Context()).Unverified {
+			refuse(w, r, apierrors.NewServiceUnavailable("your token or key cannot be verified at the moment: try again"))
+			return
+		}
+		next.ServeHTTP(w, r)
 	})
 }
 

@@ -87,7 +87,11 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
-	known := &credentials{tokens: callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), lifecycle.MaxReviewAge), clock: o.Clock}
+	known := &credentials{
+		tokens:   callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), lifecycle.MaxReviewAge),
+		accounts: findAccounts(client.CoreV1()),
+		clock:    o.Clock,
+	}
 	generic.Authentication.Authenticator = finishReviews(withCallerToken(generic.Authentication.Authenticator, known))
 	if generic.AuditBackend != nil {
 		generic.AuditBackend = withoutSecrets{generic.AuditBackend}

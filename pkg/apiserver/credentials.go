@@ -3,13 +3,20 @@ package apiserver
 import (
 	"context"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+	tokencache "k8s.io/apiserver/pkg/authentication/token/cache"
 	"k8s.io/apiserver/pkg/authentication/user"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxkey"
 )
@@ -25,10 +32,11 @@ type keyVerifier interface {
 
 // credentials verifies what callers show at the gateway. Config.New sets ring and keys, which do not exist yet when authentication is configured.
 type credentials struct {
-	tokens authenticator.Token // of the host cluster
-	clock  clock.PassiveClock
-	ring   func() keys.Ring
-	keys   keyVerifier
+	tokens   authenticator.Token // of the host cluster
+	accounts authenticator.Token // of findAccounts
+	clock    clock.PassiveClock
+	ring     func() keys.Ring
+	keys     keyVerifier
 }
 
 // authenticate returns the user of a credential, or nil if it is not valid. It records in caller what the credential is confined to.
@@ -47,10 +55,41 @@ func (c *credentials) authenticate(ctx context.Context, credential string, calle
 	case holder.Key != nil:
 		verified, err := c.keys.VerifyRef(ctx, grant.Namespace, *holder.Key)
 		return userOfKey(ctx, verified, caller), err
-	case holder.Credential == "":
-		return &user.DefaultInfo{Name: holder.User, Groups: holder.Groups}, nil
+	case holder.Credential == "", grant.Renewal && holder.Outlived(c.clock.Now()):
+		return c.ofRecorded(ctx, holder)
 	}
 	return c.ofOwn(ctx, holder.Credential, caller)
+}
+
+// ofRecorded returns the user that a grant records, unless that is a ServiceAccount that has been deleted since. Its
+// RoleBindings name it and stay, so authorization would not notice. The cluster has no record of other users.
+func (c *credentials) ofRecorded(ctx context.Context, holder callertoken.Holder) (user.Info, error) {
+	recorded := &user.DefaultInfo{Name: holder.User, UID: holder.UID, Groups: holder.Groups}
+	if !delegation.IsServiceAccount(recorded) {
+		return recorded, nil
+	}
+	current, exists, err := c.accounts.AuthenticateToken(ctx, holder.User)
+	if err != nil || !exists || holder.UID != "" && holder.UID != current.User.GetUID() {
+		return nil, err
+	}
+	return recorded, nil
+}
+
+// findAccounts looks up ServiceAccounts by their user names. It has the form of an authenticator so that it can use
+// the same kind of cache as the reviews of tokens.
+func findAccounts(host corev1client.ServiceAccountsGetter) authenticator.Token {
+	find := func(ctx context.Context, username string) (*authenticator.Response, bool, error) {
+		namespace, name, err := serviceaccount.SplitUsername(username)
+		if err != nil {
+			return nil, false, nil //nolint:nilerr // no ServiceAccount can have this name
+		}
+		account, err := host.ServiceAccounts(namespace).Get(ctx, name, metav1.GetOptions{})
+		if err != nil || account.DeletionTimestamp != nil {
+			return nil, false, client.IgnoreNotFound(err)
+		}
+		return &authenticator.Response{User: serviceaccount.UserInfo(namespace, name, string(account.UID))}, true, nil
+	}
+	return tokencache.New(authenticator.TokenFunc(find), false, lifecycle.MaxReviewAge, lifecycle.MaxReviewAge)
 }
 
 // ofOwn verifies a key, or a token of the host cluster.
@@ -64,6 +103,7 @@ func (c *credentials) ofOwn(ctx context.Context, credential string, caller *acce
 	if err != nil || !ok {
 		return nil, err
 	}
+	caller.Token = credential
 	return reviewed.User, nil
 }
 
@@ -73,5 +113,6 @@ func userOfKey(ctx context.Context, verified *sandboxkey.Verified, caller *acces
 	}
 	audit.AddAuditAnnotation(ctx, auditKey, verified.Ref.Name)
 	caller.Key = &verified.Ref
+	caller.AllUsers = verified.AllUsers
 	return verified.User
 }

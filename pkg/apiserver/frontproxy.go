@@ -16,7 +16,7 @@ import (
 // buildHandlerChain puts this server's own handlers around the generic server's chain. What limits callers comes before it, and so before
 // authentication, which also removes the token that markOwnRequests needs. limitCallers comes after it, because it needs the user.
 func buildHandlerChain(api http.Handler, c *genericapiserver.Config) http.Handler {
-	api = limitCallers(checkUnits(delegation.Filter(api), c.MaxRequestBodyBytes))
+	api = refuseUnverified(limitCallers(checkUnits(delegation.Filter(api), c.MaxRequestBodyBytes)))
 	chain := limitURLs(markGateway(genericapiserver.DefaultBuildHandlerChain(api, c)))
 	proxy := c.Authentication.RequestHeaderConfig
 	if proxy == nil {

@@ -45,6 +45,10 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [get, list, watch]
+  # A preview link or an open connection of a ServiceAccount ends when that is deleted.
+  - apiGroups: [""]
+    resources: [serviceaccounts]
+    verbs: [get]
   # The cluster's own admission webhooks and policies hold for this group too. Without all six, every write is
   # refused with "not yet ready to handle request" and readyz stays red.
   - apiGroups: [admissionregistration.k8s.io]

@@ -1,0 +1,115 @@
+package apiserver
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/authentication/authenticator"
+	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	genericapiserver "k8s.io/apiserver/pkg/server"
+	"k8s.io/client-go/kubernetes/fake"
+	restclient "k8s.io/client-go/rest"
+	clienttesting "k8s.io/client-go/testing"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxkey"
+)
+
+// unreadableKeys is the registry of keys while etcd does not answer.
+type unreadableKeys struct{ keyVerifier }
+
+func (unreadableKeys) Verify(context.Context, string) (*sandboxkey.Verified, error) {
+	return nil, errors.New("etcd does not answer")
+}
+
+func TestCallerToken_IsAcceptedRefusedOrLeftOpen(t *testing.T) {
+	const accounts = "system:serviceaccount:agents:"
+	now := time.Unix(1_000_000, 0)
+	host := fake.NewClientset(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "agents", Name: "bot", UID: "uid"}})
+	host.PrependReactor("get", "serviceaccounts", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		return action.(clienttesting.GetAction).GetName() == "unreadable", nil, errors.New("connection refused")
+	})
+	known := &credentials{
+		accounts: findAccounts(host.CoreV1()), keys: unreadableKeys{}, clock: clocktesting.NewFakePassiveClock(now),
+		ring: func() keys.Ring { return keys.Ring{{}} },
+		tokens: authenticator.TokenFunc(func(_ context.Context, token string) (*authenticator.Response, bool, error) {
+			if token == "unreviewed" {
+				return nil, false, errors.New("connection refused")
+			}
+			return &authenticator.Response{User: &user.DefaultInfo{Name: "reviewed"}}, token == "valid", nil
+		}),
+	}
+	link := func(name, uid string) string {
+		grant := callertoken.Grant{}.Link(v1alpha1.PreviewLinkRequest{Port: 80}, now)
+		return grant.Token(keys.Seal{}, callertoken.Holder{User: name, UID: uid})
+	}
+	// The review refuses the token within this one.
+	expiring := func(grant callertoken.Grant, in time.Duration, account string) string {
+		claims := base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"exp": %d}`, now.Add(in).Unix()))
+		return grant.Token(keys.Seal{}, callertoken.Holder{Credential: "a." + claims + ".c", User: accounts + account})
+	}
+	renewal := callertoken.Grant{Renewal: true}
+
+	for name, tt := range map[string]struct {
+		credential, user string
+		code             int
+	}{
+		"a valid token":            {credential: "valid", user: "reviewed"},
+		"a wrong token":            {credential: "wrong", code: http.StatusUnauthorized},
+		"a failed TokenReview":     {credential: "unreviewed", code: http.StatusServiceUnavailable},
+		"a key that etcd withheld": {credential: callertoken.Key{Namespace: "a", Name: "b", Runtime: "c"}.New(), code: http.StatusServiceUnavailable},
+
+		"a person's link":                  {credential: link("alice", ""), user: "alice"},
+		"a ServiceAccount's link":          {credential: link(accounts+"bot", "uid"), user: accounts + "bot"},
+		"a link of an earlier release":     {credential: link(accounts+"bot", ""), user: accounts + "bot"},
+		"a link of a deleted account":      {credential: link(accounts+"deleted", ""), code: http.StatusUnauthorized},
+		"a link of an earlier namesake":    {credential: link(accounts+"bot", "earlier"), code: http.StatusUnauthorized},
+		"a link whose account is not read": {credential: link(accounts+"unreadable", ""), code: http.StatusServiceUnavailable},
+
+		"a renewal after the expiry":         {credential: expiring(renewal, 0, "bot"), user: accounts + "bot"},
+		"a renewal of a revoked token":       {credential: expiring(renewal, time.Second, "bot"), code: http.StatusUnauthorized},
+		"a renewal of a deleted account":     {credential: expiring(renewal, 0, "deleted"), code: http.StatusUnauthorized},
+		"a renewal a day after the expiry":   {credential: expiring(renewal, -24*time.Hour, "bot"), code: http.StatusUnauthorized},
+		"a sandbox's token after the expiry": {credential: expiring(callertoken.Grant{}, 0, "bot"), code: http.StatusUnauthorized},
+	} {
+		code, served := touchWith(t, known, tt.credential)
+		assert.Equal(t, cmp.Or(tt.code, http.StatusOK), code, name)
+		assert.Equal(t, tt.user, served, name)
+	}
+}
+
+// touchWith sends the gateway's touch through the server's handlers. It returns the status, and whom the API has served.
+func touchWith(t *testing.T, known *credentials, credential string) (code int, served string) {
+	config := genericapiserver.NewConfig(Codecs)
+	config.LoopbackClientConfig = &restclient.Config{BearerToken: "own"}
+	config.RequestInfoResolver = genericapiserver.NewRequestInfoResolver(config)
+	require.NoError(t, parsed(t).ServerRun.ApplyTo(config))
+	gateway := authenticator.RequestFunc(func(*http.Request) (*authenticator.Response, bool, error) {
+		return &authenticator.Response{User: &user.DefaultInfo{Name: "gateway"}}, true, nil
+	})
+	config.Authentication.Authenticator = withCallerToken(gateway, known)
+	chain := buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		caller, _ := request.UserFrom(r.Context())
+		served = caller.GetName()
+	}), config)
+	r, response := httptest.NewRequestWithContext(t.Context(), http.MethodPost, claimsPath+"/a/touch", nil), httptest.NewRecorder()
+	r.Header.Set(v1alpha1.CallerTokenHeader, credential)
+	chain.ServeHTTP(response, r)
+	return response.Code, served
+}
