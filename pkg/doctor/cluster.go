@@ -13,7 +13,6 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/version"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -83,18 +82,6 @@ func (d *doctor) rbac(ctx context.Context) (Check, error) {
 		return check, nil
 	}
 	return check, err
-}
-
-func (d *doctor) omniaKinds(context.Context) (Check, error) {
-	_, err := d.Discovery.ServerResourcesForGroupVersion(omniav1alpha1.SchemeGroupVersion.String())
-	if !apierrors.IsNotFound(err) {
-		return passed("the cluster serves %s", omniav1alpha1.SchemeGroupVersion), err
-	}
-	d.report.Values["crds"] = true
-	if d.report.Installed {
-		return failed("Omnia's CRDs are not installed", "Apply omnia-crds.yaml, or set the chart's crds=true."), nil
-	}
-	return passed("Omnia is not installed, so the installation must add its CRDs"), nil
 }
 
 // apiServerPort looks at the port behind the Service kubernetes, because most network plugins see a packet after kube-proxy has changed it.

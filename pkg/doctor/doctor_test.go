@@ -34,12 +34,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/doctor/doctortest"
 )
 
 // cluster imitates what the API of a platform shows. test/install runs doctor on a real cluster, with real sandboxes.
 type cluster struct {
 	version      string
 	groups       []string
+	omniaSpec    string
 	port         int32
 	node         corev1.Node
 	class        storagev1.StorageClass
@@ -69,8 +71,9 @@ func examine(t *testing.T, change func(*cluster)) (report Report) {
 	synctest.Test(t, func(t *testing.T) {
 		var err error
 		report, err = Run(t.Context(), Config{
-			Options: Options{Timeout: 10 * time.Second, StorageClass: c.storageClass}, Objects: c.client(t), Discovery: served, Namespace: "default",
-			Progress: func(string) {}, Done: func(Check) {},
+			Options: Options{Timeout: 10 * time.Second, StorageClass: c.storageClass}, Objects: c.client(t), Namespace: "default",
+			Discovery: &doctortest.Discovery{FakeDiscovery: served, Spec: c.omniaSpec},
+			Progress:  func(string) {}, Done: func(Check) {},
 		})
 		require.NoError(t, err)
 	})
@@ -214,4 +217,16 @@ func TestServices_WarnOfLargeNamespaces_AndOfASmallRange(t *testing.T) {
 func TestFlagValues_AllForms(t *testing.T) {
 	pod := template("--a=1=2", "--a", "3", "--ab=4", "--a", "--b").Spec
 	assert.Equal(t, []string{"1=2", "3", ""}, flagValues(&pod, "--a"))
+}
+
+func TestOmniasKinds_NeedTheFieldsForSandboxes(t *testing.T) {
+	for spec, missing := range map[string]string{
+		doctortest.WithoutSandboxes:                      "lack spec.sandbox of AgentRuntime and spec.sandboxes of ToolRegistry,",
+		`{"properties": {"sandbox": {}}}`:                "lack spec.sandboxes of ToolRegistry,",
+		`{"x-kubernetes-preserve-unknown-fields": true}`: "",
+	} {
+		check := examine(t, func(c *cluster) { c.omniaSpec = spec }).Check(checkKinds)
+		assert.Equal(t, missing == "", check.Result == Passed, check)
+		assert.Contains(t, check.Message, missing)
+	}
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxvalidation "github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -152,6 +153,13 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 		if err := p.awaitServer(cmd.Context(), o.timeout); err != nil {
 			return err
 		}
+	}
+	// Without a cluster, or without Omnia's kinds, there is nothing to check.
+	if missing, _ := doctor.MissingOmniaFields(p.discovery.OpenAPIV3()); missing != "" {
+		if o.apply {
+			return fmt.Errorf("%s. %s", missing, doctor.AddOmniaFields)
+		}
+		fmt.Fprintf(p.ErrOut, "Warning: %s. %s\n", missing, doctor.AddOmniaFields)
 	}
 	manifests := template.Must(template.New("init").Funcs(template.FuncMap{"manifest": manifest}).Parse(initTemplate))
 	if o.HasOmnia = p.hasOmnia(); o.HasOmnia {

@@ -29,6 +29,7 @@ var gatewayURL = regexp.MustCompile(`^https?://[\w.:\[\]-]+(/[\w./-]*)?$`)
 type keyOptions struct {
 	name, gateway string
 	expires       time.Duration
+	allUsers      bool
 }
 
 func (p *plugin) keyCommand() *cobra.Command {
@@ -53,7 +54,7 @@ func (p *plugin) keyCommand() *cobra.Command {
 func (p *plugin) keyCreateCommand() *cobra.Command {
 	var o keyOptions
 	cmd := &cobra.Command{
-		Use: "create [RUNTIME]", Short: "Create a key that gives access to all sandboxes of a runtime, and print it once",
+		Use: "create [RUNTIME]", Short: "Create a key that gives access to the sandboxes of a runtime, and print it once",
 		Example: `  eval "$(kubectl sandbox key create my-agent --name ci --expires 720h)"`,
 		Args:    arguments(0, 1), ValidArgsFunction: p.complete(p.runtimeNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
@@ -62,6 +63,8 @@ func (p *plugin) keyCreateCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&o.name, "name", "", "The name under which the key is listed and revoked; by default a random one")
 	cmd.Flags().DurationVar(&o.expires, "expires", 0, "How long the key is valid, such as 720h; by default it never expires")
+	cmd.Flags().BoolVar(&o.allUsers, "all-users", false, "Let the key use sandboxes that are signed in as any user; "+
+		"needs the verb acquire-for-all-users on the runtime")
 	cmd.Flags().StringVar(&o.gateway, "gateway", os.Getenv("OMNIA_SANDBOX_GATEWAY"),
 		"The `URL` at which programs reach the gateway; by default that of its Ingress, or else of its Service")
 	return cmd
@@ -85,6 +88,7 @@ func (p *plugin) createKey(ctx context.Context, runtime string, o keyOptions) (e
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.namespace, Name: o.name},
 		Spec:       v1alpha1.SandboxKeySpec{AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: runtime}, Hash: callertoken.HashKey(text)},
 	}
+	key.Spec.AllUsers = o.allUsers
 	if o.expires > 0 {
 		key.Spec.ExpiresAt = &metav1.Time{Time: p.clock.Now().Add(o.expires)}
 	}

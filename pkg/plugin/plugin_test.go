@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
@@ -17,6 +18,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/doctor/doctortest"
 )
 
 func asIs(*world)        {}
@@ -51,7 +53,7 @@ func TestCommands(t *testing.T) {
 		"cp x a:/y":                 {asIs, 0, "touch a; kubectl cp --container=sandbox -- x box-0:/y", "^$"},
 		"port-forward a 1:mcp 2":    {asIs, 0, "touch a; kubectl port-forward box-0 1:mcp 2", "^$"},
 		"ls":                        {fails("kubectl", exec.ErrNotFound), 1, "kubectl get sandboxclaims.sandbox.omnia", "put it on the PATH"},
-		"retry a":                   {failed, 0, "delete a; acquire my-agent shell/first scratch=", "claim a is Bound"},
+		"retry a":                   {failed, 0, "acquire my-agent shell/first mustExist replaces=uid", "claim a is Bound"},
 		"release a":                 {asIs, 0, "release a", "claim a ends in 2m"},
 		"release --session s":       {asIs, 0, release, "claim a ends in 2m"},
 		"why a -o json":             {fails("list", no), 0, "", `(?s)some facts are left out: no.*"summary": "Bound`},
@@ -111,6 +113,7 @@ func TestRefusals_SayWhatToDo_AndChangeNothing(t *testing.T) {
 		"claim a has no pod. It is Failed":                        {"shell a", failed},
 		"write one path as CLAIM:PATH":                            {"cp x y", asIs},
 		"has not failed":                                          {"retry a", asIs},
+		"has passed its endAt":                                    {"retry a", func(w *world) { failed(w); w.claim.Status.EndAt = &metav1.Time{Time: w.clock.Now()} }},
 		"was written by hand":                                     {"retry a", func(w *world) { failed(w); w.claim.Status.Conditions = nil }},
 		"either claim names or --session":                         {"release a --session s", asIs},
 		"choose json or yaml":                                     {"why a -o wide", asIs},
@@ -168,5 +171,16 @@ func TestProgress(t *testing.T) {
 			p.show(text)
 		}
 		assert.Equal(t, want, out.String())
+	}
+}
+
+func TestInit_OmniaWithoutSandboxes_SaysWhatIsNeeded(t *testing.T) {
+	for line, want := range map[string]int{"init": 0, "init --apply": 1} {
+		w := newWorld(t)
+		w.served.Spec = doctortest.WithoutSandboxes
+		code, out := w.run(line)
+		assert.Equal(t, want, code, line)
+		assert.Regexp(t, "lack spec.sandbox of AgentRuntime and spec.sandboxes of ToolRegistry.*Upgrade Omnia", out)
+		assert.Empty(t, w.calls())
 	}
 }

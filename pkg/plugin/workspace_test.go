@@ -12,7 +12,6 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
 type versions struct {
@@ -108,38 +107,4 @@ M  "x  (harmless)"
 !  "\x1b[2J"  ("to \x9b")
 ?  y
 `)
-}
-
-func TestRetry_ClaimWithMount_KeepsItsDirectory(t *testing.T) {
-	const acquire, trial = "acquire my-agent shell/first", "dry-run my-agent shell/first project=shop mustExist"
-	const declared = trial + "; delete a; " + acquire + " project=shop"
-	twice := func(w *world) { w.claim.Status.Replaces = "earlier" }
-	for name, tt := range map[string]struct {
-		change      func(*world)
-		dryRun      metav1.StatusReason
-		calls, says string
-	}{
-		"failed once: the server replaces it": {asIs, "", acquire + " mustExist", "^claim a is Bound"},
-		"failed twice: declared again":        {twice, v1alpha1.StatusReasonSandboxFailed, declared, `in your name.\nclaim a is Bound`},
-		"another user's directory: left":      {twice, v1alpha1.StatusReasonDeclarationMismatch, trial, `left as it is.*\n.*delete sbclaim a -n agents\n$`},
-		"the person may not declare: left":    {twice, v1alpha1.StatusReasonDelegationRefused, trial, "left as it is"},
-		"its mount was refused: declared again": {func(w *world) {
-			w.claim.Status.Conditions = append(w.claim.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonMountNotFound})
-		}, v1alpha1.StatusReasonSandboxFailed, declared, "is Bound"},
-		"a session workspace failed twice: asked for plainly": {func(w *world) {
-			twice(w)
-			w.claim.Spec.Mounts, w.claim.Spec.DeclaredBy = []v1alpha1.SandboxMount{{Role: "session"}}, ""
-		}, "", "delete a; " + acquire, "^claim a is Bound"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			failed(w)
-			w.claim.Spec.Mounts, w.claim.Spec.DeclaredBy = []v1alpha1.SandboxMount{{Role: "project", ID: "shop", Path: "p/shop/u"}}, "u"
-			fails("dry-run", refusal.New(tt.dryRun, "a", "no"))(w)
-			tt.change(w)
-			_, out := w.run("retry a")
-			assert.Equal(t, tt.calls, w.calls())
-			assert.Regexp(t, tt.says, out)
-		})
-	}
 }

@@ -27,6 +27,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/doctor/doctortest"
 )
 
 // world is the plugin in a namespace with the runtime my-agent, its sandbox shell, and the Bound claim a, whose pod is box-0. A test changes it before
@@ -42,7 +43,7 @@ type world struct {
 	registry *omniav1alpha1.ToolRegistry
 	others   []client.Object
 	objects  client.Client // as the last command line has left them
-	served   *fakediscovery.FakeDiscovery
+	served   *doctortest.Discovery
 
 	forbidden  bool                    // whatever concerns pods
 	answers    map[string]func() error // of list, patch, acquire, touch, release and kubectl
@@ -67,7 +68,8 @@ func newWorld(t *testing.T) *world {
 	w.registry.Spec.Sandboxes = []omniav1alpha1.RegistrySandbox{{Name: "shell"}}
 	w.others = []client.Object{&v1alpha1.Sandbox{ObjectMeta: named("box"),
 		Spec: v1alpha1.SandboxSpec{ClaimRef: &v1alpha1.ClaimReference{UID: "uid"}}, Status: v1alpha1.SandboxStatus{PodName: "box-0"}}}
-	w.served = &fakediscovery.FakeDiscovery{Fake: &clienttesting.Fake{Resources: []*metav1.APIResourceList{
+	w.served = &doctortest.Discovery{}
+	w.served.FakeDiscovery = &fakediscovery.FakeDiscovery{Fake: &clienttesting.Fake{Resources: []*metav1.APIResourceList{
 		{GroupVersion: omniav1alpha1.SchemeGroupVersion.String(), APIResources: []metav1.APIResource{{Kind: "AgentRuntime"}}},
 		{GroupVersion: v1alpha1.SchemeGroupVersion.String(), APIResources: []metav1.APIResource{{Kind: "SandboxClass"}}},
 	}}}
@@ -148,7 +150,7 @@ func (w *world) timePassesUntil(done func() bool) {
 
 func (w *world) SandboxClaims(string) sandboxv1alpha1.SandboxClaimInterface { return w }
 
-func (w *world) Acquire(_ context.Context, _ string, body *v1alpha1.SandboxAcquire, opts metav1.CreateOptions) (*v1alpha1.SandboxAcquire, error) {
+func (w *world) Acquire(_ context.Context, _ string, body *v1alpha1.SandboxAcquire, _ metav1.CreateOptions) (*v1alpha1.SandboxAcquire, error) {
 	body.Status = v1alpha1.SandboxAcquireStatus{ClaimName: "a", Phase: v1alpha1.PhaseBound}
 	args := []string{body.Spec.AgentRuntime, body.Spec.Handle}
 	if declared := body.Spec.Declaration; declared != nil {
@@ -157,8 +159,8 @@ func (w *world) Acquire(_ context.Context, _ string, body *v1alpha1.SandboxAcqui
 	if body.Spec.MustExist {
 		args = append(args, "mustExist")
 	}
-	if len(opts.DryRun) > 0 {
-		return body, w.call("dry-run", args...)
+	if body.Spec.Replaces != "" {
+		args = append(args, "replaces="+string(body.Spec.Replaces))
 	}
 	return body, w.call("acquire", args...)
 }
