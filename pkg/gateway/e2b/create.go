@@ -19,7 +19,7 @@ import (
 
 const (
 	defaultTimeout = 5 * time.Minute
-	// cleanupTimeout bounds the release of a sandbox whose create has failed.
+	// cleanupTimeout bounds the clean-up after a create or a resume that has failed.
 	cleanupTimeout = 15 * time.Second
 
 	idempotencyHeader = "Idempotency-Key"
@@ -82,15 +82,19 @@ func isEmpty(value any) bool {
 	return value == nil
 }
 
-// sandboxes returns the names in the ToolRegistry that the template may mean, in the order in which they are tried.
-func (in createRequest) sandboxes() ([]string, error) {
-	switch {
-	case slices.Contains(defaultTemplates, in.TemplateID):
-		return []string{v1alpha1.OnlySandbox, cmp.Or(in.TemplateID, "base")}, nil
-	case len(validation.IsDNS1123Label(in.TemplateID)) > 0:
-		return nil, refuse(http.StatusNotFound, "the template %.100q was not found: name a sandbox of the runtime's ToolRegistry", in.TemplateID)
+// sandboxesOf returns the names in the ToolRegistry that a template may mean, in the order in which they are tried.
+func sandboxesOf(template string) []string {
+	if slices.Contains(defaultTemplates, template) {
+		return []string{v1alpha1.OnlySandbox, cmp.Or(template, "base")}
 	}
-	return []string{in.TemplateID}, nil
+	return []string{template}
+}
+
+func checkTemplate(template string) error {
+	if template != "" && len(validation.IsDNS1123Label(template)) > 0 {
+		return refuse(http.StatusNotFound, "the template %.100q was not found: name a sandbox of the runtime's ToolRegistry", template)
+	}
+	return nil
 }
 
 // session returns a new session, or the one that a repeated request had.
@@ -115,15 +119,14 @@ func (x exchange) create() error {
 		return err
 	}
 	settings, ofSettings := in.settings()
-	sandboxes, ofTemplate := in.sandboxes()
 	timeout, ofTimeout := timeoutOf(in.Timeout)
-	if err := cmp.Or(ofSettings, ofTemplate, ofTimeout, x.checkMemory(in.AutoPauseMemory)); err != nil {
+	if err := cmp.Or(ofSettings, checkTemplate(in.TemplateID), ofTimeout, x.checkMemory(in.AutoPauseMemory)); err != nil {
 		return err
 	}
 	spec := v1alpha1.SandboxAcquireSpec{SessionID: x.session(), Settings: settings}
 	var status v1alpha1.SandboxAcquireStatus
 	var err error
-	for _, sandbox := range sandboxes {
+	for _, sandbox := range sandboxesOf(in.TemplateID) {
 		spec.Handle = sandbox + "/default"
 		if status, err = x.start(spec, timeout); !v1alpha1.IsUnknownSandbox(err) {
 			break

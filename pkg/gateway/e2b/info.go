@@ -100,11 +100,24 @@ func (x exchange) get() error {
 }
 
 func (x exchange) list() error {
-	spec, err := searchOf(x.r.URL.Query())
+	query, err := url.ParseQuery(x.r.URL.RawQuery)
+	if err != nil {
+		return refuse(http.StatusBadRequest, "reading the query: %v: escape its values", err)
+	}
+	spec, err := searchOf(query)
 	if err != nil {
 		return err
 	}
-	page, err := x.runtime.Search(x.r.Context(), spec)
+	sandboxes := []string{""}
+	if query.Has("template") {
+		sandboxes = sandboxesOf(query.Get("template"))
+	}
+	var page v1alpha1.SandboxSearchStatus
+	for _, spec.Sandbox = range sandboxes {
+		if page, err = x.runtime.Search(x.r.Context(), spec); !v1alpha1.IsUnknownSandbox(err) {
+			break
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -124,6 +137,9 @@ var states = map[string][]v1alpha1.SandboxState{"running": {v1alpha1.StateStarti
 // searchOf refuses a filter that it does not know, because a caller may go on to kill all that it gets.
 func searchOf(query url.Values) (spec v1alpha1.SandboxSearchSpec, _ error) {
 	for name := range query {
+		if len(query[name]) > 1 && name != "state" {
+			return spec, refuse(http.StatusBadRequest, "the parameter %.40q is repeated: give it once", name)
+		}
 		value, valid := query.Get(name), true
 		switch name {
 		case "metadata":
@@ -133,8 +149,7 @@ func searchOf(query url.Values) (spec v1alpha1.SandboxSearchSpec, _ error) {
 				spec.States = append(spec.States, states[state]...)
 				valid = valid && (state == "" || states[state] != nil)
 			}
-		case "template":
-			spec.Sandbox = value
+		case "template": // list resolves it
 		case "startedAfter":
 			at, err := time.Parse(time.RFC3339, value)
 			spec.CreatedAfter, valid = &metav1.Time{Time: at}, err == nil
@@ -155,7 +170,7 @@ func searchOf(query url.Values) (spec v1alpha1.SandboxSearchSpec, _ error) {
 	return spec, nil
 }
 
-// metadataOf reads a query string whose keys and values the SDKs have escaped once more.
+// metadataOf reads a query string whose keys and values the SDKs have escaped once more. A key may appear only once.
 func metadataOf(text string) (map[string]string, bool) {
 	pairs, err := url.ParseQuery(text)
 	if err != nil {
@@ -165,7 +180,7 @@ func metadataOf(text string) (map[string]string, bool) {
 	for escaped := range pairs {
 		key, ofKey := url.PathUnescape(escaped)
 		value, ofValue := url.PathUnescape(pairs.Get(escaped))
-		if ofKey != nil || ofValue != nil {
+		if _, repeated := metadata[key]; ofKey != nil || ofValue != nil || repeated || len(pairs[escaped]) > 1 {
 			return nil, false
 		}
 		metadata[key] = value

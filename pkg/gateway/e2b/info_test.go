@@ -65,10 +65,22 @@ func TestList_TranslatesFilters(t *testing.T) {
 	}
 }
 
+func TestList_DefaultTemplateMeansWhatItMeansInACreate(t *testing.T) {
+	f := newFixture(t)
+	f.send("GET /v2/sandboxes?template=base", "")
+	assert.Equal(t, []v1alpha1.SandboxSearchSpec{{Sandbox: v1alpha1.OnlySandbox}}, f.searches)
+
+	f = newFixture(t)
+	f.searchErr = statusError(422, v1alpha1.StatusReasonUnknownSandbox)
+	f.send("GET /v2/sandboxes?template=base", "")
+	assert.Equal(t, []v1alpha1.SandboxSearchSpec{{Sandbox: v1alpha1.OnlySandbox}, {Sandbox: "base"}}, f.searches)
+}
+
 func TestList_InvalidFilterIsRefusedAndNotIgnored(t *testing.T) {
 	for _, query := range []string{
 		"owner=me", "state=stopped", "state=running,stopped", "startedAfter=yesterday", "order=up", "limit=many",
-		"metadata=a%3D%25zz", "metadata=a%3D%2525zz",
+		"metadata=a%3D%25zz", "metadata=a%3D%2525zz", "metadata=a=100%", "metadata=a=1;b=2", "state=%",
+		"metadata=a%3D1&metadata=b%3D2", "metadata=a%3D1%26a%3D2", "template=a&template=b",
 	} {
 		f := newFixture(t, sandboxIn(v1alpha1.StateRunning))
 		assertRefused(t, f.send("GET /v2/sandboxes?"+query, ""), http.StatusBadRequest, "")

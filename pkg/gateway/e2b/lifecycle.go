@@ -2,8 +2,10 @@ package e2b
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/version"
@@ -74,16 +76,38 @@ func (x exchange) connect() error {
 	if err := cmp.Or(ofTimeout, err); err != nil {
 		return err
 	}
-	acquire, code := x.acquire, http.StatusOK
+	spec := v1alpha1.SandboxAcquireSpec{SessionID: info.SessionID, Handle: info.Handle, MustExist: true, UID: info.ClaimUID}
 	if info.State == v1alpha1.StateSuspended {
-		acquire, code = x.start, http.StatusCreated
+		return x.resume(info, spec, timeout)
 	}
-	status, err := acquire(v1alpha1.SandboxAcquireSpec{SessionID: info.SessionID, Handle: info.Handle, MustExist: true, UID: info.ClaimUID}, timeout)
+	status, err := x.acquire(spec, timeout)
 	if err != nil {
 		return err
 	}
-	writeJSON(x.w, code, x.accessTo(status))
+	writeJSON(x.w, http.StatusOK, x.accessTo(status))
 	return nil
+}
+
+// resume connects to a paused sandbox. If that fails, the sandbox stays paused, as its caller assumes.
+func (x exchange) resume(info *v1alpha1.SandboxInfo, spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) error {
+	status, err := x.start(spec, timeout)
+	if err = cmp.Or(err, x.r.Context().Err()); err == nil {
+		writeJSON(x.w, http.StatusCreated, x.accessTo(status))
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), cleanupTimeout)
+	defer cancel()
+	// If this fails too, the server suspends the sandbox at its endAt, unless somebody has been given it.
+	if status.Info != nil || x.isStarting(ctx, info) {
+		_, _ = x.runtime.Touch(ctx, info, v1alpha1.SandboxTouchSpec{Suspend: true})
+	}
+	return err
+}
+
+// isStarting reports whether a sandbox does not run yet, so that no other request can have been given it.
+func (x exchange) isStarting(ctx context.Context, info *v1alpha1.SandboxInfo) bool {
+	page, err := x.runtime.Search(ctx, v1alpha1.SandboxSearchSpec{UID: info.ClaimUID})
+	return err == nil && len(page.Items) > 0 && page.Items[0].State == v1alpha1.StateStarting
 }
 
 func (x exchange) setTimeout() error {

@@ -1,7 +1,10 @@
 package e2b
 
 import (
+	"context"
+	"errors"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
 const (
@@ -54,6 +58,34 @@ func TestConnect_AcquiresOnlyTheExistingSandbox(t *testing.T) {
 		spec := f.acquires[0]
 		assert.True(t, spec.MustExist && spec.IssueToken, state)
 		assert.EqualValues(t, claimUID, spec.UID, state)
+	}
+}
+
+func TestConnect_ThatFails_LeavesTheSandboxPaused(t *testing.T) {
+	queued := v1alpha1.SandboxAcquireStatus{Phase: v1alpha1.PhaseQueued}
+	notReady := &sandboxclient.NotReadyError{}
+	for name, tt := range map[string]struct {
+		waiting  v1alpha1.SandboxAcquireStatus
+		err      error
+		becomes  v1alpha1.SandboxState
+		code     int
+		suspends bool
+	}{
+		"the runtime is full":          {queued, context.Canceled, v1alpha1.StateStarting, http.StatusTooManyRequests, true},
+		"it starts too slowly":         {err: notReady, becomes: v1alpha1.StateStarting, code: http.StatusGatewayTimeout, suspends: true},
+		"another request may have it":  {err: notReady, becomes: v1alpha1.StateRunning, code: http.StatusGatewayTimeout},
+		"its timeout could not be set": {becomes: v1alpha1.StateRunning, code: http.StatusServiceUnavailable, suspends: true},
+	} {
+		f := newFixture(t, sandboxIn(v1alpha1.StateSuspended))
+		f.onTouch = func() error { return errors.New("connection refused") }
+		f.onAcquire = func(_ context.Context, waiting func(v1alpha1.SandboxAcquireStatus)) error {
+			f.found.Items = []v1alpha1.SandboxInfo{sandboxIn(tt.becomes)}
+			waiting(tt.waiting)
+			return tt.err
+		}
+
+		assert.Equal(t, tt.code, f.send(connect, `{"timeout": 10}`).Code, name)
+		assert.Equal(t, tt.suspends, slices.Contains(f.touches, v1alpha1.SandboxTouchSpec{Suspend: true}), name)
 	}
 }
 
