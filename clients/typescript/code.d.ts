@@ -54,6 +54,10 @@ export type Execution = {
      * Something is missing: stdout and stderr hold at most the last MiB each, and results 64 MiB.
      */
     truncated: boolean;
+    /**
+     * Which files or processes the sandbox has lost since the last call, and why.
+     */
+    notice?: string | undefined;
 };
 export type CodeOptions = {
     /**

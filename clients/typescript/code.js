@@ -28,6 +28,7 @@ const maxResultBytes = 64 << 20;
  * @property {string} stderr
  * @property {{name: string, value: string, traceback: string}} [error] TimeoutError means that the code was interrupted, and ContextDied that its variables are gone.
  * @property {boolean} truncated Something is missing: stdout and stderr hold at most the last MiB each, and results 64 MiB.
+ * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
  */
 /**
  * @typedef {object} CodeOptions
@@ -58,11 +59,14 @@ export async function runCode(front, code, options) {
   const [stdout, stderr] = [new Tail(), new Tail()];
   const results = [];
   let error;
+  let notice;
   let size = 0;
   let ended = false;
   try {
     for await (const event of response.lines()) {
-      if (event.type === "stdout" || event.type === "stderr") {
+      if (event.notice) {
+        notice = event.notice;
+      } else if (event.type === "stdout" || event.type === "stderr") {
         (event.type === "stdout" ? stdout : stderr).add(Buffer.from(event.text));
         await (event.type === "stdout" ? onStdout : onStderr)?.(event.text);
       } else if (event.type === "result") {
@@ -80,7 +84,8 @@ export async function runCode(front, code, options) {
   }
   if (!ended) throw interrupted("the response ended early");
   const truncated = size > maxResultBytes || stdout.truncated || stderr.truncated;
-  return { results, text: results.find((result) => result.isMainResult)?.text, stdout: stdout.text(), stderr: stderr.text(), error, truncated };
+  const text = results.find((result) => result.isMainResult)?.text;
+  return { results, text, stdout: stdout.text(), stderr: stderr.text(), error, truncated, ...(notice && { notice }) };
 }
 
 /** The contexts of a sandbox, by their IDs. Each is a Python process of its own. The one with the ID "default" always exists. */

@@ -220,7 +220,8 @@ export class Front {
    */
   async open(method, path, request = {}) {
     const url = `${this.#base}${path}?${new URLSearchParams(request.query)}`;
-    const send = (/** @type {string} */ token) => exchange(method, url, { "Content-Type": request.type ?? "application/json", "X-Access-Token": token }, request);
+    const headers = { "Content-Type": request.type ?? "application/json", "Omnia-Accept-Notice": "true" };
+    const send = (/** @type {string} */ token) => exchange(method, url, { ...headers, "X-Access-Token": token }, request);
     if (this.#token && isWhole(request.body)) {
       try {
         return await send(this.#token);

@@ -38,10 +38,11 @@ export function list(front: any): Promise<ProcessInfo[]>;
 export class CommandHandle {
     /**
      * @param {any} front @param {number} pid
-     * @param {{tag?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController}} [options]
+     * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController}} [options]
      */
-    constructor(front: any, pid: number, { tag, callbacks, stream, abort }?: {
+    constructor(front: any, pid: number, { tag, notice, callbacks, stream, abort }?: {
         tag?: string;
+        notice?: string;
         callbacks?: OutputCallbacks;
         stream?: AsyncGenerator<any, void>;
         abort?: AbortController;

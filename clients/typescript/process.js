@@ -26,6 +26,7 @@ export class CommandHandle {
   #front;
   #selector;
   #offset = 0;
+  #notice;
   #streams = { stdout: { tail: new Tail(), decoder: new StringDecoder() }, stderr: { tail: new Tail(), decoder: new StringDecoder() } };
   /** @type {OutputCallbacks} */
   #callbacks = {};
@@ -36,10 +37,11 @@ export class CommandHandle {
 
   /**
    * @param {any} front @param {number} pid
-   * @param {{tag?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController}} [options]
+   * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController}} [options]
    */
-  constructor(front, pid, { tag, callbacks = {}, stream, abort } = {}) {
+  constructor(front, pid, { tag, notice, callbacks = {}, stream, abort } = {}) {
     this.#front = front;
+    this.#notice = notice;
     // Another process may get the pid after a restart of the sandbox, but not the tag.
     this.#selector = tag ? { tag } : { pid };
     this.#callbacks = callbacks;
@@ -72,6 +74,7 @@ export class CommandHandle {
     return {
       stdout: stdout.tail.text(), stderr: stderr.tail.text(), exitCode: Number(this.#end?.exitCode), timedOut: this.#end?.timedOut ?? false,
       truncated: stdout.tail.truncated || stderr.tail.truncated || this.missedBytes > 0, ...(this.#end?.outOfMemory && { outOfMemory: true }),
+      ...(this.#notice && { notice: this.#notice }),
     };
   }
 
@@ -131,8 +134,9 @@ export class CommandHandle {
         if (broke && (await this.#front.api("info", {}, { signal })).state === "Suspended") { // Attaching would resume it.
           throw errorFor("Suspended", "the sandbox was suspended, which has ended its processes");
         }
-        for await (const { event } of stream ?? this.#front.stream(`${service}Connect`, { process: this.#selector, offset: this.#offset }, signal)) {
+        for await (const { event, notice } of stream ?? this.#front.stream(`${service}Connect`, { process: this.#selector, offset: this.#offset }, signal)) {
           signal.throwIfAborted();
+          this.#notice = notice ?? this.#notice;
           if (!event.start) failures = 0;
           inCallback = true;
           await this.#take(event);
@@ -181,9 +185,10 @@ export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, follow
   const stream = front.stream(`${service}Start`, request, abort.signal);
   const { value } = await stream.next();
   if (!value) throw interrupted("the stream ended early");
-  if (follow || Object.values(callbacks).some(Boolean)) return new CommandHandle(front, value.event.start.pid, { tag, callbacks, stream, abort });
+  const { event, notice } = value;
+  if (follow || Object.values(callbacks).some(Boolean)) return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort });
   await stream.return();
-  return new CommandHandle(front, value.event.start.pid, { tag });
+  return new CommandHandle(front, event.start.pid, { tag, notice });
 }
 
 /**
@@ -209,9 +214,9 @@ export async function run(front, cmd, { background, stdin, onStdout, onStderr, .
 /** Fails at once if the sandbox does not know the process. @param {any} front @param {number} pid */
 export async function connect(front, pid) {
   const stream = front.stream(`${service}Connect`, { process: { pid }, offset: 0 });
-  await stream.next();
+  const { value } = await stream.next();
   await stream.return();
-  return new CommandHandle(front, pid);
+  return new CommandHandle(front, pid, { notice: value?.notice });
 }
 
 /** @param {any} front @returns {Promise<ProcessInfo[]>} */

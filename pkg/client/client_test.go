@@ -324,3 +324,20 @@ func TestAcquireDeadlineHangsUpOnNoCall(t *testing.T) {
 		}
 	})
 }
+
+func TestList_RetriesTransientErrors_UntilTheDeadline(t *testing.T) {
+	for failures, listed := range map[int]bool{2: true, 1000: false} {
+		set := fake.NewSimpleClientset()
+		set.PrependReactor("create", "sandboxclaims", func(clienttesting.Action) (bool, runtime.Object, error) {
+			if failures--; failures >= 0 {
+				return true, nil, apierrors.NewServiceUnavailable("restarting")
+			}
+			return true, &v1alpha1.SandboxSearch{Status: v1alpha1.SandboxSearchStatus{Items: []v1alpha1.SandboxInfo{{}}}}, nil
+		})
+		c := New(set.SandboxV1alpha1(), "ns")
+		c.Clock = newJumping()
+		found, err := c.List(t.Context(), v1alpha1.SandboxSearchSpec{})
+		assert.Equal(t, listed, len(found) == 1)
+		assert.Equal(t, !listed, apierrors.IsServiceUnavailable(err))
+	}
+}

@@ -37,12 +37,17 @@ func (s *Sandbox) Link(ctx context.Context, port int32, lifetime time.Duration) 
 }
 
 // List returns all sandboxes that match, from all pages. It needs only the rights that Acquire needs, and does not count as use.
+// It retries transient errors until the client's deadline.
 func (c *Client) List(ctx context.Context, spec v1alpha1.SandboxSearchSpec) ([]v1alpha1.SandboxInfo, error) {
 	var all []v1alpha1.SandboxInfo
+	deadline, delay := c.Clock.Now().Add(c.timeout(ctx)), callBackoff
 	for {
 		page, err := c.claims.Search(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxSearch{Spec: spec}, metav1.CreateOptions{})
 		if err != nil {
-			return nil, err
+			if !IsTransient(err) || !c.Clock.Now().Before(deadline) || c.sleep(ctx, pauseAfter(err, &delay)) != nil {
+				return nil, err
+			}
+			continue
 		}
 		all = append(all, page.Status.Items...)
 		if spec.Continue = page.Status.Continue; spec.Continue == "" {

@@ -43,7 +43,7 @@ type retryPolicy struct{ refusedSince time.Time }
 func (p *retryPolicy) allows(err error, now time.Time) bool {
 	if !authorizerRefused(err) {
 		p.refusedSince = time.Time{}
-		return transient(err)
+		return IsTransient(err)
 	}
 	if p.refusedSince.IsZero() {
 		p.refusedSince = now
@@ -64,9 +64,10 @@ func pauseAfter(err error, delay *wait.Backoff) time.Duration {
 	return pause
 }
 
-// transient says whether a retry may succeed. A status below 500 is a refusal unless it is listed here, even if a proxy sent it. An error without a
-// status is a connection's, and is transient unless it is about TLS: transports have too many such errors to list.
-func transient(err error) bool {
+// IsTransient reports whether a failed call to the API server may succeed when it is retried. A status below 500 is a
+// refusal unless it is listed here, even if a proxy sent it. An error without a status is a connection's, and is
+// transient unless it is about TLS: transports have too many such errors to list.
+func IsTransient(err error) bool {
 	var answer apierrors.APIStatus
 	if !errors.As(err, &answer) {
 		return !tlsFailed(err)

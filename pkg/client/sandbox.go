@@ -71,7 +71,7 @@ func (s *Sandbox) touch(ctx context.Context, spec v1alpha1.SandboxTouchSpec, dry
 	if err == nil {
 		return answer.Status, nil
 	}
-	if !transient(err) && !authorizerRefused(err) && (apierrors.IsForbidden(err) || gone(err)) {
+	if !IsTransient(err) && !authorizerRefused(err) && (apierrors.IsForbidden(err) || gone(err)) {
 		err = &GoneError{Claim: s.Name, Err: err}
 	}
 	return v1alpha1.SandboxTouchStatus{}, err
@@ -153,7 +153,7 @@ func (s *Sandbox) release(ctx context.Context, spec v1alpha1.SandboxReleaseSpec)
 	}
 	_, err := s.client.claims.Release(ctx, s.Name, &v1alpha1.SandboxRelease{Spec: spec}, metav1.CreateOptions{})
 	switch {
-	case err == nil || transient(err):
+	case err == nil || IsTransient(err):
 		return err
 	case gone(err):
 		return nil
@@ -168,7 +168,7 @@ func (s *Sandbox) checkGone(ctx context.Context, refused error) error {
 	session := &v1alpha1.SandboxRelease{Spec: v1alpha1.SandboxReleaseSpec{AgentRuntime: s.runtime, SessionID: s.session}}
 	answer, err := s.client.claims.Release(ctx, v1alpha1.AnyClaim, session, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	switch {
-	case err != nil && transient(err):
+	case err != nil && IsTransient(err):
 		return fmt.Errorf("checking whether sandbox %s is gone: %w", s.Name, err)
 	case err != nil || slices.ContainsFunc(answer.Status.Claims, func(claim v1alpha1.ReleasedClaim) bool { return claim.UID == s.UID }):
 		return refused

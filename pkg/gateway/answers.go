@@ -66,6 +66,7 @@ func (r *answers) keep(ctx context.Context, key answerKey, sandbox *sandboxclien
 		return nil
 	}
 	a := newAnswer(r.api.SandboxClaims(key.route.Namespace), r.clock, key.route, sandbox)
+	a.renewalToken = status.RenewalToken
 	a.extend(status, sent)
 	r.kept[key] = a
 	background := detached(ctx)

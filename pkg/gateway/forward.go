@@ -21,13 +21,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
 )
 
-const (
-	// progressInterval is how often a caller with a progress token hears what its sandbox waits for.
-	progressInterval = 2 * time.Second
-	// firstRenewal is when a running call first touches its claim. The API server says when it does so again.
-	firstRenewal = time.Second
-	renewTimeout = 15 * time.Second
-)
+// progressInterval is how often a caller with a progress token hears what its sandbox waits for.
+const progressInterval = 2 * time.Second
 
 // connectBackoff is the delay between tries to reach a sandbox that is Bound. Step changes it, so each call uses a copy.
 var connectBackoff = wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8, Cap: 2 * time.Second}
@@ -38,6 +33,9 @@ type call struct {
 	*request
 	progress *progress
 	loss     loss
+	// sandbox is where the call was last sent, and renewalToken what came with it.
+	sandbox      *sandboxclient.Sandbox
+	renewalToken string
 }
 
 func (c *call) listTools(ctx context.Context, asked *mcp.ListToolsRequest) (mcp.Result, error) {
@@ -123,6 +121,7 @@ func (c *call) withSandbox(ctx context.Context, send func(*sandboxclient.Sandbox
 	deadline, delay := c.Clock.Now().Add(c.Wait), connectBackoff
 	key := answerKeyOf(ctx, c.route)
 	if kept := c.answers.reuse(ctx, key); kept != nil {
+		c.sandbox, c.renewalToken = kept.sandbox, kept.renewalToken
 		c.loss.note(false, kept.sandbox.Mount, kept.sandbox.LastDisruption)
 		if err := discardUnlessAnswered(kept, send(kept.sandbox)); !isNotSent(err) {
 			return err
@@ -134,6 +133,12 @@ func (c *call) withSandbox(ctx context.Context, send func(*sandboxclient.Sandbox
 		if err != nil {
 			return err
 		}
+		if c.Clock.Since(sent) > holdInterval { // the server checked the caller only before the wait
+			if _, err := sandbox.Peek(ctx, false); apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err) {
+				return err
+			}
+		}
+		c.sandbox, c.renewalToken = sandbox, status.RenewalToken
 		kept := c.answers.keep(ctx, key, sandbox, status, sent)
 		if err = discardUnlessAnswered(kept, send(sandbox)); !isNotSent(err) {
 			return err
@@ -200,7 +205,7 @@ func (c *call) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, ti
 func (c *call) send(ctx context.Context, sandbox *sandboxclient.Sandbox, asked upstream.Call) (*sandboxResult, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go func() { cancel(c.keepInUse(ctx, sandbox)) }()
+	c.hold(ctx, sandbox, cancel)
 	session, done, err := c.connect(ctx, sandbox)
 	if err != nil {
 		return nil, err
@@ -249,24 +254,4 @@ func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *
 	return nil, nil, refuse(ReasonNoMCPServer, "port %s of sandbox %s did not start an MCP session at %s (%v): "+
 		"give the port, path and transport of its MCP server, or set toolServer in its class",
 		port, sandbox.Name, key.path, err)
-}
-
-// keepInUse touches the claim until ctx ends or the sandbox is gone. A touch that fails otherwise is no reason to end a command.
-func (c *call) keepInUse(ctx context.Context, sandbox *sandboxclient.Sandbox) error {
-	for pause := firstRenewal; ; {
-		timer := c.Clock.NewTimer(pause)
-		select {
-		case <-timer.C():
-		case <-ctx.Done():
-			timer.Stop()
-			return nil
-		}
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewTimeout) // client-go would log a cancellation as an error
-		next, err := sandbox.Renew(limited)
-		cancel()
-		if _, gone := errors.AsType[*sandboxclient.GoneError](err); gone {
-			return errGone
-		}
-		pause = cmp.Or(next, pause)
-	}
 }

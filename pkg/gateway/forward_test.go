@@ -141,8 +141,7 @@ func TestLongCall_KeepsItsClaimAndItsConnection_UntilTheSandboxIsGone(t *testing
 		require.Eventually(t, func() bool { w.clock.Step(time.Second); return strings.Count(w.heard(), `"keepRelease":true}`) >= n }, patience, time.Millisecond)
 	}
 	touches(2)
-	w.with(func() { w.refusals["touch"] = apierrors.NewUnauthorized("expired") })
-	touches(5)
+	w.clock.Step(heartbeat)
 	w.with(func() { w.refusals["touch"] = apierrors.NewNotFound(v1alpha1.Resource("sandboxclaims"), "claim") })
 	require.Eventually(t, func() bool { w.clock.Step(time.Second); return len(hangs) > 0 }, patience, time.Millisecond)
 	assert.Regexp(t, "(?s):\n\n.*its claim is gone.*it may have run in part", waittest.Receive(t, hangs))

@@ -51,6 +51,7 @@ type Gateway struct {
 	sessions   *sessions
 	answers    *answers
 	transports *transports
+	holds      holds
 }
 
 // New returns a Gateway, which must be closed.
@@ -82,8 +83,10 @@ func (g *Gateway) release(ctx context.Context, route Route, spec v1alpha1.Sandbo
 	if route.Sandbox != "" || route.Instance != "" {
 		spec.Handle = route.handle()
 	}
-	_, err := g.API.SandboxClaims(route.Namespace).Release(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxRelease{Spec: spec}, metav1.CreateOptions{})
-	return err
+	return g.retry(ctx, func() error {
+		_, err := g.API.SandboxClaims(route.Namespace).Release(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxRelease{Spec: spec}, metav1.CreateOptions{})
+		return err
+	})
 }
 
 // request is what a call knows of the way it came.

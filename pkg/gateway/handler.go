@@ -42,7 +42,6 @@ type handler struct {
 	verifier *verifier
 	// reviews verifies credentials, and visits looks up public previews.
 	reviews, visits *reviews
-	holds           holds
 	mcp             http.Handler
 	requests        stateless.Requests
 	// calls, streams and pieces, of upstream.SmallMessage bytes each, are shared by callers.

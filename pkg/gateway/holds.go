@@ -8,81 +8,151 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// holdInterval is how often the token of an open stream is checked. With the server's lifecycle.MaxReviewAge, it stays below ten seconds.
-const holdInterval = 4 * time.Second
+const (
+	// firstRenewal is when a running call first touches its claim.
+	firstRenewal = time.Second
+	// holdInterval is how often it does so afterwards. With the server's lifecycle.MaxReviewAge, it stays below ten seconds.
+	holdInterval = 4 * time.Second
+	renewTimeout = 15 * time.Second
+	// restartGrace is how long after an outage a 403 counts as part of it. A kube-apiserver that has just started does
+	// not know the cluster's roles yet, and the server caches its refusals.
+	restartGrace = 15 * time.Second
+)
 
-// holds keep the sandboxes of open streams in use, and end those streams when their token stops working. All streams of a token share one.
+// Why a hold ends its calls.
+var (
+	errGone       = errors.New("its claim is gone, or no longer yours")
+	errRevoked    = errors.New("your access to the sandbox has ended")
+	errUnverified = errors.New("the Kubernetes API has not confirmed your access for " + lifecycle.OutageGrace.String())
+)
+
+// holds keep the sandboxes of running calls and open streams in use, and end those when their caller loses access.
+// All calls with one credential to one sandbox share a hold.
 type holds struct {
-	mu      sync.Mutex
-	byToken map[string]*hold
+	mu   sync.Mutex
+	open map[holdKey]*hold
+}
+
+type holdKey struct {
+	credential string
+	claim      types.UID
 }
 
 type hold struct {
-	ctx     context.Context // ends when the token stops working, or its last stream has ended
-	end     context.CancelFunc
-	streams int
+	ctx   context.Context // ends when the caller has lost access, or its last call has ended
+	end   context.CancelCauseFunc
+	calls int
 }
 
-// join adds the stream of ctx until that ends, or leave is called. It calls cut if the token stops working before.
-func (all *holds) join(ctx context.Context, clock clock.Clock, grant callertoken.Grant, sandbox *sandboxclient.Sandbox, cut func()) (leave func()) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	token := tokenOf(ctx)
-	h := all.byToken[token]
-	if h == nil || h.ctx.Err() != nil {
-		h = &hold{}
-		h.ctx, h.end = context.WithCancel(detached(ctx))
-		if all.byToken == nil {
-			all.byToken = map[string]*hold{}
-		}
-		all.byToken[token] = h
-		go h.renew(clock, grant, sandbox)
-	}
-	h.streams++
-	spare := context.AfterFunc(h.ctx, cut)
+// hold keeps a sandbox in use until ctx ends, or leave is called. It calls cut if the caller loses access before.
+func (c *call) hold(ctx context.Context, sandbox *sandboxclient.Sandbox, cut func(cause error)) (leave func()) {
+	key := holdKey{tokenOf(ctx), sandbox.UID}
+	credential := cmp.Or(c.renewalToken, key.credential)
+	h := c.holds.join(key, func(held context.Context) error {
+		return c.renewWhileAllowed(withToken(held, credential), sandbox)
+	})
+	spare := context.AfterFunc(h.ctx, func() { cut(context.Cause(h.ctx)) })
 	leave = sync.OnceFunc(func() {
 		spare()
-		all.leave(token, h)
+		c.holds.leave(key, h)
 	})
 	context.AfterFunc(ctx, leave)
 	return leave
 }
 
-func (all *holds) leave(token string, h *hold) {
+// join adds a call to a hold. If the hold is new, it lasts until renew returns.
+func (all *holds) join(key holdKey, renew func(context.Context) error) *hold {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if h.streams--; h.streams > 0 {
+	h := all.open[key]
+	if h == nil || h.ctx.Err() != nil {
+		h = &hold{}
+		h.ctx, h.end = context.WithCancelCause(context.Background())
+		if all.open == nil {
+			all.open = map[holdKey]*hold{}
+		}
+		all.open[key] = h
+		go func() { h.end(renew(h.ctx)) }()
+	}
+	h.calls++
+	return h
+}
+
+func (all *holds) leave(key holdKey, h *hold) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if h.calls--; h.calls > 0 {
 		return
 	}
-	h.end()
-	if all.byToken[token] == h {
-		delete(all.byToken, token)
+	h.end(nil)
+	if all.open[key] == h {
+		delete(all.open, key)
 	}
 }
 
-// renew returns when the hold has ended. A touch that fails for another reason than a refusal is no reason to end a stream.
-func (h *hold) renew(clock clock.Clock, grant callertoken.Grant, sandbox *sandboxclient.Sandbox) {
-	defer h.end()
-	for pause := firstRenewal; ; {
-		timer := clock.NewTimer(pause)
-		select {
-		case <-timer.C():
-		case <-h.ctx.Done():
-			timer.Stop()
-			return
-		}
-		limited, cancel := context.WithTimeout(context.WithoutCancel(h.ctx), renewTimeout) // client-go would log a cancellation as an error
+// renewWhileAllowed touches a claim with the credential of ctx, until ctx ends or it returns why its calls must end.
+func (g *Gateway) renewWhileAllowed(ctx context.Context, sandbox *sandboxclient.Sandbox) error {
+	grant, isGrant := callertoken.ReadGrant(tokenOf(ctx))
+	_, isKey := callertoken.ReadKey(tokenOf(ctx))
+	// A 401 is also the answer to a token that has merely expired, such as that of a local gateway's kubeconfig.
+	seen := access{conclusive: (isGrant || isKey) && g.OwnSeal == nil, confirmed: g.Clock.Now()}
+	for pause := firstRenewal; sleep(ctx, g.Clock, pause); {
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewTimeout) // client-go would log a cancellation as an error
 		next, err := sandbox.Renew(limited)
 		cancel()
-		if _, gone := errors.AsType[*sandboxclient.GoneError](err); gone || apierrors.IsUnauthorized(err) || grant.Expired(clock.Now()) {
-			return
+		if grant.Expired(g.Clock.Now()) {
+			return errRevoked
+		}
+		if lost := seen.update(err, g.Clock.Now()); lost != nil {
+			return lost
 		}
 		pause = min(cmp.Or(next, holdInterval), holdInterval)
+	}
+	return nil
+}
+
+// access is what the touches of a hold have shown so far.
+type access struct {
+	conclusive bool // a 401 means that the credential was revoked
+	// confirmed is when a touch last succeeded, and outage when one last got no answer.
+	confirmed, outage time.Time
+}
+
+// update takes the error of a touch. It returns why the hold ends, or nil if it goes on.
+func (a *access) update(err error, now time.Time) error {
+	_, gone := errors.AsType[*sandboxclient.GoneError](err)
+	switch {
+	case err == nil:
+		a.confirmed = now
+	case gone:
+		return errGone
+	case sandboxclient.IsTransient(err):
+		a.outage = now
+	case apierrors.IsUnauthorized(err) && a.conclusive, apierrors.IsForbidden(err) && now.Sub(a.outage) > restartGrace:
+		return errRevoked
+	}
+	if now.Sub(a.confirmed) >= lifecycle.OutageGrace {
+		return errUnverified
+	}
+	return nil
+}
+
+// sleep reports whether the time has passed before ctx has ended.
+func sleep(ctx context.Context, clock clock.Clock, duration time.Duration) bool {
+	timer := clock.NewTimer(duration)
+	defer timer.Stop()
+	select {
+	case <-timer.C():
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }

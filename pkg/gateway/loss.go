@@ -98,6 +98,10 @@ func (c *call) reportLoss(ctx context.Context, sandbox *sandboxclient.Sandbox, s
 	if len(result.StructuredContent) > 0 && (session.IsToolServer() || takesNotice(session.Tool(listing, c.room, tool).OutputSchema)) {
 		result.StructuredContent = withNotice(result.StructuredContent, notice)
 	}
+	c.markReported(ctx, sandbox)
+}
+
+func (c *call) markReported(ctx context.Context, sandbox *sandboxclient.Sandbox) {
 	reporting, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	if err := sandbox.ReportDisruption(reporting); err != nil {
@@ -105,8 +109,8 @@ func (c *call) reportLoss(ctx context.Context, sandbox *sandboxclient.Sandbox, s
 	}
 }
 
-// awaitCause waits briefly for the disruption that has broken a call's connection. With cgroup v2, a command that runs out of memory takes
-// the whole container with it, and only the claim can say so.
+// awaitCause waits briefly for the disruption that has broken a call's connection. If the whole container was killed, for
+// example for memory, only the claim can say so.
 func (c *call) awaitCause(ctx context.Context, sandbox *sandboxclient.Sandbox) {
 	for range causePolls {
 		select {

@@ -39,7 +39,7 @@ func (h *handler) serveVisit(w http.ResponseWriter, r *http.Request, visit previ
 	}
 	token, fromLink := visit.Token(r)
 	grant, isGrant := callertoken.ReadGrant(token)
-	opens := isGrant && grant.UID == target.UID && (grant.Port == target.Port || !grant.IsLink()) && !grant.Expired(h.Clock.Now())
+	opens := isGrant && !grant.Renewal && grant.UID == target.UID && (grant.Port == target.Port || !grant.IsLink()) && !grant.Expired(h.Clock.Now())
 	switch {
 	case fromLink && (!opens || !grant.IsLink()):
 		return errPrivatePreview
@@ -52,13 +52,13 @@ func (h *handler) serveVisit(w http.ResponseWriter, r *http.Request, visit previ
 	case !opens:
 		return h.servePublic(w, r, visit, target)
 	}
-	ctx, done, err := h.admitStream(w, r, h.reviews, token)
+	s, err := h.admitStream(w, r, h.reviews, token)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer s.done()
 	return visit.Forward(pacedWriter{w}, r, func(out *http.Request) (*http.Response, error) {
-		return h.sendWithGrant(ctx, grant, target.Port, out)
+		return h.callWith(s.ctx, grant).sendWithGrant(target.Port, out, s.cut)
 	})
 }
 
@@ -67,11 +67,11 @@ func (h *handler) servePublic(w http.ResponseWriter, r *http.Request, visit prev
 	if h.Dialer == nil {
 		return errPrivatePreview
 	}
-	ctx, done, err := h.admitStream(w, r, h.visits, string(target.UID))
+	s, err := h.admitStream(w, r, h.visits, string(target.UID))
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer s.done()
 	transport := h.transports.get(transportKey{run{claim: target.UID}, target.Port}, func() http.RoundTripper {
 		return throughTunnel(toPod(h.Dialer, func(ctx context.Context) (string, error) {
 			found, err := h.findPublic(ctx, target.UID)
@@ -79,7 +79,7 @@ func (h *handler) servePublic(w http.ResponseWriter, r *http.Request, visit prev
 		}), target.Port)
 	})
 	return visit.Forward(pacedWriter{w}, r, func(out *http.Request) (*http.Response, error) {
-		answer, err := roundTrip(ctx, transport, out)
+		answer, err := roundTrip(s.ctx, transport, out)
 		if isNotSent(err) {
 			return nil, refuse(ReasonUnreachable, "the sandbox is not running, or cannot be reached")
 		}

@@ -37,8 +37,6 @@ const (
 	reasonCancelled metav1.StatusReason = "Cancelled"
 )
 
-var errGone = errors.New("its claim is gone, or no longer yours")
-
 // codeRefused is the JSON-RPC code of a refusal. It is outside of the range that JSON-RPC and MCP reserve.
 const codeRefused = 1
 

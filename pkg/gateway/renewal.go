@@ -2,12 +2,9 @@ package gateway
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"sync"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/klog/v2"
@@ -30,6 +27,8 @@ type answer struct {
 	route   Route
 	claims  sandboxv1alpha1.SandboxClaimInterface
 	clock   clock.Clock
+	// renewalToken is that of the acquire, if it had one.
+	renewalToken string
 
 	used      chan struct{} // has an element once a call has reused the answer
 	discarded chan struct{}
@@ -120,7 +119,7 @@ func (a *answer) maintain(ctx context.Context) {
 		if err == nil {
 			return
 		}
-		if !mayPass(err) || delay.Steps == 0 {
+		if !sandboxclient.IsTransient(err) || delay.Steps == 0 {
 			klog.FromContext(ctx).V(2).Info("Calls could not be reported", "claim", klog.KRef(a.sandbox.Namespace, a.sandbox.Name), "err", err)
 			return
 		}
@@ -188,7 +187,7 @@ func (a *answer) report(ctx context.Context) (v1alpha1.SandboxAcquireStatus, err
 	ctx, cancel := context.WithTimeout(ctx, renewTimeout)
 	defer cancel()
 	answered, err := a.claims.Acquire(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxAcquire{Spec: spec}, metav1.CreateOptions{})
-	if err == nil || !mayPass(err) {
+	if err == nil || !sandboxclient.IsTransient(err) {
 		a.markReported(usedAt)
 	}
 	if err != nil {
@@ -218,11 +217,7 @@ func (a *answer) markReported(usedAt time.Time) {
 
 // isConfirmedBy reports whether a later answer may be reused too, and is about the same sandbox, which has lost nothing meanwhile.
 func (a *answer) isConfirmedBy(status v1alpha1.SandboxAcquireStatus) bool {
-	return status.ReusableForSeconds > 0 && status.ClaimUID == a.sandbox.UID && status.LastDisruption.Same(a.sandbox.LastDisruption)
-}
-
-// mayPass reports whether an error is not the server's refusal, so that another try may succeed.
-func mayPass(err error) bool {
-	refused, ok := errors.AsType[*apierrors.StatusError](err)
-	return !ok || refused.ErrStatus.Code >= http.StatusInternalServerError || apierrors.IsTooManyRequests(err)
+	earlier := a.sandbox.LastDisruption
+	return status.ReusableForSeconds > 0 && status.ClaimUID == a.sandbox.UID &&
+		status.LastDisruption.Same(earlier) && status.LastDisruption.Unreported() == earlier.Unreported()
 }

@@ -51,7 +51,11 @@ func (a runtimeAPI) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpe
 // Search returns one page of sandboxes.
 func (a runtimeAPI) Search(ctx context.Context, spec v1alpha1.SandboxSearchSpec) (v1alpha1.SandboxSearchStatus, error) {
 	spec.AgentRuntime = a.route.Runtime
-	answer, err := a.API.SandboxClaims(a.route.Namespace).Search(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxSearch{Spec: spec}, metav1.CreateOptions{})
+	var answer *v1alpha1.SandboxSearch
+	err := a.retry(ctx, func() (err error) {
+		answer, err = a.API.SandboxClaims(a.route.Namespace).Search(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxSearch{Spec: spec}, metav1.CreateOptions{})
+		return err
+	})
 	if err != nil {
 		return v1alpha1.SandboxSearchStatus{}, err
 	}
@@ -61,7 +65,11 @@ func (a runtimeAPI) Search(ctx context.Context, spec v1alpha1.SandboxSearchSpec)
 // Touch changes a sandbox's lifetime, suspends it, or gets a link to it.
 func (a runtimeAPI) Touch(ctx context.Context, info *v1alpha1.SandboxInfo, spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
 	spec.UID = info.ClaimUID
-	answer, err := a.API.SandboxClaims(a.route.Namespace).Touch(ctx, info.ClaimName, &v1alpha1.SandboxTouch{Spec: spec}, metav1.CreateOptions{})
+	var answer *v1alpha1.SandboxTouch
+	err := a.retry(ctx, func() (err error) {
+		answer, err = a.API.SandboxClaims(a.route.Namespace).Touch(ctx, info.ClaimName, &v1alpha1.SandboxTouch{Spec: spec}, metav1.CreateOptions{})
+		return err
+	})
 	if err != nil {
 		return v1alpha1.SandboxTouchStatus{}, err
 	}

@@ -76,20 +76,27 @@ func explainStream(err error) (int, *refusal) {
 func (h *handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 	token := cmp.Or(r.Header.Get(preview.AccessHeader), r.Header.Get(preview.TrafficHeader))
 	grant, isGrant := callertoken.ReadGrant(token)
+	_, queryErr := url.ParseQuery(r.URL.RawQuery)
 	switch id := r.Header.Get("E2b-Sandbox-Id"); {
 	case token == "" && r.URL.Query().Has("signature"):
 		return apierrors.NewBadRequest("signed URLs for files are not supported: use files.read and files.write")
-	case !isGrant, grant.IsLink(), id != "" && id != callertoken.SandboxID(grant.UID):
+	case !isGrant, grant.IsLink(), grant.Renewal, id != "" && id != callertoken.SandboxID(grant.UID):
 		return errInvalidGrant
 	case !plainName.MatchString(r.PathValue("name")):
 		return apierrors.NewBadRequest("the path contains an invalid method or context name")
+	case queryErr != nil: // or a path that cannot be read would be taken for the default
+		return apierrors.NewBadRequest("reading the query: " + queryErr.Error() + ": escape its values")
 	}
-	ctx, done, err := h.admitStream(w, r, h.reviews, token)
+	s, err := h.admitStream(w, r, h.reviews, token)
 	if err != nil {
 		return err
 	}
-	defer done()
-	answer, err := h.sendWithGrant(ctx, grant, 0, requestToFront(r))
+	defer s.done()
+	ctx, c := s.ctx, h.callWith(s.ctx, grant)
+	answer, err := c.sendWithGrant(0, requestToFront(r), s.cut)
+	if broken, ok := errors.AsType[*refusal](err); ok && broken.reason == ReasonInterrupted {
+		return refuse(broken.reason, "%s", strings.TrimSpace(c.explainBreak(ctx)+" "+broken.message))
+	}
 	if err != nil {
 		return err
 	}
@@ -97,29 +104,40 @@ func (h *handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 	if answer.StatusCode < http.StatusOK || answer.StatusCode/100 == 3 { // E2B's SDKs would follow a redirect with their token
 		return refuse(ReasonInterrupted, "the sandbox answered with status %d, which is not passed on", answer.StatusCode)
 	}
-	copyAnswer(w, answer)
+	c.reportInStream(ctx, r, answer)
+	copyAnswer(w, answer, func() string { return c.explainBreak(ctx) })
 	return nil
 }
 
-// admitStream counts a request as a stream of the caller that a credential stands for. done ends that, and the context.
-func (h *handler) admitStream(w http.ResponseWriter, r *http.Request, by *reviews, credential string) (_ context.Context, done func(), _ error) {
+// stream is a request that has been admitted.
+type stream struct {
+	ctx context.Context
+	// cut ends ctx, and interrupts the reading of the request's body, for which a transport would otherwise wait.
+	cut func()
+	// done also stops counting the stream. The handler calls it before it returns.
+	done func()
+}
+
+// admitStream counts a request as a stream of the caller that a credential stands for.
+func (h *handler) admitStream(w http.ResponseWriter, r *http.Request, by *reviews, credential string) (*stream, error) {
 	caller, err := identify(r, by, credential)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if grant, _ := callertoken.ReadGrant(credential); grant.IsLink() {
 		caller = visitorsOf(grant.Namespace)
 	}
 	if !h.streams.Take(caller) {
-		return nil, nil, errTooManyStreams
+		return nil, errTooManyStreams
 	}
 	bodyDone, err := paceBody(w, r)
 	if err != nil {
 		h.streams.Return(caller)
-		return nil, nil, err
+		return nil, err
 	}
 	ctx, cancel := context.WithCancel(withToken(r.Context(), credential))
-	return ctx, func() { cancel(); bodyDone(); h.streams.Return(caller) }, nil
+	cut := func() { cancel(); bodyDone() }
+	return &stream{ctx: ctx, cut: cut, done: func() { cut(); h.streams.Return(caller) }}, nil
 }
 
 func requestToFront(r *http.Request) *http.Request {
@@ -143,18 +161,22 @@ func only(header http.Header, names []string) http.Header {
 	return out
 }
 
-// sendWithGrant sends a request to a sandbox's tool server, or with a port through its tunnel. The sandbox is in use until ctx ends, and the
-// request is cancelled if the grant stops working before.
-func (h *handler) sendWithGrant(ctx context.Context, grant callertoken.Grant, port int32, r *http.Request) (answer *http.Response, err error) {
-	ctx, cut := context.WithCancel(ctx) // it also ends with its parent, after the answer has been read
-	c := &call{Gateway: h.Gateway, request: &request{ctx: ctx, route: routeOfGrant(grant)}}
+// callWith returns a call to the sandbox that a grant opens. ctx must end when its answer has been read.
+func (h *handler) callWith(ctx context.Context, grant callertoken.Grant) *call {
+	return &call{Gateway: h.Gateway, request: &request{ctx: ctx, route: routeOfGrant(grant)}}
+}
+
+// sendWithGrant sends a request to a sandbox's tool server, or with a port through its tunnel. The sandbox is in use until the call ends. If the
+// grant stops working before, it calls cut.
+func (c *call) sendWithGrant(port int32, r *http.Request, cut func()) (answer *http.Response, err error) {
+	ctx, toolPort := c.ctx, c.route.grant.ToolPort
 	err = c.withSandbox(ctx, func(sandbox *sandboxclient.Sandbox) (err error) {
-		leave := h.holds.join(ctx, h.Clock, grant, sandbox, cut)
-		transport := h.transports.get(transportKey{runOf(sandbox), port}, func() http.RoundTripper {
+		leave := c.hold(ctx, sandbox, func(error) { cut() })
+		transport := c.transports.get(transportKey{runOf(sandbox), port}, func() http.RoundTripper {
 			if port == 0 {
-				return h.Reach(sandbox, grant.ToolPort)
+				return c.Reach(sandbox, toolPort)
 			}
-			return throughTunnel(h.Reach(sandbox, grant.ToolPort), port)
+			return throughTunnel(c.Reach(sandbox, toolPort), port)
 		})
 		if answer, err = roundTrip(ctx, transport, r); isNotSent(err) { // the next attempt may have to resume the sandbox
 			leave()
@@ -162,7 +184,6 @@ func (h *handler) sendWithGrant(ctx context.Context, grant callertoken.Grant, po
 		return err
 	})
 	if err != nil {
-		cut()
 		return nil, err
 	}
 	if answer.StatusCode == http.StatusSwitchingProtocols { // the transport no longer watches the context
@@ -172,8 +193,8 @@ func (h *handler) sendWithGrant(ctx context.Context, grant callertoken.Grant, po
 	return answer, nil
 }
 
-// copyAnswer sends each piece on as soon as it has arrived.
-func copyAnswer(w http.ResponseWriter, answer *http.Response) {
+// copyAnswer sends each piece on as soon as it has arrived. If the sandbox's connection breaks, explain returns why, if it can.
+func copyAnswer(w http.ResponseWriter, answer *http.Response, explain func() string) {
 	header := w.Header()
 	maps.Copy(header, only(answer.Header, headersFromSandbox))
 	header.Set("Content-Type", cmp.Or(header.Get("Content-Type"), "application/octet-stream"))
@@ -182,18 +203,27 @@ func copyAnswer(w http.ResponseWriter, answer *http.Response) {
 	header.Set("X-Accel-Buffering", "no") // for an Ingress that is nginx
 	w.WriteHeader(answer.StatusCode)
 	out, connection, piece := pacedWriter{w}, http.NewResponseController(w), make([]byte, 32<<10)
+	end := streamEnd{kind: header.Get("Content-Type")}
 	for {
 		n, err := answer.Body.Read(piece)
 		if n > 0 {
 			if _, err := out.Write(piece[:n]); err != nil {
 				return
 			}
+			end.follow(piece[:n])
 		}
 		if errors.Is(err, io.EOF) {
 			return
 		}
-		if connection.Flush() != nil || err != nil {
-			panic(http.ErrAbortHandler) // so that the caller cannot take a part for the whole
+		if connection.Flush() == nil && err == nil {
+			continue
 		}
+		if isBroken(err) && end.isOpen() {
+			if notice := explain(); notice != "" {
+				_, _ = out.Write(end.failure(notice)) // the caller has gone
+				return
+			}
+		}
+		panic(http.ErrAbortHandler) // so that the caller cannot take a part for the whole
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
@@ -70,25 +70,37 @@ func TestUpload_RefusedBeforeItsEnd_ClosesTheConnection(t *testing.T) {
 	assert.True(t, answer.Close, "the rest of the body would be read as the next request")
 }
 
-func TestStream_EndsWhenItsTokenIsRevoked(t *testing.T) {
-	ended := make(chan struct{})
-	w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
-		fmt.Fprint(out, "begun")
-		assert.NoError(t, http.NewResponseController(out).Flush())
-		<-r.Context().Done()
-		close(ended)
-	})
-	answer, err := w.open(http.MethodGet, "/files", "", "X-Access-Token", sandboxToken)
-	require.NoError(t, err)
-	defer func() { _ = answer.Body.Close() }()
-	w.with(func() { w.refusals["touch"] = apierrors.NewUnauthorized("revoked") })
-	assert.Eventually(t, func() bool {
-		w.clock.Step(holdInterval)
-		select {
-		case <-ended:
-			return true
-		default:
-			return false
-		}
-	}, patience, time.Millisecond)
+func TestStream_WithAQueryThatCannotBeRead_IsRefused(t *testing.T) {
+	w := streamsWorld(t, func(http.ResponseWriter, *http.Request) { t.Error("the sandbox got it without its path") })
+	assert.Regexp(t, "^400 .*escape its values", w.send(http.MethodGet, "/archive?path=100%", "", "X-Access-Token", sandboxToken))
+}
+
+func TestStream_WhoseSandboxDies_EndsWithTheNotice_IfItIsBetweenMessages(t *testing.T) {
+	message := string(frame(0, []byte(`{"event": {}}`)))
+	for _, tt := range []struct {
+		kind, sent string
+		told       bool
+	}{
+		{connectStream, message + message, true},
+		{connectStream, message + message[:3], false},
+		{connectStream, message + message[:7], false},
+		{codeStream, "{}\n", true},
+		{codeStream, "{}\n{", false},
+		{"text/plain", "a file\n", false},
+	} {
+		var w *world
+		w = streamsWorld(t, func(out http.ResponseWriter, _ *http.Request) {
+			out.Header().Set("Content-Type", tt.kind)
+			fmt.Fprint(out, tt.sent)
+			assert.NoError(t, http.NewResponseController(out).Flush())
+			w.with(func() { w.disrupt(v1alpha1.ReasonEvicted) })
+			panic(http.ErrAbortHandler)
+		})
+		answer, err := w.open(http.MethodPost, "/execute", "", "X-Access-Token", sandboxToken)
+		require.NoError(t, err)
+		body, err := io.ReadAll(answer.Body)
+		require.NoError(t, answer.Body.Close())
+		assert.Equal(t, tt.told, err == nil, "%q ends with %v", tt.sent, err)
+		assert.Equal(t, tt.told, strings.Contains(string(body), evicted), "%q", body)
+	}
 }

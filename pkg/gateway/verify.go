@@ -78,7 +78,7 @@ func (v *verifier) ask(ctx context.Context, credential, namespace string, lasts 
 	}
 	ctx, cancel := context.WithTimeout(withToken(ctx, credential), renewTimeout)
 	defer cancel()
-	switch err := call(ctx); {
+	switch err := v.retry(ctx, func() error { return call(ctx) }); {
 	case apierrors.IsUnauthorized(err):
 		return "", invalid
 	case err == nil, apierrors.IsForbidden(err), apierrors.IsConflict(err), apierrors.IsNotFound(err):

@@ -55,6 +55,8 @@ type world struct {
 	wokenAt      *metav1.MicroTime
 	disruption   *v1alpha1.Disruption
 	afterAcquire func()
+	afterRefusal func()
+	renewalToken string
 	pod          string
 	refusals     map[string]*apierrors.StatusError // by subresource
 	asked        []string                          // each a subresource, its delegation token and its body
@@ -120,9 +122,15 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		RenewAfterSeconds: 30, PodAddresses: map[string]string{"mcp": w.pod}, LastDisruption: w.disruption,
 	}}
 	if refused := w.refusals[path.Base(r.URL.Path)]; refused != nil {
-		refused.ErrStatus.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
-		out.WriteHeader(int(refused.ErrStatus.Code))
-		answer = refused.ErrStatus
+		status := refused.ErrStatus
+		status.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
+		out.WriteHeader(int(status.Code))
+		answer = status
+		if w.afterRefusal != nil {
+			w.afterRefusal()
+		}
+	} else if action == "search" || action == "release" {
+		answer = struct{}{}
 	} else if action == "acquire" {
 		answer = v1alpha1.SandboxAcquire{Status: w.acquired()}
 		if w.afterAcquire != nil {
@@ -134,7 +142,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 
 func (w *world) acquired() v1alpha1.SandboxAcquireStatus {
 	s := v1alpha1.SandboxAcquireStatus{ClaimName: "claim", Created: !w.exists, Phase: v1alpha1.PhaseBound, Addresses: map[string]string{"mcp": "192.0.2.1:1", "web": "192.0.2.1:2"}}
-	s.LastDisruption = w.disruption
+	s.LastDisruption, s.RenewalToken = w.disruption, w.renewalToken
 	if w.reusableFor > 0 && !w.disruption.Unreported() {
 		s.ReusableForSeconds, s.AnsweredAt = w.reusableFor, &metav1.MicroTime{Time: w.clock.Now().Add(w.clockAhead)}
 	}

@@ -44,13 +44,17 @@ class ExecutionError:
 
 @dataclass(frozen=True)
 class Execution:
-    """stdout and stderr hold at most the last MiB each, and results 64 MiB. truncated says that something is missing."""
+    """stdout and stderr hold at most the last MiB each, and results 64 MiB. truncated says that something is missing.
+
+    notice says which files or processes the sandbox has lost since the last call, and why.
+    """
 
     results: list[Result]
     stdout: str
     stderr: str
     error: ExecutionError | None
     truncated: bool
+    notice: str | None = None
 
     @property
     def text(self) -> str | None:
@@ -72,10 +76,13 @@ def run(
     tails, callbacks = {"stdout": Tail(), "stderr": Tail()}, {"stdout": on_stdout, "stderr": on_stderr}
     results: list[Result] = []
     error, size = None, 0
+    notice = None
     with front.open("POST", "/execute", body=json.dumps(request).encode()) as response:
         for event in response.lines():
             kind = event["type"]
-            if kind in tails:
+            if "notice" in event:
+                notice = event["notice"]
+            elif kind in tails:
                 tails[kind].add(event["text"].encode())
                 if callback := callbacks[kind]:
                     callback(event["text"])
@@ -93,7 +100,7 @@ def run(
             elif kind == "end_of_execution":
                 response.read()
                 truncated = size > MAX_RESULT_BYTES or any(tail.truncated for tail in tails.values())
-                return Execution(results, tails["stdout"].text(), tails["stderr"].text(), error, truncated)
+                return Execution(results, tails["stdout"].text(), tails["stderr"].text(), error, truncated, notice)
     raise interrupted("the response ended early")
 
 

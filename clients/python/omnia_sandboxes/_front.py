@@ -150,7 +150,7 @@ class Front:
         target = f"{path}?{urlencode(query or {})}"
         token = self._token if body is None or isinstance(body, bytes) else None
         while True:
-            headers = {"Content-Type": content_type, "X-Access-Token": token or self.renew_token()}
+            headers = {"Content-Type": content_type, "X-Access-Token": token or self.renew_token(), "Omnia-Accept-Notice": "true"}
             exchange = self._exchange(method, target, headers, body, _gateway.SILENCE_SECONDS)
             began = False
             try:

@@ -71,6 +71,7 @@ class CommandHandle:
         self._offset = 0
         self._stdout, self._stderr = Tail(), Tail()
         self._end: Mapping[str, Any] | None = None
+        self._notice: str | None = None
 
     def wait(
         self, on_stdout: OnText | None = None, on_stderr: OnText | None = None, on_data: OnData | None = None, timeout: float | None = None,
@@ -124,6 +125,7 @@ class CommandHandle:
                     raise error_for("Suspended", "the sandbox was suspended, which has ended its processes")
                 with closing(stream or self._attach(deadline)) as messages:
                     for message in messages:
+                        self._notice = message.get("notice", self._notice)
                         failures = 0 if "start" not in message["event"] else failures
                         if piece := self._take(message["event"]):
                             yield piece
@@ -160,7 +162,10 @@ class CommandHandle:
                 on_text(text)
         end = self._end or {}
         truncated = self._stdout.truncated or self._stderr.truncated or self.missed_bytes > 0
-        return CommandResult(self._stdout.text(), self._stderr.text(), end["exitCode"], end.get("timedOut", False), truncated, end.get("outOfMemory", False))
+        return CommandResult(
+            self._stdout.text(), self._stderr.text(), end["exitCode"], end.get("timedOut", False), truncated,
+            end.get("outOfMemory", False), self._notice,
+        )
 
 
 def _start(
@@ -175,7 +180,9 @@ def _start(
     first = next(stream, None)
     if first is None:
         raise interrupted("the stream ended early")
-    return CommandHandle(front, first["event"]["start"]["pid"], tag, on_stdout, on_stderr), stream
+    handle = CommandHandle(front, first["event"]["start"]["pid"], tag, on_stdout, on_stderr)
+    handle._notice = first.get("notice")
+    return handle, stream
 
 
 def milliseconds(seconds: float | None) -> int:
@@ -230,7 +237,7 @@ def connect(front: Front, pid: int) -> CommandHandle:
     """Fails at once if the sandbox does not know the process."""
     handle = CommandHandle(front, pid)
     with closing(handle._attach(None)) as stream:
-        next(stream, None)
+        handle._notice = next(stream, {}).get("notice")
     return handle
 
 

@@ -1,0 +1,132 @@
+package gateway
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+)
+
+// test/clients tries every credential with every kind of connection. These tests check when each ends.
+
+var (
+	unauthorized = apierrors.NewUnauthorized("revoked")
+	withoutRole  = apierrors.NewForbidden(v1alpha1.Resource("sandboxclaims"), "claim",
+		errors.New(`User "alice" cannot create resource "sandboxclaims/touch" in API group "sandbox.omnia"`))
+	unavailable = apierrors.NewServiceUnavailable("no endpoints")
+)
+
+func TestRevocation_FitsIntoTheDocumentedTenSeconds(t *testing.T) {
+	assert.Less(t, lifecycle.MaxReviewAge+holdInterval, 10*time.Second)
+}
+
+func TestOpenConnection_EndsAtTheFirstTouchAfterARevocation(t *testing.T) {
+	// Each opens a connection, and returns a channel that gets an element when it has ended.
+	connections := map[string]func(*testing.T) (*world, <-chan string){
+		"a tool call": func(t *testing.T) (*world, <-chan string) {
+			w := newWorld(t, stateful)
+			w.with(func() { w.renewalToken = sandboxToken })
+			answered := w.begin("", toolCall("hang"))
+			waittest.Receive(t, w.running)
+			return w, answered
+		},
+		"a stream": func(t *testing.T) (*world, <-chan string) {
+			ended := make(chan string, 1)
+			w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
+				fmt.Fprint(out, "begun")
+				assert.NoError(t, http.NewResponseController(out).Flush())
+				<-r.Context().Done()
+				ended <- ""
+			})
+			answer, err := w.open(http.MethodGet, "/files", "", "X-Access-Token", sandboxToken)
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = answer.Body.Close() })
+			return w, ended
+		},
+	}
+	for kind, open := range connections {
+		for _, refusal := range []*apierrors.StatusError{unauthorized, withoutRole} {
+			t.Run(kind+" "+string(refusal.ErrStatus.Reason), func(t *testing.T) {
+				w, ended := open(t)
+				w.with(func() { w.refusals["touch"] = refusal })
+				renewals := func() int { return strings.Count(w.heard(), "touch  ") }
+				require.Eventually(t, func() bool {
+					w.clock.Step(time.Second)
+					return renewals() > 0
+				}, patience, time.Millisecond)
+				waittest.Receive(t, ended)
+				assert.Equal(t, 1, renewals())
+			})
+		}
+	}
+}
+
+func TestAccess_OutlastsAnOutage_ButNotForEver(t *testing.T) {
+	type touch struct {
+		at  time.Duration
+		err error
+	}
+	const grace = lifecycle.OutageGrace
+	for name, tt := range map[string]struct {
+		inconclusive bool
+		touches      []touch
+		last         error
+	}{
+		"its claim is gone":       {touches: []touch{{0, &sandboxclient.GoneError{}}}, last: errGone},
+		"an outage that goes on":  {touches: []touch{{0, unavailable}, {grace - 1, unavailable}, {grace, unavailable}}, last: errUnverified},
+		"two outages":             {touches: []touch{{grace - 2, unavailable}, {grace - 1, nil}, {grace, unavailable}}},
+		"a revocation during one": {touches: []touch{{0, unavailable}, {1, unauthorized}}, last: errRevoked},
+		"roles unknown after one": {touches: []touch{{0, unavailable}, {restartGrace, withoutRole}, {restartGrace + 1, withoutRole}}, last: errRevoked},
+		"a token that may be old": {inconclusive: true, touches: []touch{{0, unauthorized}, {grace, unauthorized}}, last: errUnverified},
+	} {
+		began := time.Unix(1000, 0)
+		seen := access{conclusive: !tt.inconclusive, confirmed: began}
+		var ended error
+		for _, touch := range tt.touches {
+			require.NoError(t, ended, name)
+			ended = seen.update(touch.err, began.Add(touch.at))
+		}
+		assert.Equal(t, tt.last, ended, name)
+	}
+}
+
+func TestCall_RevokedWhileItWaitedForItsSandbox_IsNotSent(t *testing.T) {
+	w := newWorld(t, stateful)
+	w.post("", toolCall("count")) // its connection is kept
+	w.with(func() {
+		w.afterAcquire = func() {
+			w.refusals["touch"] = unauthorized
+			w.clock.Step(10 * time.Second)
+		}
+	})
+	assert.Contains(t, w.post("", toolCall("count")), `"sandbox.omnia/reason":"Unauthorized"`)
+}
+
+func TestAPI_OutlastsAPassingOutage(t *testing.T) {
+	for action, path := range map[string]string{"search": "/api/search/team/agent", "release": "/api/end/team/agent/s"} {
+		w := newWorld(t, stateful)
+		w.with(func() {
+			w.refusals[action] = unavailable
+			w.afterRefusal = func() { clear(w.refusals) }
+		})
+		assert.Regexp(t, "^200 ", w.send(http.MethodPost, path, ""), action)
+
+		// The aggregator's 404 says nothing about a sandbox.
+		w.with(func() {
+			w.refusals[action] = apierrors.NewNotFound(v1alpha1.Resource("sandboxclaims"), "")
+			w.afterRefusal = nil
+		})
+		assert.Regexp(t, "^503 ", w.send(http.MethodPost, path, ""), action)
+	}
+}
