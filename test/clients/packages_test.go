@@ -71,3 +71,13 @@ func TestPython_JobOutlivesItsClient(t *testing.T) {
 		python3 job.py $job`)
 	assert.Equal(t, `'step 1\nstep 2\n' 7`, output)
 }
+
+func TestPython_DeathOfTheContainerIsReportedToEveryKindOfCall(t *testing.T) {
+	t.Parallel()
+	runPythonTests(t, harness.NewNamespace(t), "cd test/clients/testdata; python3 -m unittest -v deaths")
+}
+
+func TestTypeScript_DeathOfTheContainerIsReportedToEveryKindOfCall(t *testing.T) {
+	t.Parallel()
+	runNodeTests(t, harness.NewNamespace(t), "node --test --test-reporter=spec test/clients/testdata/deaths.test.mjs")
+}

@@ -56,6 +56,12 @@ test("a context that died says so", async () => {
   assert.equal((await run("1 + 1")).text, "2");
 });
 
+test("a sandbox that died says so", async () => {
+  await assert.rejects(sandbox.commands.run("echo begun; kill -QUIT 1; sleep 600"), /sandbox was restarted/);
+  assert.match((await run("x")).logs.stderr[0], /sandbox was restarted/);
+  assert.deepEqual((await run("1")).logs.stderr, []);
+});
+
 test("other languages are refused", async () => {
   assert.match((await run("1", { language: "js" })).error.value, /only Python/);
   await assert.rejects(sandbox.createCodeContext({ language: "r" }), /only Python/);

@@ -11,6 +11,7 @@ const kubectl = (command) => execSync(`kubectl ${command} -n $NS`, { encoding: "
 const newKey = (flags) => kubectl(`sandbox key create ${flags}`).match(/e2b_\w+/)[0];
 const statusWith = async (key) => (await fetch(`${process.env.E2B_API_URL}/v2/sandboxes`, { headers: { "X-API-Key": key } })).status;
 const noneIsLeft = () => until("no claim is left", () => kubectl("get sbclaim -o name") === "");
+const ownKey = { headers: { "X-API-Key": process.env.E2B_API_KEY } };
 const stranger = { apiKey: process.env.STRANGERS_KEY };
 const patient = { requestTimeoutMs: 120_000 };
 
@@ -75,6 +76,25 @@ test("one sandbox", async (t) => {
   });
 
   await sandbox.kill();
+  await noneIsLeft();
+});
+
+test("a connect that is refused leaves the sandbox paused", async () => {
+  const paused = await Sandbox.create(patient);
+  await paused.files.write("kept", "work");
+  await paused.pause();
+  let other;
+  await until("its slot is free", async () => (other = await Sandbox.create({ ...patient, retries: 0 }).catch(() => {})));
+
+  await assert.rejects(paused.connect({ timeoutMs: 60_000, retries: 0 }), RateLimitError);
+  await other.kill();
+
+  assert.equal((await paused.getInfo()).state, "paused");
+  const listed = await (await fetch(`${process.env.E2B_API_URL}/v2/sandboxes?template=base`, ownKey)).json();
+  assert.deepEqual(listed.map(({ sandboxID }) => sandboxID), [paused.sandboxId]);
+  await until("it resumes", () => paused.connect({ ...patient, retries: 0 }).catch(() => {}));
+  assert.equal(await paused.files.read("kept"), "work");
+  await paused.setTimeout(1000); // now that a caller has it, it ends like any other
   await noneIsLeft();
 });
 

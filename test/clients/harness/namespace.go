@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/test/clients/harness/kubeapi"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -66,6 +67,9 @@ func (n *Namespace) logClaimsOnFailure() {
 	claims, _ := n.Command(ctx, "kubectl-sandbox ls -n $NS").CombinedOutput() // an error is in the output
 	n.t.Logf("The claims of namespace %s:\n%s", n.Name, claims)
 }
+
+// API returns the stand-in for kube-apiserver, which issues tokens.
+func (*Namespace) API() *kubeapi.Server { return running.api }
 
 func requireSystem(t *testing.T) {
 	t.Helper()

@@ -49,7 +49,7 @@ func v1(group string) schema.GroupVersion { return schema.GroupVersion{Group: gr
 type Server struct {
 	*http.ServeMux
 	store  *store
-	tokens sync.Map // from a token to its authenticationv1.TokenReviewStatus
+	tokens sync.Map // from a token to the review that it gets
 }
 
 // New returns a server without objects. sandboxAPI is the address of sandbox-apiserver, which gets each caller's own

@@ -1,52 +1,17 @@
 package kubeapi
 
 import (
-	"crypto/rand"
 	"net/http"
 	"path"
 	"slices"
 
-	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
-	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/component-helpers/auth/rbac/validation"
 )
-
-// AdminToken returns the token of a user who may do everything.
-func (s *Server) AdminToken() string {
-	return s.issue(authenticationv1.UserInfo{Username: "admin", Groups: []string{user.SystemPrivilegedGroup}}, nil)
-}
-
-// ServiceAccountToken returns a token that never expires. Without audiences, it is for the Kubernetes API.
-func (s *Server) ServiceAccountToken(namespace, name string, audiences ...string) string {
-	return s.issue(authenticationv1.UserInfo{
-		Username: serviceaccount.MakeUsername(namespace, name), Groups: serviceaccount.MakeGroupNames(namespace),
-	}, audiences)
-}
-
-func (s *Server) issue(owner authenticationv1.UserInfo, audiences []string) string {
-	token := rand.Text()
-	owner.Groups = append(owner.Groups, user.AllAuthenticated)
-	s.tokens.Store(token, authenticationv1.TokenReviewStatus{Authenticated: true, User: owner, Audiences: audiences})
-	return token
-}
-
-func (s *Server) reviewToken(r *http.Request) (any, error) {
-	var review authenticationv1.TokenReview
-	if err := decodeBody(r, &review); err != nil {
-		return nil, err
-	}
-	stored, _ := s.tokens.Load(review.Spec.Token)
-	issued, _ := stored.(authenticationv1.TokenReviewStatus)
-	if slices.Equal(issued.Audiences, review.Spec.Audiences) {
-		review.Status = issued
-	}
-	return review, nil
-}
 
 func (s *Server) reviewAccess(r *http.Request) (any, error) {
 	var review authorizationv1.SubjectAccessReview

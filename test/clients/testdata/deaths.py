@@ -1,0 +1,41 @@
+"""The sandbox's container dies, as it does when the kernel kills it for memory."""
+
+import unittest
+
+from omnia_sandboxes import Sandbox, SandboxError
+
+# SIGQUIT ends the tool server at once, and with it the container.
+DIE = "kill -QUIT 1; sleep 600"
+RESTARTED = "sandbox was restarted.*All processes from before are gone"
+
+
+class Deaths(unittest.TestCase):
+    def setUp(self):
+        self.sandbox = self.enterContext(Sandbox.create("my-agent"))
+
+    def test_code_that_runs_and_the_code_after_it(self):
+        self.sandbox.run_code("x = 1")
+        died = self.sandbox.run_code(f"import os; print('begun', flush=True); os.system('{DIE}')")
+        self.assertEqual(died.error.name, "ContextDied")
+        self.assertRegex(died.error.value, RESTARTED)
+
+        after = self.sandbox.run_code("x")
+        self.assertEqual((after.error.name, after.stderr), ("NameError", ""))
+        self.assertRegex(after.notice, RESTARTED)
+        self.assertIsNone(self.sandbox.run_code("1").notice)
+        self.assertIsNone(self.sandbox.commands.run("true").notice)
+
+    def test_processes_that_ran_and_the_process_after_them(self):
+        unwatched = self.sandbox.commands.run("sleep 600", background=True)
+        context = self.sandbox.code_contexts.create()
+        for call in (
+            lambda: self.sandbox.commands.run(DIE, timeout=0),
+            unwatched.wait,
+            lambda: unwatched.send_stdin("input"),
+            lambda: self.sandbox.run_code("1", context=context),
+        ):
+            with self.assertRaisesRegex(SandboxError, RESTARTED):
+                call()
+
+        self.assertRegex(self.sandbox.commands.run("true", timeout=0).notice, RESTARTED)
+        self.assertIsNone(self.sandbox.commands.run("true", timeout=0).notice)

@@ -1,0 +1,23 @@
+// The sandbox's container dies, as it does when the kernel kills it for memory. deaths.py has the cases that are the gateway's alone.
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+
+import { Sandbox } from "../../../clients/typescript/index.js";
+
+const restarted = /sandbox was restarted/;
+const sandbox = await Sandbox.create("my-agent");
+const die = () => assert.rejects(sandbox.commands.run("kill -QUIT 1; sleep 600", { timeout: 0 }), restarted);
+after(() => sandbox.kill());
+
+test("the next code has the notice", async () => {
+  await die();
+  const { notice, stderr } = await sandbox.runCode("1");
+  assert.match(notice, restarted);
+  assert.equal(stderr, "");
+});
+
+test("the next process has the notice", async () => {
+  await die();
+  const handle = await sandbox.commands.run("true", { background: true });
+  assert.match((await handle.wait()).notice, restarted);
+});
