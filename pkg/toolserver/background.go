@@ -51,6 +51,8 @@ type processResult struct {
 	LeftOut   int64           `json:"left_out_bytes,omitempty" jsonschema:"how many bytes of earlier output are not shown"`
 	Processes []listedProcess `json:"processes,omitempty" jsonschema:"the running processes, if no pid was given"`
 	Notice    string          `json:"sandbox_notice,omitempty"`
+
+	OutOfMemory bool `json:"out_of_memory,omitempty" jsonschema:"a process was killed at the memory limit"`
 }
 
 type listedProcess struct {
@@ -112,6 +114,9 @@ func (s *server) listProcesses() *processResult {
 
 func (s *server) stopProcess(ctx context.Context, c call, in stopInput) (*processResult, error) {
 	p, err := s.processes.Find(in.PID)
+	if err != nil && process.KillOffender(in.PID) {
+		return &processResult{PID: in.PID}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -144,8 +149,9 @@ func (s *server) report(ctx context.Context, c call, p *process.Process, reader 
 	if !result.Running {
 		exit := p.Exit()
 		result.ExitCode = &exit.Code
+		result.OutOfMemory = exit.OutOfMemory
 		if exit.OutOfMemory {
-			result.Notice = "A process was killed because " + s.memory.cause()
+			result.Notice = "A process was killed because " + s.memory.Cause()
 		}
 	}
 	c.awaitTurn(len(result.Output))

@@ -35,6 +35,8 @@ type codeResult struct {
 	Truncated bool   `json:"truncated" jsonschema:"a part of the output or an image is missing"`
 	TimedOut  bool   `json:"timed_out"`
 
+	OutOfMemory bool `json:"out_of_memory,omitempty" jsonschema:"Python was killed at the memory limit"`
+
 	images     []mcp.Content
 	imageBytes int
 }
@@ -71,6 +73,7 @@ func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult
 		case interpreter.EventError:
 			failure.add(cmp.Or(event.Traceback, event.Name+": "+event.Value))
 			result.TimedOut = event.TimedOut
+			result.OutOfMemory = event.OutOfMemory
 		}
 	})
 	if errors.Is(err, context.Canceled) {

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
@@ -109,18 +110,20 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	stdout, stderr := s.newOutput("stdout", limit, send), s.newOutput("stderr", limit, send)
 	defer stdout.close()
 	defer stderr.close()
-	killsBefore := s.memory.kills()
-	code, killed, err := execute(limited, cmd, in.Stdin, stdout, stderr)
+	killsBefore := s.memory.KernelKills()
+	exit, err := execute(limited, cmd, in.Stdin, stdout, stderr)
 	if err != nil {
 		return nil, fmt.Errorf("starting the command: %w", err)
 	}
-	if killed && ctx.Err() != nil {
+	if exit.TimedOut && ctx.Err() != nil {
 		return nil, fmt.Errorf("the command was killed and may have run in part: %w", context.Cause(ctx))
 	}
 	c.awaitTurn(min(stdout.written+stderr.written, cmp.Or(limit, maxContent)))
-	result := &commandResult{ExitCode: code, TimedOut: killed}
+	result := &commandResult{ExitCode: exit.Code, TimedOut: exit.TimedOut}
 	result.setOutput(stdout, stderr, limit)
-	result.OutOfMemory, result.Notice = s.memory.report(killsBefore, code)
+	result.OutOfMemory, result.Notice = s.memory.Report(memory.Command{
+		KernelKillsBefore: killsBefore, ExitCode: exit.Code, KilledByGuard: exit.OutOfMemory,
+	})
 	return result, nil
 }
 
@@ -181,13 +184,13 @@ func lookPath(name, path, cwd string) (string, error) {
 
 // execute runs cmd, and kills it with all its descendants if ctx ends first. It has pipes of its own for the output: those of os/exec either
 // wait for a background child, or are closed under it.
-func execute(ctx context.Context, cmd *exec.Cmd, stdin string, stdout, stderr *output) (code int, killed bool, err error) {
+func execute(ctx context.Context, cmd *exec.Cmd, stdin string, stdout, stderr *output) (process.Exit, error) {
 	var collecting sync.WaitGroup
 	defer collecting.Wait()
 	for field, out := range map[*io.Writer]*output{&cmd.Stdout: stdout, &cmd.Stderr: stderr} {
 		reader, writer, err := os.Pipe()
 		if err != nil {
-			return 0, false, err
+			return process.Exit{}, err
 		}
 		*field = writer
 		collecting.Go(func() { out.collect(reader) })
@@ -197,20 +200,33 @@ func execute(ctx context.Context, cmd *exec.Cmd, stdin string, stdout, stderr *o
 		}()
 	}
 	if stdin != "" {
-		cmd.Stdin, cmd.WaitDelay = strings.NewReader(stdin), process.OutputGrace
+		reader, writer, err := os.Pipe()
+		if err != nil {
+			return process.Exit{}, err
+		}
+		cmd.Stdin = reader
+		go func() {
+			_, _ = writer.WriteString(stdin) // the command need not read it all
+			_ = writer.Close()
+		}()
+		defer func() {
+			_ = writer.SetWriteDeadline(time.Now().Add(process.OutputGrace))
+			_ = reader.Close()
+		}()
 	}
 	started, err := process.StartChild(cmd)
 	if err != nil {
-		return 0, false, err
+		return process.Exit{}, err
 	}
 	allKilled := make(chan struct{})
 	spare := context.AfterFunc(ctx, func() {
 		defer close(allKilled)
 		started.Kill()
 	})
-	code = started.Wait()
-	if killed = !spare(); killed {
+	code := started.Wait()
+	killed := !spare()
+	if killed {
 		<-allKilled
 	}
-	return code, killed, nil
+	return process.Exit{Code: code, TimedOut: killed, OutOfMemory: started.KilledForMemory()}, nil
 }

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
@@ -85,26 +84,4 @@ func TestSavedOutput_CannotBeWritten_TheResultSaysSo(t *testing.T) {
 	got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
 	assert.Regexp(t, `(?s)^1\n.*they could not be saved: .*200000\n$`, got.Stdout)
 	assert.Empty(t, got.StdoutFile)
-}
-
-func TestMemory_AKillIsReportedOnce_WithTheLimit(t *testing.T) {
-	for _, files := range []cgroupFiles{cgroupV1, cgroupV2} {
-		cgroup := fstest.MapFS{files.limit: {Data: []byte("536870912\n")}}
-		kills := func(n int) {
-			cgroup[files.events] = &fstest.MapFile{Data: fmt.Appendf(nil, "oom_kill_disable 0\noom_kill %d\n", n)}
-		}
-		kills(1)
-		w := newMemoryWatch(cgroup)
-		report := func(before, exitCode int) string {
-			killed, notice := w.report(before, exitCode)
-			return fmt.Sprintf("%t %s", killed, notice)
-		}
-		assert.Equal(t, "false ", report(1, 137), "kill -9 is no lack of memory")
-		kills(2)
-		assert.Regexp(t, "true While this command ran.*memory limit of 512 MiB", report(1, 0))
-		assert.Regexp(t, "true While this command ran", report(1, 137), "the one that was killed is told too")
-		assert.Equal(t, "false ", report(1, 0))
-		kills(3)
-		assert.Regexp(t, "false Before this command, a background process", report(3, 0))
-	}
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 const (
@@ -83,7 +85,8 @@ type spool struct {
 func (s *spool) write(data []byte) {
 	n := min(len(data), s.headSize-len(s.head))
 	s.head = append(s.head, data[:n]...)
-	if n < len(data) {
+	if n < len(data) && s.err == nil {
+		defer filesystem.AwaitTurn()()
 		s.open()
 		s.append(data[n:])
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
@@ -66,7 +67,7 @@ type server struct {
 	maxOutput      int
 	heartbeat      time.Duration
 	saved          *savedOutputs
-	memory         *memoryWatch
+	memory         *memory.Watch
 	variables      *variables
 	processes      *process.Table
 	interpreter    *interpreter.Interpreter
@@ -78,8 +79,10 @@ type server struct {
 }
 
 // Run serves until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
-// a soft memory limit, and as PID 1 it reaps orphans and prepares apt for root.
+// a soft memory limit and reserves threads, and as PID 1 it reaps orphans, guards the container's memory and prepares
+// apt for root.
 func (o Options) Run(ctx context.Context) error {
+	process.ReserveThreads()
 	s, err := newServer(o)
 	if err != nil {
 		return err
@@ -94,7 +97,8 @@ func (o Options) Run(ctx context.Context) error {
 		return err
 	}
 	if os.Getpid() == 1 {
-		go process.ReapOrphans()
+		process.ReapOrphans()
+		go s.memory.Guard(ctx)
 		if os.Getuid() == 0 {
 			removeClosedFolders(aptFolders, writable)
 			configureApt(aptSettingsFile(), aptSettingsOfImage)
@@ -155,12 +159,12 @@ func newServer(o Options) (*server, error) {
 		maxOutput:      min(max(o.MaxOutput, 0), maxContent),
 		heartbeat:      heartbeatInterval,
 		saved:          newSavedOutputs(savedOutputFolder, o.MaxSaved),
-		memory:         newMemoryWatch(os.DirFS("/sys/fs/cgroup")),
+		memory:         memory.NewWatch(os.DirFS("/")),
 		calls:          make(chan struct{}, maxCalls),
 		largeMessage:   make(chan struct{}, 1),
 	}
-	s.processes = &process.Table{MemoryKills: func() int { return s.memory.kills() }}
-	s.interpreter = interpreter.New(s.python)
+	s.processes = &process.Table{MemoryKills: s.memory.KernelKills}
+	s.interpreter = interpreter.New(s.python, s.memory)
 	return s, nil
 }
 
@@ -176,7 +180,7 @@ func (s *server) tools(serving context.Context) *mcp.Server {
 		Name: "read_file", Annotations: readOnly,
 		Description: fmt.Sprintf("Read a file, by default at most %d bytes per call. "+
 			"To continue, pass next_offset as offset.", cmp.Or(s.maxOutput, maxContent)),
-	}, tool(serving, s, s.readFile))
+	}, tool(serving, s, inTurn(s.readFile)))
 	toolschema.Add(tools, &mcp.Tool{
 		Name: "write_file", Description: "Write a file or append to it. Missing folders are created.",
 	}, tool(serving, s, s.writeFile))
@@ -185,8 +189,10 @@ func (s *server) tools(serving context.Context) *mcp.Server {
 	}, tool(serving, s, s.editFile))
 	toolschema.Add(tools, &mcp.Tool{
 		Name: "list_files", Annotations: readOnly, Description: "List a folder, or a single file.",
-	}, tool(serving, s, s.listFiles))
-	toolschema.Add(tools, &mcp.Tool{Name: "remove_file", Description: "Remove a file or a folder."}, tool(serving, s, s.removeFile))
+	}, tool(serving, s, inTurn(s.listFiles)))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "remove_file", Description: "Remove a file or a folder.",
+	}, tool(serving, s, inTurn(s.removeFile)))
 	toolschema.Add(tools, &mcp.Tool{
 		Name: "start_process", Description: "Start a server or a long job in the background. It runs until it ends, you stop it, or the sandbox is idle.",
 	}, tool(serving, s, s.startProcess))
@@ -220,10 +226,15 @@ func (s *server) handler(serving context.Context) http.Handler {
 type call struct {
 	*mcp.CallToolRequest
 	*request
+	// endFileTurn is nil unless the tool was given to inTurn.
+	endFileTurn func()
 }
 
+// toolFunc is what a tool does.
+type toolFunc[In, Out any] = func(context.Context, call, In) (Out, error)
+
 // tool makes a handler of run. Its context ends with the HTTP request, which the SDK arranges for the newest revision only.
-func tool[In, Out any](serving context.Context, s *server, run func(context.Context, call, In) (Out, error)) mcp.ToolHandlerFor[In, Out] {
+func tool[In, Out any](serving context.Context, s *server, run toolFunc[In, Out]) mcp.ToolHandlerFor[In, Out] {
 	return func(ctx context.Context, req *mcp.CallToolRequest, in In) (_ *mcp.CallToolResult, out Out, err error) {
 		select {
 		case s.calls <- struct{}{}:
@@ -231,7 +242,7 @@ func tool[In, Out any](serving context.Context, s *server, run func(context.Cont
 		default:
 			return nil, out, fmt.Errorf("%d calls are running in this sandbox: call again when one has ended", cap(s.calls))
 		}
-		c := call{req, ctx.Value(requestContextKey{}).(*request)}
+		c := call{CallToolRequest: req, request: ctx.Value(requestContextKey{}).(*request)}
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		defer context.AfterFunc(c.ctx, func() { cancel(nil) })()

@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
@@ -44,7 +45,7 @@ func newSandbox(t *testing.T, changes ...func(*server)) *sandbox {
 	s, err := newServer(Options{Workdir: filepath.Join(t.TempDir(), "work")})
 	require.NoError(t, err)
 	s.saved = newSavedOutputs(filepath.Join(t.TempDir(), "saved"), DefaultMaxSaved)
-	s.memory = newMemoryWatch(fstest.MapFS{})
+	s.memory = memory.NewWatch(fstest.MapFS{})
 	for _, change := range changes {
 		change(s)
 	}

@@ -114,7 +114,10 @@ func (e wireEvent) MarshalJSON() ([]byte, error) {
 	case interpreter.EventStdout, interpreter.EventStderr:
 		return json.Marshal(map[string]any{"type": e.Type, "text": e.Text, "timestamp": e.Timestamp})
 	case interpreter.EventError:
-		return json.Marshal(map[string]any{"type": e.Type, "name": e.Name, "value": e.Value, "traceback": e.Traceback, "timed_out": e.TimedOut})
+		return json.Marshal(map[string]any{
+			"type": e.Type, "name": e.Name, "value": e.Value, "traceback": e.Traceback,
+			"timed_out": e.TimedOut, "out_of_memory": e.OutOfMemory,
+		})
 	}
 	return json.Marshal(e.Event)
 }

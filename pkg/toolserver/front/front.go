@@ -65,11 +65,15 @@ func New(config Config) *Front {
 	return &Front{Config: config, open: make(chan struct{}, maxRequests), tunnels: make(chan struct{}, maxRequests)}
 }
 
+// handler serves a route of plain HTTP. An error is answered for it.
+type handler func(http.ResponseWriter, *http.Request) error
+
 // Register adds the front's routes to a mux.
 func (f *Front) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
-	for pattern, serve := range map[string]func(http.ResponseWriter, *http.Request) error{
-		"GET /files": f.download, "POST /files": f.upload, "GET /archive": f.downloadFolder, "POST /archive": f.uploadFolder,
+	for pattern, serve := range map[string]handler{
+		"GET /files": takingTurns(f.download), "POST /files": takingTurns(f.upload),
+		"GET /archive": takingTurns(f.downloadFolder), "POST /archive": takingTurns(f.uploadFolder),
 		"POST /execute": f.execute, "GET /contexts": f.listContexts, "POST /contexts": f.createContext,
 		"DELETE /contexts/{id}": f.removeContext, "POST /contexts/{id}/restart": f.restartContext,
 		tunnelPattern: tunnel,
@@ -101,13 +105,13 @@ func (f *Front) procedures() map[string]http.Handler {
 	addUnary(all, processes+"CloseStdin", f.closeInput)
 	addUnary(all, processes+"Update", f.resize)
 	all[processes+"StreamInput"] = connect.NewClientStreamHandlerSimple(processes+"StreamInput", f.streamInput, rpcOptions...)
-	addUnary(all, files+"Stat", f.stat)
-	addUnary(all, files+"MakeDir", f.makeDir)
-	addUnary(all, files+"Move", f.move)
-	addUnary(all, files+"ListDir", f.listDir)
-	addUnary(all, files+"Remove", f.remove)
+	addUnary(all, files+"Stat", inTurn(f.stat))
+	addUnary(all, files+"MakeDir", inTurn(f.makeDir))
+	addUnary(all, files+"Move", inTurn(f.move))
+	addUnary(all, files+"ListDir", inTurn(f.listDir))
+	addUnary(all, files+"Remove", inTurn(f.remove))
 	addStream(all, files+"WatchDir", f.watch)
-	addUnary(all, files+"CreateWatcher", f.createWatcher)
+	addUnary(all, files+"CreateWatcher", inTurn(f.createWatcher))
 	addUnary(all, files+"GetWatcherEvents", f.watcherEvents)
 	addUnary(all, files+"RemoveWatcher", f.removeWatcher)
 	return all

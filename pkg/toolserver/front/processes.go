@@ -102,7 +102,7 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 		spec.Timeout = max(time.Until(deadline), time.Millisecond)
 	}
 	p, reader, err := f.Processes.Start(spec)
-	if err != nil && !errors.Is(err, process.ErrTooMany) {
+	if err != nil && !errors.Is(err, process.ErrTooMany) && !errors.Is(err, process.ErrProcessLimit) {
 		return invalid("starting %.200q: %v", cmd.Path, err)
 	} else if err != nil {
 		return err
@@ -252,6 +252,9 @@ func (f *Front) sendSignal(_ context.Context, in *processRequest) (*empty, error
 	}
 	if unix.SignalName(signal) == "" {
 		return nil, invalid("the signal %.40q is not known: give a name such as SIGTERM", fmt.Sprint(in.Signal))
+	}
+	if signal == syscall.SIGKILL && process.KillOffender(in.Process.PID) {
+		return &empty{}, nil
 	}
 	p, err := f.find(in.Process)
 	if err != nil {

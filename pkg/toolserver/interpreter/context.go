@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 )
 
 // interruptGrace is how long code may take to stop after an interrupt. Then its context is killed.
@@ -54,6 +56,8 @@ type Event struct {
 	Value     string `json:"value,omitempty"`
 	Traceback string `json:"traceback,omitempty"`
 	TimedOut  bool   `json:"timed_out,omitempty"`
+	// OutOfMemory is true for an ErrorDied at the sandbox's memory limit.
+	OutOfMemory bool `json:"out_of_memory,omitempty"`
 }
 
 func failure(name, format string, args ...any) Event {
@@ -68,6 +72,7 @@ type Context struct {
 	Dir string
 
 	launch Launcher
+	memory *memory.Watch
 	turn   chan struct{} // full while code runs
 
 	mu     sync.Mutex
@@ -76,7 +81,7 @@ type Context struct {
 }
 
 func (in *Interpreter) newContext(id, dir string) *Context {
-	return &Context{ID: id, Dir: dir, launch: in.launch, turn: make(chan struct{}, 1)}
+	return &Context{ID: id, Dir: dir, launch: in.launch, memory: in.memory, turn: make(chan struct{}, 1)}
 }
 
 // Restart drops the context's state, and ends the code that runs in it.
@@ -103,7 +108,7 @@ func (c *Context) ensureKernel() (_ *kernel, err error) {
 		return nil, ErrNotFound
 	}
 	if c.kernel == nil {
-		c.kernel, err = startKernel(c.launch, c.Dir)
+		c.kernel, err = startKernel(c.launch, c.memory, c.Dir)
 	}
 	return c.kernel, err
 }
@@ -129,8 +134,9 @@ func (c *Context) run(ctx context.Context, request Request, emit func(Event)) er
 	if !k.execute(limited, request, emit) {
 		c.Restart()
 		died := failure(ErrorDied, "Python ended with exit code %d, and the context's variables are gone. The next code runs in an empty context. %s",
-			k.exitCode(), k.likelyCause())
+			k.child.Wait(), k.likelyCause())
 		died.TimedOut = errors.Is(context.Cause(limited), errTimeout)
+		died.OutOfMemory = k.outOfMemory()
 		emit(died)
 	}
 	return ctx.Err()

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 )
 
 const (
@@ -35,14 +37,15 @@ type Launcher func(dir string, args ...string) (*exec.Cmd, error)
 // Interpreter has the contexts of a sandbox.
 type Interpreter struct {
 	launch Launcher
+	memory *memory.Watch
 
 	mu       sync.Mutex
 	contexts []*Context
 }
 
 // New returns an Interpreter. It starts no Python until there is code to run.
-func New(launch Launcher) *Interpreter {
-	in := &Interpreter{launch: launch}
+func New(launch Launcher, memory *memory.Watch) *Interpreter {
+	in := &Interpreter{launch: launch, memory: memory}
 	in.contexts = []*Context{in.newContext(DefaultContext, "")}
 	return in
 }

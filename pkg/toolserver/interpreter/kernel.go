@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
@@ -26,19 +27,23 @@ const bootstrap = `import sys; sys.path[:] = filter(None, sys.path); exec(compil
 // maxEvent is more than kernel.py lets one event have.
 const maxEvent = 9 << 20
 
+// killedCode is the exit code after SIGKILL.
+const killedCode = 128 + int(syscall.SIGKILL)
+
 // kernel is a Python process that runs kernel.py. It reads requests from file descriptor 3, and writes events to 4. Its stdout and stderr are
 // pipes, so that the output of C libraries and of subprocesses is seen too.
 type kernel struct {
-	child    process.Child
+	child    *process.Child
+	memory   *memory.Watch
 	requests *os.File
 	events   chan Event // closed when no more can be read
 	outputs  []*outputPipe
-	exitCode func() int // waits for the end
 	killed   chan struct{}
 	kill     func()
 
-	// ignoredInterrupt is only used by the caller of execute.
+	// Only the caller of execute uses these. killsWhenAlive is the count of kills for memory when Python last answered.
 	ignoredInterrupt bool
+	killsWhenAlive   int
 
 	mu   sync.Mutex  // held while output is read and emitted, which keeps it in order with events
 	emit func(Event) // nil between executions
@@ -52,7 +57,7 @@ type outputPipe struct {
 	partial   string // the first bytes of a character
 }
 
-func startKernel(launch Launcher, dir string) (*kernel, error) {
+func startKernel(launch Launcher, memory *memory.Watch, dir string) (*kernel, error) {
 	cmd, err := launch(dir, "-c", bootstrap, kernelSource)
 	if err != nil {
 		return nil, err
@@ -65,7 +70,7 @@ func startKernel(launch Launcher, dir string) (*kernel, error) {
 	}
 	ofChild := []*os.File{writers[0], writers[1], readers[3], writers[2]}
 	own := []*os.File{readers[0], readers[1], readers[2], writers[3]}
-	k := &kernel{requests: writers[3], events: make(chan Event), killed: make(chan struct{})}
+	k := &kernel{memory: memory, requests: writers[3], events: make(chan Event), killed: make(chan struct{})}
 	if err == nil {
 		cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = ofChild[0], ofChild[1], ofChild[2:]
 		k.child, err = process.StartChild(cmd)
@@ -75,7 +80,7 @@ func startKernel(launch Launcher, dir string) (*kernel, error) {
 		closeAll(own)
 		return nil, fmt.Errorf("starting Python: %w", err)
 	}
-	k.exitCode = sync.OnceValue(k.child.Wait)
+	k.killsWhenAlive = memory.KernelKills()
 	k.kill = sync.OnceFunc(func() {
 		close(k.killed)
 		k.child.Kill()
@@ -87,7 +92,7 @@ func startKernel(launch Launcher, dir string) (*kernel, error) {
 	}
 	go k.readEvents(readers[2])
 	go func() { // A forked child may hold the pipe of events open.
-		k.exitCode()
+		k.child.Wait()
 		_ = readers[2].SetReadDeadline(time.Now().Add(process.OutputGrace))
 	}()
 	return k, nil
@@ -175,8 +180,12 @@ func (k *kernel) execute(ctx context.Context, request Request, emit func(Event))
 	for ended := ctx.Done(); ; {
 		select {
 		case event, open := <-k.events:
-			if !open || event.Type == eventDone {
-				return open
+			if !open {
+				return false
+			}
+			if event.Type == eventDone {
+				k.killsWhenAlive = k.memory.KernelKills()
+				return true
 			}
 			if event.Type == EventBegun {
 				interrupt, giveUp = ctx.Done(), nil
@@ -222,13 +231,22 @@ func interruptedByTimeout(interrupt Event, timeout time.Duration) Event {
 	return event
 }
 
+// outOfMemory reports whether a kernel that has died was killed for memory. Linux only counts its kills, so one of
+// those is a good guess.
+func (k *kernel) outOfMemory() bool {
+	killed := k.child.Wait() == killedCode && !k.ignoredInterrupt
+	return k.child.KilledForMemory() || killed && k.memory.KernelKills() > k.killsWhenAlive
+}
+
 // likelyCause is a sentence about a kernel that has died.
 func (k *kernel) likelyCause() string {
 	switch {
+	case k.outOfMemory():
+		return "It was killed because " + k.memory.Cause()
 	case k.ignoredInterrupt:
 		return "It was killed, because the code did not stop when it was interrupted."
-	case k.exitCode() == 128+int(syscall.SIGKILL):
-		return "It was killed: by a restart of the context, by a command, or at the sandbox's memory limit."
+	case k.child.Wait() == killedCode:
+		return "It was killed: by a restart of the context, or by a command."
 	}
 	return "It exited or crashed, while running this code or since the previous run."
 }

@@ -55,7 +55,7 @@ type Process struct {
 	PID   int
 	Asked Description
 
-	child    Child
+	child    *Child
 	output   *output
 	terminal bool
 	input    *os.File      // nil if it has none
@@ -103,7 +103,7 @@ func start(spec Spec) (_ *Process, follow func() Exit, _ error) {
 		open = openTerminal
 	}
 	e, err := open(spec)
-	var child Child
+	var child *Child
 	if err == nil {
 		child, err = StartChild(spec.Cmd)
 	}
@@ -143,7 +143,7 @@ func (p *Process) follow(e ends, timeout time.Duration) Exit {
 		_ = file.SetReadDeadline(time.Now().Add(OutputGrace))
 	}
 	collecting.Wait()
-	return Exit{Code: code, TimedOut: timedOut}
+	return Exit{Code: code, TimedOut: timedOut, OutOfMemory: p.child.KilledForMemory()}
 }
 
 // Attach returns a reader that begins at an offset, or at Unread.
@@ -192,6 +192,7 @@ func (p *Process) Signal(signal syscall.Signal) error {
 // Stop asks the process to end, and after it has or after the grace, kills all that is left of it and its descendants.
 func (p *Process) Stop(grace time.Duration) {
 	if p.Signal(syscall.SIGTERM) != nil {
+		killFamily(noLeader, p.child.mark)
 		return
 	}
 	timer := time.NewTimer(grace)

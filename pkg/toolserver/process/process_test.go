@@ -48,12 +48,14 @@ func readAll(t *testing.T, reader *Reader) string {
 	}
 }
 
-func TestStartChild_TheReaperIsFirst_TheExitCodeIsKept(t *testing.T) {
+func TestStartChild_ItEndsBeforeAnybodyWaits_TheExitCodeIsKept(t *testing.T) {
 	child, err := StartChild(exec.Command("/bin/sh", "-c", "exit 7"))
 	require.NoError(t, err)
-	require.Eventually(t, reapOne, patience, tick)
+	waittest.Receive(t, child.reaped)
 	assert.Equal(t, 7, waittest.Result(t, child.Wait))
-	assert.Empty(t, children.reaped)
+	children.Lock()
+	defer children.Unlock()
+	assert.Empty(t, children.byPID)
 }
 
 func TestOutput_AnAttachedReaderGetsAll_AndALateOneIsToldWhatItMissed(t *testing.T) {

@@ -49,7 +49,9 @@ func (t *Table) Start(spec Spec) (*Process, *Reader, error) {
 	reader := p.Attach(0)
 	go func() {
 		p.exit = follow()
-		p.exit.OutOfMemory = p.exit.Code != 0 && t.MemoryKills() > killsBefore
+		if p.exit.Code != 0 && t.MemoryKills() > killsBefore {
+			p.exit.OutOfMemory = true
+		}
 		close(p.done)
 		p.output.close()
 	}()

@@ -1,0 +1,80 @@
+package memory
+
+import (
+	"context"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+)
+
+const (
+	// A command is killed when less than a sixteenth of the limit is left, but within these bounds.
+	minMargin, maxMargin = 16 << 20, 256 << 20
+	// maxGrowth is how many bytes commands are assumed to take in a millisecond at most.
+	maxGrowth = 8 << 20
+	// The pause between two readings is the time in which commands could take what is left, within these bounds.
+	minPause, maxPause = 2 * time.Millisecond, time.Second
+	// releaseTimeout is how long a killed command may take to release its memory before another one is killed.
+	releaseTimeout = time.Second
+)
+
+// Guard kills the largest command whenever the container is about to reach its limit, until ctx ends. At the limit
+// itself, the kernel would kill the whole container, because the kubelet sets memory.oom.group on cgroup v2. A cgroup
+// announces only that it is full, which cached files make it all the time, so Guard has to poll.
+func (w *Watch) Guard(ctx context.Context) {
+	g := guard{lowest: w.cgroup.unreclaimable()}
+	for ctx.Err() == nil {
+		if process.Alone() {
+			select {
+			case <-process.Started():
+			case <-time.After(maxPause): // for kubectl exec
+				continue
+			case <-ctx.Done():
+			}
+		}
+		g.limit = w.cgroup.limit() // a pod can be resized
+		for until := time.Now().Add(maxPause); time.Now().Before(until); {
+			used := w.cgroup.unreclaimable()
+			if g.mustKill(used) {
+				w.killLargest()
+				g.lowest = w.cgroup.unreclaimable()
+			}
+			time.Sleep(g.pause(used))
+		}
+	}
+}
+
+func (w *Watch) killLargest() {
+	victim := process.LargestInMemory()
+	if victim == nil {
+		return
+	}
+	w.guardKills.Add(1)
+	victim.KillForMemory()
+	for until := time.Now().Add(releaseTimeout); !victim.Ended() && time.Now().Before(until); {
+		time.Sleep(minPause)
+	}
+}
+
+// guard decides when to kill.
+type guard struct {
+	// limit is zero if there is none.
+	limit int64
+	// lowest is the lowest use since the last kill.
+	lowest int64
+}
+
+// mustKill takes a reading. No kill frees the files of a memory-backed volume, so commands always get half of what the
+// last kill left free. Otherwise the command that removes those files would be killed too.
+func (g *guard) mustKill(used int64) bool {
+	g.lowest = min(g.lowest, used)
+	margin := min(max(g.limit/16, minMargin), maxMargin, (g.limit-g.lowest)/2)
+	return g.limit > 0 && used > g.limit-margin
+}
+
+func (g *guard) pause(used int64) time.Duration {
+	if g.limit == 0 || used == 0 { // gVisor shows no use
+		return maxPause
+	}
+	return min(max(time.Duration((g.limit-used)/maxGrowth)*time.Millisecond, minPause), maxPause)
+}

@@ -1,0 +1,167 @@
+package process
+
+import (
+	"os"
+	"slices"
+	"syscall"
+)
+
+// maxKillRounds bounds the chase of processes that fork as fast as they are killed.
+const maxKillRounds = 100
+
+// mark identifies the descendants of one command; zero if it could not be set. A daemon leaves its parent and its
+// session, and may overwrite its environment, and a sandbox may create no cgroup. So the mark is the value of a
+// resource limit.
+type mark uint64
+
+// noLeader is the leader of a family whose first process has ended, so that its ID may be another's by now.
+const noLeader = -1
+
+// killFamily kills a command that leads a session, and all its descendants.
+func killFamily(leader int, m mark) {
+	killed := map[int]bool{}
+	for range maxKillRounds {
+		before := len(killed)
+		for _, pid := range findFamily(leader, m) {
+			killed[pid] = true
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+		}
+		if leader != noLeader {
+			_ = syscall.Kill(-leader, syscall.SIGKILL) // this needs no /proc, and no fork escapes it
+		}
+		if len(killed) == before {
+			return
+		}
+	}
+}
+
+// findFamily returns the processes that have the mark or are in the leader's session, and their descendants.
+func findFamily(leader int, m mark) []int {
+	var family []int
+	others := map[int][]int{} // by their parents
+	for _, e := range otherProcesses() {
+		if e.session == leader || m != 0 && e.mark == m {
+			family = append(family, e.pid)
+		} else {
+			others[e.parent] = append(others[e.parent], e.pid)
+		}
+	}
+	for i := 0; i < len(family); i++ {
+		family = append(family, others[family[i]]...)
+	}
+	return family
+}
+
+// Family is the processes of one command at one moment. The command may have ended and left them behind, or have come
+// from kubectl exec.
+type Family struct {
+	familyID
+	members []entry
+}
+
+// familyID has a mark, or else a session.
+type familyID struct {
+	mark    mark
+	session int
+}
+
+// families groups all other processes by their commands. Only PID 1 knows that they all belong to the sandbox, so any
+// other process gets none.
+func families() map[familyID]*Family {
+	if os.Getpid() != 1 {
+		return nil
+	}
+	byPID := map[int]entry{}
+	for _, e := range otherProcesses() {
+		byPID[e.pid] = e
+	}
+	all := map[familyID]*Family{}
+	for _, e := range byPID {
+		root := e
+		for range len(byPID) { // IDs that were reused during the listing could form a cycle
+			parent, listed := byPID[root.parent]
+			if !listed {
+				break
+			}
+			root = parent
+		}
+		id := familyID{mark: root.mark}
+		if root.mark == 0 {
+			id.session = root.session
+		}
+		if all[id] == nil {
+			all[id] = &Family{familyID: id}
+		}
+		all[id].members = append(all[id].members, e)
+	}
+	return all
+}
+
+// largest returns the family whose members have the greatest total size; nil if none has any.
+func largest(size func(entry) int) (found *Family, total int) {
+	for _, family := range families() {
+		sum := 0
+		for _, member := range family.members {
+			sum += size(member)
+		}
+		if sum > total {
+			found = family
+			total = sum
+		}
+	}
+	return found, total
+}
+
+// LargestInMemory returns the command whose processes have the most memory that cannot be reclaimed; nil if there is
+// none.
+func LargestInMemory() *Family {
+	family, _ := largest(func(e entry) int { return residentKiB(e.pid) })
+	return family
+}
+
+// KillForMemory kills the command, and records the reason for whoever waits for it.
+func (f *Family) KillForMemory() {
+	children.Lock()
+	for _, member := range f.members {
+		if child, listed := children.byPID[member.pid]; listed {
+			child.killedForMemory.Store(true)
+		}
+	}
+	children.Unlock()
+	// Parents go first, or a shell would run its next command.
+	for _, member := range f.parentsFirst() {
+		_ = syscall.Kill(member.pid, syscall.SIGKILL) // it may have ended
+	}
+	f.kill()
+}
+
+func (f *Family) parentsFirst() []entry {
+	byParent := map[int][]entry{}
+	isMember := map[int]bool{}
+	for _, member := range f.members {
+		byParent[member.parent] = append(byParent[member.parent], member)
+		isMember[member.pid] = true
+	}
+	ordered := slices.DeleteFunc(slices.Clone(f.members), func(member entry) bool { return isMember[member.parent] })
+	for i := 0; i < len(ordered); i++ {
+		ordered = append(ordered, byParent[ordered[i].pid]...)
+	}
+	return ordered
+}
+
+// kill kills the processes that belong to the family now.
+func (id familyID) kill() {
+	leader := noLeader
+	if id.session > 1 { // kill(2) takes the other groups for this process's own, and for all processes
+		leader = id.session
+	}
+	killFamily(leader, id.mark)
+}
+
+// Ended reports whether all members have ended, and so have released their memory.
+func (f *Family) Ended() bool {
+	return !slices.ContainsFunc(f.members, func(member entry) bool {
+		now, exists := readEntry(member.pid)
+		return exists && !now.ended
+	})
+}

@@ -1,0 +1,79 @@
+package process
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// entry is a process as /proc shows it.
+type entry struct {
+	pid, parent, session int
+	name                 string
+	threads              int
+	// ended is true for a zombie without threads, which holds nothing but its ID.
+	ended bool
+	mark  mark
+}
+
+// otherPIDs lists all processes but this one.
+func otherPIDs() (pids []int) {
+	files, _ := os.ReadDir("/proc")
+	for _, file := range files {
+		if pid, err := strconv.Atoi(file.Name()); err == nil && pid != os.Getpid() {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+// Alone reports whether there is no process but this one.
+func Alone() bool { return len(otherPIDs()) == 0 }
+
+// listing keeps many commands that are killed or refused at once from taking a thread each.
+var listing sync.Mutex
+
+func otherProcesses() (entries []entry) {
+	listing.Lock()
+	defer listing.Unlock()
+	for _, pid := range otherPIDs() {
+		if e, exists := readEntry(pid); exists {
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
+func readEntry(pid int) (_ entry, exists bool) {
+	// The positions of the fields that follow the name. See proc_pid_stat(5).
+	const state, parent, session, threads = 0, 1, 3, 17
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	nameStart := bytes.IndexByte(stat, '(') + 1
+	nameEnd := bytes.LastIndexByte(stat, ')')
+	fields := strings.Fields(string(stat[nameEnd+1:]))
+	if nameEnd < nameStart || len(fields) <= threads {
+		return entry{}, false
+	}
+	e := entry{pid: pid, name: string(stat[nameStart:nameEnd]), mark: markOf(pid)}
+	e.parent, _ = strconv.Atoi(fields[parent])
+	e.session, _ = strconv.Atoi(fields[session])
+	e.threads, _ = strconv.Atoi(fields[threads])
+	e.ended = fields[state] == "Z" && e.threads <= 1
+	return e, true
+}
+
+// residentKiB returns how much anonymous and shared memory a process has in RAM. Mapped files are left out, because the
+// kernel can reclaim them.
+func residentKiB(pid int) (total int) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // it may have ended
+	for line := range strings.Lines(string(status)) {
+		if fields := strings.Fields(line); len(fields) > 1 && (fields[0] == "RssAnon:" || fields[0] == "RssShmem:") {
+			size, _ := strconv.Atoi(fields[1])
+			total += size
+		}
+	}
+	return total
+}
