@@ -110,6 +110,12 @@ test-formats: test-cluster ## Open and use what earlier versions have stored
 test-browser: ## Test an enrolment's page and the browser's tools in real browsers, without a cluster (SCREENSHOTS=folder keeps a picture of each step)
 	$(SUITE) ./test/browser -screenshots=$(abspath $(SCREENSHOTS))
 
+.PHONY: test-gvisor
+test-gvisor: ## Test the tool server under gVisor, without a cluster
+	hack/install-interpreters.sh
+	hack/install-runsc.sh bin/runsc
+	$(SUITE) ./test/toolserver -run='^TestRuntime$$' -runsc=$(abspath bin/runsc)
+
 .PHONY: integration
 integration: test-cluster ## Test the server behind a real aggregator, with fake nodes
 	$(SUITE) -p=1 ./test/integration/...

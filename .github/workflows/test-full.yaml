@@ -30,6 +30,7 @@ jobs:
           - test-chaos
           - test-coding-agent
           - test-doctor
+          - test-gvisor
           - test-ha
           - test-install
           - test-isolation
