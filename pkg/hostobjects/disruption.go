@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -47,24 +46,43 @@ func outOfMemory(exit *corev1.ContainerStateTerminated) bool {
 	return exit != nil && exit.Reason == "OOMKilled" && exit.ExitCode == killedCode
 }
 
-// Restart describes the last restart of a Sandbox's container. Its volumes survive that.
+// Restart describes the last restart of a Sandbox's container.
 func Restart(s *v1alpha1.Sandbox, pod *corev1.Pod, now time.Time) *v1alpha1.Disruption {
 	out := &v1alpha1.Disruption{Reason: v1alpha1.ReasonRestarted, At: metav1.MicroTime{Time: now}, Kept: lifecycle.WorkspaceFolders(s)}
-	for _, v := range scratchOf(&s.Spec.Class) {
-		out.Kept = append(out.Kept, path.Clean(v.MountPath))
-	}
-	if !slices.Contains(out.Kept, tmpPath) {
-		out.Kept = append(out.Kept, tmpPath)
-	}
-	switch exit := lastExit(pod); {
+	exit := lastExit(pod)
+	lostByNode := exit == nil || exit.Reason == statusUnknown || exit.Reason == "Unknown"
+	switch {
 	case outOfMemory(exit):
 		out.Reason, out.Message = v1alpha1.ReasonOutOfMemory, killedForMemory(s)
-	case exit == nil || exit.Reason == statusUnknown || exit.Reason == "Unknown":
+	case lostByNode:
 		out.Message = "The sandbox was restarted because its node had lost its container."
 	default:
 		out.Message = fmt.Sprintf("The sandbox was restarted because its main process (PID 1) ended with exit code %d.", exit.ExitCode)
 	}
+	kept, doubtful := scratchAfterRestart(&s.Spec.Class, lostByNode)
+	out.Kept = append(out.Kept, kept...)
+	if len(doubtful) > 0 {
+		out.Message += " Do not rely on the files in " + strings.Join(doubtful, ", ") + "."
+	}
 	return out
+}
+
+// scratchAfterRestart sorts a class's scratch folders and /tmp by whether they are sure to survive a restart. gVisor
+// and Kata may keep them inside the sandbox, and the pod does not show whether that has ended too. A node that has lost
+// a container may have rebooted, which empties the volumes in memory.
+func scratchAfterRestart(class *v1alpha1.SandboxClassSpec, lostByNode bool) (kept, doubtful []string) {
+	all, mounts := volumes(class)
+	for i, volume := range all {
+		folder := path.Clean(mounts[i].MountPath)
+		switch {
+		case volume.Name == v1alpha1.ToolsVolume:
+		case class.RuntimeClassName != nil, lostByNode && volume.EmptyDir.Medium == corev1.StorageMediumMemory:
+			doubtful = append(doubtful, folder)
+		default:
+			kept = append(kept, folder)
+		}
+	}
+	return kept, doubtful
 }
 
 // Loss describes why a Sandbox needs a new pod. lost is the last state of the old one, or nil if that is not known.

@@ -1,0 +1,39 @@
+package hostobjects
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+func TestRestart_PromisesOnlyVolumesThatAreSureToSurvive(t *testing.T) {
+	outOfMemory := &corev1.ContainerStateTerminated{Reason: "OOMKilled", ExitCode: killedCode}
+	rebooted := &corev1.ContainerStateTerminated{Reason: "Unknown", ExitCode: 255}
+	for name, tt := range map[string]struct {
+		runtimeClass *string
+		exit         *corev1.ContainerStateTerminated
+		kept         []string
+		says         string
+	}{
+		"out of memory":     {nil, outOfMemory, []string{"/work", "/dev/shm", "/tmp"}, "outside of /work, /dev/shm, /tmp."},
+		"the node rebooted": {nil, rebooted, []string{"/work", "/tmp"}, "Do not rely on the files in /dev/shm."},
+		"gVisor or Kata":    {new("gvisor"), outOfMemory, nil, "Do not rely on the files in /work, /dev/shm, /tmp."},
+	} {
+		s := boxOf(plain())
+		s.Spec.Class.RuntimeClassName = tt.runtimeClass
+		s.Spec.Class.Filesystem = &v1alpha1.Filesystem{Scratch: []v1alpha1.ScratchVolume{
+			{Name: "work", MountPath: "/work/"}, {Name: "shm", MountPath: "/dev/shm", Medium: v1alpha1.ScratchMediumMemory},
+		}}
+		pod := newPod(s)
+		pod.Status.ContainerStatuses = []corev1.ContainerStatus{
+			{Name: v1alpha1.SandboxContainer, LastTerminationState: corev1.ContainerState{Terminated: tt.exit}},
+		}
+		got := Restart(s, pod, time.Time{})
+		assert.Equal(t, tt.kept, got.Kept, name)
+		assert.Contains(t, got.Notice(), tt.says, name)
+	}
+}
