@@ -3,6 +3,7 @@ package hostobjects
 import (
 	"cmp"
 	"encoding/json"
+	"path"
 	"slices"
 	"strings"
 
@@ -145,6 +146,7 @@ func GiveUserFiles(pod *corev1.Pod, s *v1alpha1.Sandbox, user *UserFiles) {
 	for i, mount := range mounts {
 		if mount.Name == toolsMount.Name && mount.SubPath != "" {
 			mounts[i].Name = volume.Name
+			mounts[i].SubPath = path.Base(mount.SubPath)
 		}
 	}
 }

@@ -16,6 +16,13 @@ const (
 	savedOutputShare = 8
 )
 
+// userFilesMount is where add-user writes. The main container mounts each file by a subPath, which the kubelet resolves
+// on the node. Kata and gVisor may keep an emptyDir inside the sandbox, where the kubelet would not find the files.
+// They always take a subPath from the node, so add-user writes through one too.
+var userFilesMount = corev1.VolumeMount{
+	Name: v1alpha1.ToolsVolume, MountPath: v1alpha1.ToolsPath + "/etc", SubPath: "etc",
+}
+
 // runToolServer has a pod run sandbox-tools in place of its image's own program. The init container prepare copies it to a volume, which the
 // sandbox may only read.
 func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
@@ -45,7 +52,10 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 // only a container of the class's image can read the entries that must stay. That container runs sandbox-tools, and nothing of the image.
 func addUser(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	main := &pod.Containers[0]
-	command := []string{v1alpha1.ToolsProgram, v1alpha1.UserContainer, "--to=" + v1alpha1.ToolsPath, "--report=" + corev1.TerminationMessagePathDefault}
+	command := []string{
+		v1alpha1.ToolsProgram, v1alpha1.UserContainer, "--to=" + userFilesMount.MountPath,
+		"--report=" + corev1.TerminationMessagePathDefault,
+	}
 	if class.User != nil && class.User.Name != "" {
 		command = append(command, "--name="+literal(class.User.Name))
 	}
@@ -54,12 +64,16 @@ func addUser(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	}
 	_, mounts := volumes(class) // the image's HOME may be on one of them
 	mounts[slices.IndexFunc(mounts, func(m corev1.VolumeMount) bool { return m.Name == toolsMount.Name })] = toolsMount
+	mounts = append(mounts, userFilesMount)
 	pod.InitContainers = append(pod.InitContainers, corev1.Container{
 		Name: v1alpha1.UserContainer, Image: main.Image, ImagePullPolicy: main.ImagePullPolicy, Command: command, WorkingDir: "/",
 		Resources: *main.Resources.DeepCopy(), SecurityContext: main.SecurityContext.DeepCopy(), VolumeMounts: mounts,
 	})
 	for _, file := range userFileNames {
-		main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{Name: toolsMount.Name, MountPath: "/etc/" + file, SubPath: file, ReadOnly: true})
+		main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{
+			Name: userFilesMount.Name, SubPath: path.Join(userFilesMount.SubPath, file),
+			MountPath: "/etc/" + file, ReadOnly: true,
+		})
 	}
 }
 

@@ -80,15 +80,15 @@ spec:
     - mountPath: /etc/passwd
       name: sandbox-tools
       readOnly: true
-      subPath: passwd
+      subPath: etc/passwd
     - mountPath: /etc/group
       name: sandbox-tools
       readOnly: true
-      subPath: group
+      subPath: etc/group
     - mountPath: /etc/gitconfig
       name: sandbox-tools
       readOnly: true
-      subPath: gitconfig
+      subPath: etc/gitconfig
     - mountPath: /.omnia-phegx53udhrt6
       name: tools-phegx53udhrt6
       readOnly: true
@@ -98,7 +98,7 @@ spec:
   - command:
     - /.omnia-phegx53udhrt6/sandbox-tools
     - add-user
-    - --to=/.omnia
+    - --to=/.omnia/etc
     - --report=/dev/termination-log
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
@@ -121,6 +121,9 @@ spec:
       name: sandbox-tmp
     - mountPath: /.omnia
       name: sandbox-tools
+    - mountPath: /.omnia/etc
+      name: sandbox-tools
+      subPath: etc
     - mountPath: /.omnia-phegx53udhrt6
       name: tools-phegx53udhrt6
       readOnly: true

@@ -81,15 +81,15 @@ spec:
     - mountPath: /etc/passwd
       name: sandbox-tools
       readOnly: true
-      subPath: passwd
+      subPath: etc/passwd
     - mountPath: /etc/group
       name: sandbox-tools
       readOnly: true
-      subPath: group
+      subPath: etc/group
     - mountPath: /etc/gitconfig
       name: sandbox-tools
       readOnly: true
-      subPath: gitconfig
+      subPath: etc/gitconfig
     workingDir: /testbed
   enableServiceLinks: false
   initContainers:
@@ -118,7 +118,7 @@ spec:
   - command:
     - /.omnia/sandbox-tools
     - add-user
-    - --to=/.omnia
+    - --to=/.omnia/etc
     - --report=/dev/termination-log
     - --name=agent
     - --home=/home/$$(A)
@@ -143,6 +143,9 @@ spec:
       name: sandbox-tmp
     - mountPath: /.omnia
       name: sandbox-tools
+    - mountPath: /.omnia/etc
+      name: sandbox-tools
+      subPath: etc
     workingDir: /
   restartPolicy: Always
   securityContext:

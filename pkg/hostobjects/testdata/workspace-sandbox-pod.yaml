@@ -84,15 +84,15 @@ spec:
     - mountPath: /etc/passwd
       name: sandbox-tools
       readOnly: true
-      subPath: passwd
+      subPath: etc/passwd
     - mountPath: /etc/group
       name: sandbox-tools
       readOnly: true
-      subPath: group
+      subPath: etc/group
     - mountPath: /etc/gitconfig
       name: sandbox-tools
       readOnly: true
-      subPath: gitconfig
+      subPath: etc/gitconfig
     - mountPath: /workspace
       name: sandbox-workspace
       subPath: team/my-agents/sandboxes/my-agent-4k2qz7c3mvx5a
@@ -128,7 +128,7 @@ spec:
   - command:
     - /.omnia/sandbox-tools
     - add-user
-    - --to=/.omnia
+    - --to=/.omnia/etc
     - --report=/dev/termination-log
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
@@ -151,6 +151,9 @@ spec:
       name: sandbox-tmp
     - mountPath: /.omnia
       name: sandbox-tools
+    - mountPath: /.omnia/etc
+      name: sandbox-tools
+      subPath: etc
     workingDir: /
   restartPolicy: Always
   securityContext:

@@ -177,6 +177,11 @@ func (w *worker) mountVolumes(root string, mounts []corev1.VolumeMount) error {
 			return err
 		}
 		source := filepath.Join(dirs[mount.Name], mount.SubPath)
+		if _, missing := os.Stat(source); missing != nil { // the kubelet creates a folder
+			if err := makeWritableDir(source); err != nil {
+				return err
+			}
+		}
 		if err := bind(source, filepath.Join(root, mount.MountPath), mount.ReadOnly); err != nil {
 			return err
 		}
