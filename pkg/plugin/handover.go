@@ -85,16 +85,21 @@ func (p *plugin) usePod(ctx context.Context, name, subresource string, use func(
 	if err := p.mayOnPods(ctx, "create", subresource); err != nil {
 		return err
 	}
-	if err := p.touch(ctx, claim); err != nil {
-		fmt.Fprintln(p.ErrOut, "Warning: the sandbox may end while you use it, because its claim's idle timer cannot be reset:", err)
-	}
-	defer p.repeat(ctx, touchInterval, func(ctx context.Context) { _ = p.touch(ctx, claim) })() // the terminal is kubectl's by now
+	defer p.keepInUse(ctx, claim)()
 	if subresource == "exec" {
 		if pod, err = p.awaitToolServer(ctx, claim); err != nil {
 			return err
 		}
 	}
 	return use(pod)
+}
+
+// keepInUse keeps a claim from expiring until stop is called.
+func (p *plugin) keepInUse(ctx context.Context, claim *v1alpha1.SandboxClaim) (stop func()) {
+	if err := p.touch(ctx, claim); err != nil {
+		fmt.Fprintln(p.ErrOut, "Warning: the sandbox may end while you use it, because its claim's idle timer cannot be reset:", err)
+	}
+	return p.repeat(ctx, touchInterval, func(ctx context.Context) { _ = p.touch(ctx, claim) }) // the terminal is kubectl's by now
 }
 
 // toolServerTimeout is how long a command waits for a sandbox's tool server.

@@ -3,7 +3,6 @@ package plugin
 import (
 	"context"
 	"errors"
-	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -109,19 +108,4 @@ func (p *plugin) runsAsRoot(ctx context.Context, name string) bool {
 
 func isRemote(path string) bool {
 	return strings.Index(path, ":") > 0 && filepath.VolumeName(path) == ""
-}
-
-func (p *plugin) portForwardCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "port-forward CLAIM [LOCAL_PORT:]PORT...", Short: "Forward local ports to a sandbox",
-		Example: "  kubectl sandbox port-forward CLAIM 9000:mcp",
-		Args:    arguments(2, math.MaxInt), ValidArgsFunction: p.complete(p.claimNames),
-		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
-			return p.usePod(cmd.Context(), args[0], "portforward", func(pod string) error {
-				return p.kubectl(cmd, nil, "port-forward", slices.Concat(given(cmd.LocalFlags()), []string{pod}, args[1:])...)
-			})
-		}),
-	}
-	cmd.Flags().StringSlice("address", []string{"localhost"}, "Local addresses to listen on")
-	return cmd
 }

@@ -44,6 +44,7 @@ type world struct {
 	others   []client.Object
 	objects  client.Client // as the last command line has left them
 	served   *doctortest.Discovery
+	host     string // of the API server's proxy
 
 	forbidden  bool                    // whatever concerns pods
 	answers    map[string]func() error // of list, patch, acquire, touch, release and kubectl
@@ -110,7 +111,7 @@ func (w *world) run(line string) (int, string) {
 	w.objects = objects
 	var out strings.Builder
 	p := &plugin{IOStreams: genericiooptions.IOStreams{Out: &out, ErrOut: &out}, clock: w.clock, namespace: "agents", objects: objects, actions: w, discovery: w.served}
-	p.config = &rest.Config{}
+	p.config = &rest.Config{Host: w.host}
 	if strings.HasPrefix(line, "mcp") {
 		p.In = strings.NewReader("")
 	}
