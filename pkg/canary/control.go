@@ -24,6 +24,8 @@ const (
 
 	// maxAnswer bounds all that is read from a pod, which may be hostile.
 	maxAnswer = 16 << 10
+	// maxHeader is too small for many fields, each of which takes far more memory than its size.
+	maxHeader = 1 << 10
 )
 
 // dialTimeout is short, because a plugin may drop the first packets to a new pod, and the kernel repeats one only after
@@ -64,7 +66,8 @@ func (c Control) ask(ctx context.Context, address, secret string) error {
 	if err := request.Write(conn); err != nil {
 		return err
 	}
-	from := bufio.NewReader(io.LimitReader(conn, maxAnswer))
+	limited := &io.LimitedReader{R: conn, N: maxHeader}
+	from := bufio.NewReader(limited)
 	answer, err := http.ReadResponse(from, request) //nolint:bodyclose // the connection is closed
 	switch {
 	case err != nil:
@@ -74,6 +77,7 @@ func (c Control) ask(ctx context.Context, address, secret string) error {
 	case answer.StatusCode != http.StatusSwitchingProtocols:
 		return fmt.Errorf("%s answered %d", healthPath, answer.StatusCode)
 	}
+	limited.N += maxAnswer - maxHeader
 	return echo(ctx, from, conn, At(canary))
 }
 

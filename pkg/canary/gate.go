@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 const (
@@ -81,7 +83,7 @@ func (g Gate) confirm(ctx context.Context) error {
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		_ = web.Serve(listener) // it ends when it is closed
+		_ = headerlimit.Serve(web, listener) // it ends when it is closed
 	}()
 	go func() {
 		if g.Canary.Reached() {

@@ -137,8 +137,8 @@ func (c *client) refuse(why *rules.Refusal) {
 type clientKey struct{}
 
 func withClient(ctx context.Context, conn net.Conn) context.Context {
-	if inspected, ok := conn.(*tls.Conn); ok {
-		conn = inspected.NetConn()
+	if layer, ok := conn.(interface{ NetConn() net.Conn }); ok { // TLS, or the limit on header fields
+		return withClient(ctx, layer.NetConn())
 	}
 	return context.WithValue(ctx, clientKey{}, conn)
 }

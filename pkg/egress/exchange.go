@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 // exchange is a request that is allowed. It is also the writer of its answer.
@@ -110,6 +111,8 @@ func (x *exchange) explain(ctx context.Context, err error) *rules.Refusal {
 		return asRefusal(err)
 	case !x.connected.Load() || ended || strings.Contains(text, "connection lost"):
 		return &rules.Refusal{Reason: rules.NoResponse, Message: "the host did not answer, but may have processed the request: " + text}
+	case errors.Is(err, headerlimit.ErrTooManyFields):
+		text = fmt.Sprintf("the host's response has more than %d header fields", headerlimit.MaxFields)
 	case strings.Contains(text, "response headers exceeded") || strings.Contains(text, "header list larger"):
 		text = "the host's response headers exceed 64 KiB"
 	case strings.Contains(text, "connection error"): // far beyond the limit, HTTP/2 ends the connection without saying why

@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
@@ -67,6 +68,7 @@ func New(cfg Config) *Proxy {
 			WriteByteTimeout: idleTimeout,
 		},
 	}
+	headerlimit.Configure(p.server)
 	return p
 }
 
@@ -119,7 +121,7 @@ func (p *Proxy) admit(c *client) error {
 
 // serveHTTP hands a connection to the server, which closes it.
 func (p *Proxy) serveHTTP(conn net.Conn) {
-	one := &oneConnection{conn: conn}
+	one := &oneConnection{conn: headerlimit.ServerConn(conn)}
 	_ = p.server.Serve(one) // it returns once it has the connection
 	if !one.accepted {
 		_ = conn.Close()

@@ -15,6 +15,7 @@ import (
 	"code.dny.dev/ssrf"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 // dialHost adds a trailing dot to the name. Without it, the cluster's search domains would be tried first.
@@ -61,16 +62,16 @@ type checks struct {
 
 func checksOf(c *rules.Connection) checks { return checks{c.CABundle, c.AllPublicHosts} }
 
-func (t *transports) with(c transportKey, dial func(ctx context.Context, address string, onlyPublic bool) (net.Conn, error)) *http.Transport {
+func (t *transports) with(c transportKey, dial func(ctx context.Context, address string, onlyPublic bool) (net.Conn, error)) http.RoundTripper {
 	if known, ok := t.byKey.Load(c); ok {
-		return known.(*http.Transport)
+		return known.(*headerlimit.Transport)
 	}
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
 	roots.AppendCertsFromPEM([]byte(c.caBundle))
-	known, _ := t.byKey.LoadOrStore(c, &http.Transport{
+	known, _ := t.byKey.LoadOrStore(c, headerlimit.NewTransport(&http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			conn, err := dial(ctx, address, c.onlyPublic)
 			if c.window == smallWindow {
@@ -82,15 +83,15 @@ func (t *transports) with(c transportKey, dial func(ctx context.Context, address
 		TLSHandshakeTimeout: handshakeTimeout, IdleConnTimeout: idleTimeout, ExpectContinueTimeout: time.Second,
 		MaxIdleConns: maxConnections, MaxIdleConnsPerHost: maxConnections, MaxResponseHeaderBytes: maxHeaderBytes,
 		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerStream: c.window, SendPingTimeout: idleTimeout / 2},
-	})
-	return known.(*http.Transport)
+	}))
+	return known.(*headerlimit.Transport)
 }
 
 func (t *transports) keepOnly(connections []rules.Connection) {
 	for key, transport := range t.byKey.Range {
 		if !slices.ContainsFunc(connections, func(c rules.Connection) bool { return checksOf(&c) == key.(transportKey).checks }) {
 			t.byKey.Delete(key)
-			transport.(*http.Transport).CloseIdleConnections()
+			transport.(*headerlimit.Transport).CloseIdleConnections()
 		}
 	}
 }

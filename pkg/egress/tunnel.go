@@ -15,6 +15,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 const httpsPort = 443
@@ -28,12 +29,13 @@ func (p *Proxy) connect(w http.ResponseWriter, r *http.Request, c *client, e *en
 	if _, err := p.connectionFor(target, e); err != nil {
 		return err
 	}
-	_, buffered, err := http.NewResponseController(w).Hijack()
+	hijacked, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return err
 	}
 	early, _ := buffered.Peek(buffered.Reader.Buffered())
-	c.target, c.unread = target, slices.Concat(early, c.unread)
+	c.target = target
+	c.unread = slices.Concat(early, headerlimit.Unread(hijacked), c.unread)
 	_, _ = io.WriteString(c, "HTTP/1.1 200 Connection established\r\n\r\n") // if that fails, so does the next read
 	go p.tunnel(c)
 	return nil

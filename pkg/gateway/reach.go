@@ -19,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 // dialTimeout is short, because a connection that was begun before the network plugin knew the sandbox may never come about. The call tries again.
@@ -40,7 +41,7 @@ func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) 
 
 // toPod returns a transport that calls find for the address of each connection.
 func toPod(dialer sandboxclient.Dialer, find func(context.Context) (string, error)) http.RoundTripper {
-	return &http.Transport{
+	return headerlimit.NewTransport(&http.Transport{
 		DisableCompression: true, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: sessionIdleTimeout,
 		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			address, err := find(ctx)
@@ -51,7 +52,7 @@ func toPod(dialer sandboxclient.Dialer, find func(context.Context) (string, erro
 			defer cancel()
 			return dialer.DialContext(ctx, network, address)
 		},
-	}
+	})
 }
 
 // findPod does not count as use, because a sandbox can cause a new connection by closing one.

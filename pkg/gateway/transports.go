@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 const (
@@ -75,6 +76,9 @@ func roundTrip(ctx context.Context, transport http.RoundTripper, r *http.Request
 		return nil, refuse(ReasonUnreachable, "the sandbox did not accept the upload (%v): send it again", err)
 	case err == nil, refused, isNotSent(err):
 		return answer, err
+	case errors.Is(err, headerlimit.ErrTooManyFields):
+		return nil, refuse(ReasonInterrupted,
+			"the sandbox's response has more than %d header fields: have its server send fewer", headerlimit.MaxFields)
 	case !connected.Load() && ctx.Err() == nil:
 		return nil, upstream.NotSentError{Err: err}
 	}
@@ -83,14 +87,14 @@ func roundTrip(ctx context.Context, transport http.RoundTripper, r *http.Request
 
 // throughTunnel returns a transport to a local port of a sandbox, given one to its tool server.
 func throughTunnel(toolServer http.RoundTripper, port int32) http.RoundTripper {
-	return &http.Transport{
+	return headerlimit.NewTransport(&http.Transport{
 		DisableCompression: true, MaxResponseHeaderBytes: 64 << 10, MaxIdleConnsPerHost: 6, IdleConnTimeout: tunnelIdleTimeout,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(detached(ctx), renewTimeout) // an upgraded connection outlives its context
 			defer cancel()
 			return openTunnel(ctx, toolServer, port)
 		},
-	}
+	})
 }
 
 func openTunnel(ctx context.Context, toolServer http.RoundTripper, port int32) (net.Conn, error) {

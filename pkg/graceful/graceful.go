@@ -6,12 +6,14 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
-// Serve serves until ctx ends, and then gives running requests the grace to end.
+// Serve serves with the limit of package headerlimit until ctx ends, and then gives running requests the grace to end.
 func Serve(ctx context.Context, web *http.Server, listener net.Listener, grace time.Duration) error {
 	failed := make(chan error, 1)
-	go func() { failed <- web.Serve(listener) }()
+	go func() { failed <- headerlimit.Serve(web, listener) }()
 	select {
 	case err := <-failed:
 		return err

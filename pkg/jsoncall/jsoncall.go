@@ -18,6 +18,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 const (
@@ -31,7 +33,9 @@ var (
 		Timeout:       timeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		// The default transport would use the environment's proxy, which knows no Service.
-		Transport: &http.Transport{IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: 16, MaxResponseHeaderBytes: maxAnswerBytes},
+		Transport: headerlimit.NewTransport(&http.Transport{
+			IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: 16, MaxResponseHeaderBytes: maxAnswerBytes,
+		}),
 	}
 	localAddress = regexp.MustCompile(`\S+:\d+->`)
 	webToken     = regexp.MustCompile(`eyJ[\w-]+\.[\w.-]+`)

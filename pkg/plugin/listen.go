@@ -14,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
@@ -46,7 +47,7 @@ func (p *plugin) serveURLs(ctx context.Context, config gateway.Config, address, 
 	}
 	web := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: g.Handler(acceptOnly(accepted), gateway.DefaultMaxCalls)}
 	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
-	return web.Serve(listener)
+	return headerlimit.Serve(web, listener)
 }
 
 func acceptOnly(credentials []string) gateway.Authenticate {

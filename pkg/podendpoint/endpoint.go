@@ -25,6 +25,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
@@ -74,7 +75,6 @@ func New(cfg Config) *Endpoint {
 func (e *Endpoint) Serve(ctx context.Context, listener net.Listener) error {
 	server := &http.Server{
 		Handler:        e.handler(),
-		TLSConfig:      &tls.Config{GetCertificate: e.certificate, MinVersion: tls.VersionTLS13},
 		MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: readTimeout, IdleTimeout: readTimeout,
 		ReadTimeout: maxWait + readTimeout, WriteTimeout: maxWait + readTimeout,
 		HTTP2:       &http.HTTP2Config{MaxConcurrentStreams: 4, MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: maxBodyBytes},
@@ -85,7 +85,10 @@ func (e *Endpoint) Serve(ctx context.Context, listener net.Listener) error {
 		return nil
 	}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
-	if err := server.ServeTLS(listener, "", ""); ctx.Err() == nil {
+	secure := &tls.Config{
+		GetCertificate: e.certificate, MinVersion: tls.VersionTLS13, NextProtos: []string{"h2", "http/1.1"},
+	}
+	if err := headerlimit.Serve(server, tls.NewListener(listener, secure)); ctx.Err() == nil {
 		return fmt.Errorf("serving the pod endpoint: %w", err)
 	}
 	return nil

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 const (
@@ -39,8 +41,15 @@ var (
 	originHeaders = []string{"Set-Cookie", "Access-Control-", "Alt-Svc", "Clear-Site-Data", "Strict-Transport-Security", "Service-Worker-Allowed", "Audit-Id"}
 )
 
-// transport keeps no connection, because an address may be another sandbox's by the next request.
-var transport = &http.Transport{DialContext: dial, DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10}
+var transport = newTransport(nil)
+
+// newTransport returns one that keeps no connection, because an address may be another sandbox's by the next request.
+func newTransport(config *tls.Config) http.RoundTripper {
+	return headerlimit.NewTransport(&http.Transport{
+		DialContext: dial, DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
+		TLSClientConfig: config, TLSHandshakeTimeout: dialTimeout,
+	})
+}
 
 func dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	dialer := net.Dialer{Timeout: dialAttemptTimeout}
@@ -59,12 +68,10 @@ func Forward(w http.ResponseWriter, r *http.Request, address, path string) error
 
 // ForwardToView is Forward for the view of an enrolment, which speaks TLS, and whose page may run scripts.
 func ForwardToView(w http.ResponseWriter, r *http.Request, address, path string, config *tls.Config) error {
-	encrypted := transport.Clone()
-	encrypted.TLSClientConfig, encrypted.TLSHandshakeTimeout = config, dialTimeout
-	return pass(w, r, url.URL{Scheme: "https", Host: address, Path: path}, encrypted, confineView)
+	return pass(w, r, url.URL{Scheme: "https", Host: address, Path: path}, newTransport(config), confineView)
 }
 
-func pass(w http.ResponseWriter, r *http.Request, to url.URL, transport *http.Transport, modify func(*http.Response) error) (err error) {
+func pass(w http.ResponseWriter, r *http.Request, to url.URL, transport http.RoundTripper, modify func(*http.Response) error) (err error) {
 	to.RawQuery = r.URL.RawQuery
 	proxy := httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"k8s.io/utils/lru"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 // Answer is what session-api says of a session.
@@ -57,7 +59,9 @@ func New() *Client {
 		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		// The default transport would use the environment's proxy, which knows no Service and could answer in its place.
-		Transport: &http.Transport{IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10},
+		Transport: headerlimit.NewTransport(&http.Transport{
+			IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
+		}),
 	}}
 }
 
