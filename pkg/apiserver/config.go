@@ -76,7 +76,7 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err := ignoreWebhooks(generic.SharedInformerFactory, o.IgnoredWebhooks); err != nil {
 		return nil, fmt.Errorf("applying --ignore-webhook: %w", err)
 	}
-	generic.SecureServing.Listener = limitConnections(generic.SecureServing.Listener, maxConnections)
+	generic.SecureServing.Listener = newHeaderMeter(limitConnections(generic.SecureServing.Listener, maxConnections))
 	var err error
 	if generic.Authorization.Authorizer, err = o.authorizer(); err != nil {
 		return nil, err

@@ -20,9 +20,10 @@ func buildHandlerChain(api http.Handler, c *genericapiserver.Config) http.Handle
 	chain := limitURLs(markGateway(genericapiserver.DefaultBuildHandlerChain(api, c)))
 	proxy := c.Authentication.RequestHeaderConfig
 	if proxy == nil {
-		return markOwnRequests(chain, c.LoopbackClientConfig.BearerToken)
+		return meterHeaders(markOwnRequests(chain, c.LoopbackClientConfig.BearerToken), c.SecureServing)
 	}
-	return awaitFrontProxy(markOwnRequests(limitDirect(chain, maxDirectRequests, proxy), c.LoopbackClientConfig.BearerToken), proxy)
+	chain = markOwnRequests(limitDirect(chain, maxDirectRequests, proxy), c.LoopbackClientConfig.BearerToken)
+	return meterHeaders(awaitFrontProxy(chain, proxy), c.SecureServing)
 }
 
 // refuse answers a request with an error, before the API's own handlers see it.
