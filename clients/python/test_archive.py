@@ -3,6 +3,7 @@
 import io
 import tarfile
 import tempfile
+import tracemalloc
 import unittest
 from pathlib import Path
 
@@ -65,3 +66,14 @@ class HostileArchive(unittest.TestCase):
         self.unpack(entry("file", mode=0o4777))
         self.assertEqual(list(self.root.iterdir()), [self.target])
         self.assertEqual((self.target / "file").lstat().st_mode, 0o100755)
+
+    def test_deep_paths_take_little_more_memory_than_their_length(self) -> None:
+        deepest = "/".join(["ab"] * 250)
+        names = [deepest[:end] for end in range(2, len(deepest) + 1, 3)] + [f"{deepest}/{i}" for i in range(500)]
+        response = Response(b"".join(map(folder, names)) + bytes(1024))
+        tracemalloc.start()
+        self.addCleanup(tracemalloc.stop)
+        _archive.unpack(response, self.target, 1 << 30, len(names))
+        _, peak = tracemalloc.get_traced_memory()
+        self.assertTrue((self.target / names[-1]).is_dir())
+        self.assertLess(peak, 2 * sum(map(len, names)))

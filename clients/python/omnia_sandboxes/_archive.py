@@ -79,26 +79,28 @@ def unpack(response: Response, target: Path, max_bytes: int, max_entries: int) -
     """Writes an archive into a folder, and returns the links that it has left out because they lead outside."""
     target.mkdir(parents=True, exist_ok=True)
     skipped: list[str] = []
-    folders: set[tuple[str, ...]] = {()}  # known to be no links
+    folders = {b""}  # known to be no links. As bytes they are smallest: one wide character widens a whole str.
     size = paths_length = 0
     for count, header in enumerate(_headers(response), start=1):
         size += header.size + len(header.name)
         if size > max_bytes or count > max_entries:
             raise SandboxError(f"the folder has more than {max_bytes} bytes or {max_entries} entries: give a larger max_bytes or max_entries", "TooLarge")
-        paths_length += 0 if header.type == tarfile.REGTYPE else len(header.name)
+        paths_length += 0 if header.type == tarfile.REGTYPE else len(os.fsencode(header.name))
         if paths_length > MAX_PATHS_LENGTH:
             raise _hostile("more than 32 MiB of paths")
-        parts = tuple(header.name.rstrip("/").split("/"))
-        if any(part in ("", ".", "..") for part in parts) or NOT_IN_NAME.search(header.name) or parts[:-1] not in folders:
+        name = header.name.rstrip("/")
+        parts = name.split("/")
+        parent = os.fsencode(name.rpartition("/")[0])
+        if any(part in ("", ".", "..") for part in parts) or NOT_IN_NAME.search(name) or parent not in folders:
             raise _hostile(f"the path {header.name[:200]!r}")
-        path = target.joinpath(*parts)
+        path = target / name
         if header.type == tarfile.REGTYPE:
             save(path, _pieces(response, header.size), header.mode)
         elif header.type == tarfile.DIRTYPE and not header.size:
             if path.is_symlink():
                 raise SandboxError(f"{path} is a link here and a folder in the sandbox: remove it, or download elsewhere", "UnsafeArchive")
             path.mkdir(exist_ok=True)
-            folders.add(parts)
+            folders.add(os.fsencode(name))
         elif header.type != tarfile.SYMTYPE or header.size:
             raise _hostile(f"{header.name[:200]!r}, which is not a file, a folder or a link")
         elif _stays_inside(header.linkname, len(parts) - 1):
