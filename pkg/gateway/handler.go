@@ -77,6 +77,7 @@ func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler 
 		if _, isPreview := g.Previews.TargetOf(r.Host); isPreview {
 			previews.ServeHTTP(w, r)
 		} else {
+			w.Header().Set("Cache-Control", "no-store") // a shared cache does not know that our headers are credentials
 			api.ServeHTTP(w, r)
 		}
 	})

@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/pkg/proxyheaders"
 )
 
 const (
@@ -88,6 +89,7 @@ func pass(w http.ResponseWriter, r *http.Request, to url.URL, transport http.Rou
 		ErrorHandler:   func(_ http.ResponseWriter, _ *http.Request, failure error) { err = failure },
 	}
 	proxy.ServeHTTP(w, r)
+	proxyheaders.Remove(w.Header()) // the trailers
 	return err
 }
 
@@ -113,6 +115,7 @@ func confine(answer *http.Response) error {
 		answer.Body = struct{ io.ReadWriteCloser }{socket} // without CloseWrite, or the sandbox could keep a WebSocket open that its caller has closed
 	}
 	drop(answer.Header, originHeaders)
+	proxyheaders.Confine(answer.Header)
 	answer.Header.Set("Content-Security-Policy", "sandbox")
 	answer.Header.Set("X-Content-Type-Options", "nosniff")
 	return limitBuffered(answer)

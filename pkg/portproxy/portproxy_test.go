@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
@@ -105,4 +106,25 @@ func TestForward_AnUpgrade_EndsWithItsCaller_WhateverTheSandboxDoes(t *testing.T
 	assert.Empty(t, answer.Cookies())
 	require.NoError(t, answer.Body.Close())
 	require.Eventually(t, func() bool { return len(ended) > 0 }, waittest.Patience, time.Millisecond)
+}
+
+func TestForward_AResponseWithTooManyFields_IsRefused(t *testing.T) {
+	_, err := forward(t, httptest.NewRequest(http.MethodGet, "/", nil), func(w http.ResponseWriter, _ *http.Request) {
+		w.Header()["A"] = make([]string, 1000)
+	})
+	assert.ErrorIs(t, err, headerlimit.ErrTooManyFields)
+}
+
+func TestForward_TheSandboxCannotSteerAProxyOrACache(t *testing.T) {
+	answer, err := forward(t, httptest.NewRequest(http.MethodGet, "/", nil), func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Accel-Redirect", "/hostile")
+		w.Header().Set("Cache-Control", "public, max-age=60")
+		w.Header().Set(http.TrailerPrefix+"X-Sendfile", "/hostile")
+		w.Header().Set(http.TrailerPrefix+"Checksum", "1")
+	})
+	require.NoError(t, err)
+	response := answer.Result()
+	assert.NotContains(t, fmt.Sprint(response.Header), "hostile")
+	assert.Equal(t, "private, max-age=60", response.Header.Get("Cache-Control"))
+	assert.Equal(t, http.Header{"Checksum": {"1"}}, response.Trailer)
 }

@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/proxyheaders"
 )
 
 const (
@@ -95,6 +97,7 @@ func (v Visit) Forward(w http.ResponseWriter, r *http.Request, send func(*http.R
 		ErrorLog:     silent,
 	}
 	proxy.ServeHTTP(w, r)
+	proxyheaders.Remove(w.Header()) // the trailers
 	return err
 }
 
@@ -145,6 +148,7 @@ func (v Visit) confine(answer *http.Response) error {
 	for _, name := range domainHeaders {
 		header.Del(name)
 	}
+	proxyheaders.Confine(header)
 	for _, local := range []string{"http://" + v.local() + "/", fmt.Sprintf("http://127.0.0.1:%d/", v.Port)} {
 		if path, found := strings.CutPrefix(header.Get("Location"), local); found {
 			header.Set("Location", v.Origin+"/"+path)
