@@ -4,7 +4,9 @@ import https from "node:https";
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Interrupted, NotReady, SandboxError, ToolError } from "./errors.js";
-import { authHeaders, connectError, errorFor, interrupted, mustExist } from "./gateway.js";
+import {
+  authHeaders, connectError, errorFor, errorText, interrupted, mustExist, optional, statusError,
+} from "./gateway.js";
 
 // A sandbox is not trusted, so nothing that it sends as one message may be larger.
 const maxMessageBytes = 32 << 20;
@@ -117,12 +119,16 @@ function toolError({ code, message }) {
 
 /** Reads an error. Only the gateway's own have the header Omnia-Reason. @param {http.IncomingMessage} message */
 async function refusal(message) {
-  const body = await new Response(message).json().catch(() => undefined);
+  const text = await errorText(message);
+  const body = optional(() => JSON.parse(text));
   const reason = message.headers["omnia-reason"];
-  if (typeof body?.message === "string") {
+  if (typeof body?.message === "string" && (reason || body.code !== undefined)) {
     return reason ? errorFor(String(reason), body.message, { retryAfter: Number(message.headers["retry-after"]) || undefined }) : toolError(body);
   }
-  if (message.statusCode !== 404) return interrupted(`HTTP ${message.statusCode}`);
+  if (message.statusCode !== 404) {
+    const fromSandbox = message.headers["content-security-policy"] === "sandbox";
+    return fromSandbox ? interrupted(`HTTP ${message.statusCode}`) : statusError(message, text);
+  }
   return new SandboxError("the gateway or this sandbox's tool server is too old for this call: upgrade, and create a new sandbox", "Unsupported");
 }
 

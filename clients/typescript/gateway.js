@@ -4,6 +4,7 @@ import http from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
 import { Ended, Forbidden, Interrupted, Limit, NotReady, SandboxError, ToolError } from "./errors.js";
+import { describe } from "./proxies.js";
 
 const defaultGateway = "http://sandbox-gateway.sandbox-system:8080";
 const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace";
@@ -11,6 +12,7 @@ const protocolVersion = "2026-07-28";
 const connectMs = 10_000;
 // The gateway sends a comment every 30 seconds, so a connection that is silent for this long is dead.
 const silenceMs = 120_000;
+const maxErrorLength = 64 << 10;
 
 /** @type {Record<number, string>} */
 const statusReasons = {
@@ -41,7 +43,7 @@ export const interrupted = (cause) => errorFor("Interrupted", `no result arrived
 const rpcError = (error) => errorFor(error.data?.reason ?? "ProtocolError", error.message);
 
 /** Returns undefined if the action throws. @template T @param {() => T} action */
-function optional(action) {
+export function optional(action) {
   try {
     return action();
   } catch {
@@ -180,13 +182,40 @@ export function connectError(url, cause) {
 
 /** @param {http.IncomingMessage} response */
 async function httpError(response) {
-  const status = Number(response.statusCode);
-  const body = await text(response).catch(() => "");
+  const body = await errorText(response);
   const json = optional(() => JSON.parse(body));
   if (json?.jsonrpc && json.error) return rpcError(json.error);
-  const message = `HTTP ${status}: ${body.trim()}`;
+  return statusError(response, body);
+}
+
+/**
+ * Returns the beginning of an error's body, which may be endless, or may break off.
+ * @param {http.IncomingMessage} response
+ */
+export async function errorText(response) {
+  let body = "";
+  try {
+    for await (const piece of response.setEncoding("utf8")) {
+      body += piece;
+      if (body.length > maxErrorLength) break;
+    }
+  } catch {
+    // The status says enough.
+  }
+  return body.trim();
+}
+
+/**
+ * Returns the error for a response that names no reason.
+ * @param {http.IncomingMessage} response @param {string} body
+ */
+export function statusError(response, body) {
+  const status = Number(response.statusCode);
+  const message = describe(response, body);
   const retryAfter = response.headers["retry-after"];
-  if (status >= 500 && !(status === 503 && retryAfter)) return interrupted(message); // It is not the gateway's. A proxy may have passed the request on.
+  // These are not the gateway's. A proxy may have passed the request on.
+  if (status === 408 || status === 499) return interrupted(message);
+  if (status >= 500 && !(status === 503 && retryAfter)) return interrupted(message);
   return errorFor(statusReasons[status] ?? "ProtocolError", message, { retryAfter: Number(retryAfter) || undefined });
 }
 

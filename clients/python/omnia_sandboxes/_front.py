@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import select
+import ssl
 import struct
 import threading
 import time
@@ -88,7 +89,9 @@ def refusal(response: HTTPResponse) -> SandboxError:
         return error_for(reason, body["message"], int(delay) if delay.isdecimal() else None) if reason else tool_error(body)
     if response.status == 404:
         return SandboxError("the gateway or this sandbox's tool server is too old for this call: upgrade, and create a new sandbox", "Unsupported")
-    return interrupted(f"HTTP {response.status}: {text}")
+    if response.headers.get("Content-Security-Policy") == "sandbox":  # The gateway has passed it on from the sandbox.
+        return interrupted(f"HTTP {response.status}: {text}")
+    return _gateway.status_error(response, text)
 
 
 def tool_error(error: Mapping[str, Any]) -> SandboxError:
@@ -202,7 +205,7 @@ class Front:
                 connection.request(method, self._prefix + target.rstrip("?"), _guarded(body), {**headers, **length})
             except _SourceError as error:
                 raise error.cause from None
-            except ConnectionError:  # A refusal may come before all is sent.
+            except (ConnectionError, ssl.SSLEOFError):  # A refusal may come before all is sent.
                 pass
             except OSError as error:
                 raise interrupted(error) from error

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
+from . import _proxies
 from ._errors import NotReady, SandboxError, error_for, interrupted
 
 DEFAULT_GATEWAY = "http://sandbox-gateway.sandbox-system:8080"
@@ -124,7 +125,8 @@ def _exchange(verb: str, url: str, headers: Mapping[str, str], body: bytes | Non
         sock = connection.sock
         try:
             sock.settimeout(timeout(SILENCE_SECONDS))
-            with suppress(ConnectionError):  # The gateway may refuse a large request before it has read all of it.
+            # The gateway may refuse a large request before it has read all of it.
+            with suppress(ConnectionError, ssl.SSLEOFError):
                 connection.request(verb, f"{parts.path}?{parts.query}".rstrip("?"), body, headers)
             with connection.getresponse() as response:
                 if response.status >= 300:
@@ -167,8 +169,14 @@ def _http_error(response: HTTPResponse) -> SandboxError:
     with suppress(ValueError, LookupError, TypeError):
         if (body := json.loads(text))["jsonrpc"]:
             return _rpc_error(body["error"])
-    message = f"HTTP {response.status}: {text}"
+    return status_error(response, text)
+
+
+def status_error(response: HTTPResponse, text: str) -> SandboxError:
+    """Returns the error for a response that names no reason."""
+    message = _proxies.describe(response, text)
     delay = response.headers.get("Retry-After", "")
-    if response.status >= 500 and not (response.status == 503 and delay):  # It is not the gateway's. A proxy may have passed the request on.
+    # These are not the gateway's. A proxy may have passed the request on.
+    if response.status in (408, 499) or (response.status >= 500 and not (response.status == 503 and delay)):
         return interrupted(message)
     return error_for(STATUS_REASONS.get(response.status, "ProtocolError"), message, int(delay) if delay.isdecimal() else None)
