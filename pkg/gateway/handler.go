@@ -70,6 +70,7 @@ func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler 
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "write the URL as /mcp/NAMESPACE/RUNTIME/SESSION/SANDBOX", http.StatusNotFound)
 	})
+	mux.HandleFunc("GET /{$}", serveRoot)
 	h.addAPI(mux)
 	h.addStreams(mux)
 	api, previews := http.NewCrossOriginProtection().Handler(mux), counted(h.servePreview)

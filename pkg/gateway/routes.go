@@ -40,6 +40,11 @@ const (
 
 var parameters = []string{"instance", "port", "path", "transport", "mustExist", "instructions", "mountRole", "mountId", "replacesSession"}
 
+// serveRoot answers the health checks of load balancers, which by default want 200 at / of the port that they use.
+func serveRoot(w http.ResponseWriter, _ *http.Request) {
+	fmt.Fprintln(w, "This is the gateway of Omnia Sandboxes. Its MCP URLs are /mcp/NAMESPACE/RUNTIME/SESSION/SANDBOX.")
+}
+
 // routeOf reads a request's URL and headers.
 func routeOf(r *http.Request) (Route, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)

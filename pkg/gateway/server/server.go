@@ -41,6 +41,9 @@ import (
 const (
 	// drainTimeout is how long running calls may go on when the gateway ends.
 	drainTimeout = 30 * time.Second
+	// idleTimeout is above the 600 seconds for which Google's load balancers keep a connection. If the gateway closed
+	// one first, a request that was just sent on it would fail.
+	idleTimeout = 11 * time.Minute
 	// probeInterval is how often the Kubernetes API is asked whether it answers.
 	probeInterval = 5 * time.Second
 	// reviewAge is how long the review of a token is remembered. The server reviews it too, so this does not add to the time that a revocation takes.
@@ -180,6 +183,12 @@ func (o *Options) serve(ctx context.Context, addr string, secure *tls.Config, ha
 		listener = tls.NewListener(listener, secure)
 	}
 	klog.FromContext(ctx).Info("Serving", "address", listener.Addr().String(), "tls", secure != nil, "version", version.Version)
-	web := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 10 * time.Minute, MaxHeaderBytes: 32 << 10}
-	return graceful.Serve(ctx, web, listener, drainTimeout)
+	return graceful.Serve(ctx, newWebServer(handler), listener, drainTimeout)
+}
+
+func newWebServer(handler http.Handler) *http.Server {
+	return &http.Server{
+		Handler: handler, MaxHeaderBytes: 32 << 10,
+		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: idleTimeout,
+	}
 }

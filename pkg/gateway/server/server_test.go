@@ -1,10 +1,12 @@
 package server
 
 import (
+	"bufio"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"flag"
+	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -12,10 +14,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/test/bufconn"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -95,4 +99,22 @@ func TestRun_ServesTLS_AndIsNotReadyWithoutTheAPI(t *testing.T) {
 			return err == nil && answer.Body.Close() == nil && answer.StatusCode == code
 		}, waittest.Patience, 10*time.Millisecond, url)
 	}
+}
+
+func TestIdleConnection_OutlastsThatOfALoadBalancer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		listener := bufconn.Listen(1 << 10)
+		web := newWebServer(http.NotFoundHandler())
+		go func() { _ = web.Serve(listener) }()
+		defer func() { _ = web.Close() }()
+		conn, err := listener.Dial()
+		require.NoError(t, err)
+		responses := bufio.NewReader(conn)
+		for range 2 {
+			fmt.Fprint(conn, "HEAD / HTTP/1.1\r\nHost: a\r\n\r\n")
+			_, err := http.ReadResponse(responses, &http.Request{Method: http.MethodHead})
+			require.NoError(t, err)
+			time.Sleep(620 * time.Second) // on the bubble's clock; Google's load balancers keep a connection for 600
+		}
+	})
 }
