@@ -76,3 +76,48 @@ func TestChart_PodKeysThatWouldStopTheServer_Refused(t *testing.T) {
 		assert.Contains(t, out, want)
 	}
 }
+
+func TestChart_IngressController_GetsWhatItNeeds(t *testing.T) {
+	const (
+		ingress = "Ingress/sandbox-system/sandbox-gateway.metadata.annotations."
+		service = "Service/sandbox-system/sandbox-gateway.metadata.annotations."
+		class   = "Ingress/sandbox-system/sandbox-gateway.spec.ingressClassName"
+		backend = "BackendConfig/sandbox-system/sandbox-gateway.spec.timeoutSec"
+		nginx   = ingress + "nginx.ingress.kubernetes.io/"
+		alb     = ingress + "alb.ingress.kubernetes.io/"
+		withTLS = " --set gateway.tlsSecret=tls"
+	)
+	dist := packed(t, "")
+	// An empty value means that the field is absent.
+	for values, want := range map[string]map[string]string{
+		"": {nginx + "proxy-body-size": "", backend: ""},
+		"nginx": {
+			nginx + "proxy-body-size": "0", nginx + "proxy-request-buffering": "off", nginx + "backend-protocol": "",
+		},
+		"nginx" + withTLS + ` --set-json gateway.ingress.annotations={"nginx.ingress.kubernetes.io/proxy-body-size":"1g"}`: {
+			nginx + "proxy-body-size": "1g", nginx + "proxy-read-timeout": "3600", nginx + "backend-protocol": "HTTPS",
+		},
+		"traefik" + withTLS: {service + "traefik.ingress.kubernetes.io/service.serversscheme": "https"},
+		"gke": {
+			backend: "86400", ingress + "kubernetes.io/ingress.class": "gce",
+			service + "cloud.google.com/neg":            `{"ingress": true}`,
+			service + "cloud.google.com/backend-config": `{"ports": {"8080": "sandbox-gateway"}}`,
+		},
+		"gke,gateway.ingress.className=gce-internal" + withTLS: {
+			class: "", ingress + "kubernetes.io/ingress.class": "gce-internal",
+			service + "cloud.google.com/app-protocols": `{"mcp": "HTTPS"}`,
+		},
+		"gke,gateway.ingress.enabled=false,gateway.service.annotations.own=kept": {
+			backend: "", service + "cloud.google.com/neg": "", service + "own": "kept",
+		},
+		"alb,gateway.ingress.className=alb" + withTLS: {
+			class: "alb", alb + "target-type": "ip", alb + "healthcheck-protocol": "HTTPS",
+		},
+	} {
+		got := fields(t, render(t, dist,
+			"--set gateway.ingress.enabled=true,gateway.ingress.host=a.example.com,gateway.ingress.controller="+values))
+		for path, value := range want {
+			assert.Equal(t, value, got[path], "%s with %s", path, values)
+		}
+	}
+}

@@ -160,7 +160,7 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 			networkPolicy + ".spec.egress.0.ports.4.port": "7443", "NetworkPolicy/sandbox-system/sandbox-gateway.spec.egress.0.ports.4.port": "7443",
 		},
 		// As after `helm upgrade --reuse-values` from a release without these.
-		"bindAuthenticated=null,allPods=null,monitoring=null,resources=null,podLabels=null,userNamespaces=null,gateway.ingress=null,gateway.httpRoute=null,gateway.previews=null": {},
+		"bindAuthenticated=null,allPods=null,monitoring=null,resources=null,podLabels=null,userNamespaces=null,gateway.ingress=null,gateway.httpRoute=null,gateway.previews=null,gateway.service=null": {},
 		"gateway.previews.domain=example.net": {
 			serverContainer + "args.--preview-domain": "example.net", gatewayContainer + "args.--preview-domain": "example.net",
 		},
@@ -280,6 +280,7 @@ func TestChart_SenselessValues_Refused(t *testing.T) {
 		"--set openShift=true,hostNetwork=true":                    "leave hostNetwork out",
 		"--set monitoring.serviceAccount=prometheus":               "write NAMESPACE/NAME",
 		"--set gateway.ingress.enabled=true":                       "gateway.ingress.host is empty",
+		"--set gateway.ingress.controller=apache":                  "'/gateway/ingress/controller'",
 		"--set gateway.previews.tlsSecret=tls":                     "set gateway.previews.domain",
 		"--set gateway.previews.domain=*.example.net":              "domain",
 		"--set gateway.httpRoute.enabled=true":                     "name a Gateway",

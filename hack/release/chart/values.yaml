@@ -151,6 +151,9 @@ gateway:
   podLabels: {}
   # Additional annotations for the gateway's pods.
   podAnnotations: {}
+  service:
+    # Annotations for the gateway's Service. They override those for `gateway.ingress.controller`.
+    annotations: {}
   previews:
     # The domain for previews, such as `previews.example.net`. They are served at `PORT-ID.DOMAIN`. Use a separate registrable domain,
     # because a preview's scripts can set cookies for it. `*.DOMAIN` is added to the Ingress or the HTTPRoute.
@@ -162,12 +165,15 @@ gateway:
     enabled: false
     # The gateway's host name, such as `sandboxes.example.com`. The Ingress requires it.
     host: ""
+    # The kind of ingress controller: `nginx` (ingress-nginx), `traefik`, `gke` or `alb`. The chart then adds the settings that it
+    # needs for large files and long streams. If empty, it adds none. See [Ingress](ingress.md).
+    controller: ""
     # The IngressClass. If empty, the cluster's default is used.
     className: ""
     # A Secret in `sandbox-system` with the host's certificate. Callers send tokens, so leave it empty only if the load balancer has its
     # own certificate.
     tlsSecret: ""
-    # Annotations for the Ingress.
+    # Annotations for the Ingress. They override those for `controller`.
     annotations: {}
   httpRoute:
     # Create a Gateway API HTTPRoute, as an alternative to the Ingress.

@@ -16,3 +16,21 @@
   {{- end }}
   {{- $_ = set $gateway "args" (concat $args .values.gateway.extraArgs) }}
 {{- end }}
+
+{{/* Returns the annotations of .object (ingress or service) as JSON. The user's override the controller's. */}}
+{{- define "omnia-sandboxes.annotations" }}
+  {{- $gateway := .root.Values.gateway }}
+  {{- $all := dict }}
+  {{- if ($gateway.ingress).enabled }}
+    {{- $controllers := .root.Files.Get "ingress-controllers.yaml" | fromYaml }}
+    {{- $needs := get $controllers ($gateway.ingress.controller | default "") | default dict }}
+    {{- $all = get $needs .object | default dict }}
+    {{- if $gateway.tlsSecret }}
+      {{- $all = merge $all (get $needs (print .object "WithTLS") | default dict) }}
+    {{- end }}
+  {{- end }}
+  {{- range $name, $value := (get $gateway .object | default dict).annotations }}
+    {{- $_ := set $all $name $value }}
+  {{- end }}
+  {{- toJson $all }}
+{{- end }}

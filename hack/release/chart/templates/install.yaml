@@ -8,6 +8,10 @@
     {{- include "omnia-sandboxes.workload" (dict "spec" $object.spec "values" $.Values) }}
   {{- else if eq $id "Deployment/sandbox-gateway" }}
     {{- include "omnia-sandboxes.gateway" (dict "spec" $object.spec "values" $.Values) }}
+  {{- else if eq $id "Service/sandbox-gateway" }}
+    {{- with include "omnia-sandboxes.annotations" (dict "root" $ "object" "service") | fromJson }}
+      {{- $_ := set $object.metadata "annotations" . }}
+    {{- end }}
   {{- else if eq $id "NetworkPolicy/sandbox-apiserver" }}
     {{- $_ := set (index $object.spec.ingress 0 "ports" 0) "port" $.Values.securePort }}
   {{- else if eq $id "NetworkPolicy/sandbox-apiserver-etcd" }}

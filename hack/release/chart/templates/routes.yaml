@@ -17,12 +17,26 @@ metadata:
 {{- end }}
 {{- $ingress := .Values.gateway.ingress | default dict }}
 {{- if $ingress.enabled }}
+  {{- $annotations := include "omnia-sandboxes.annotations" (dict "root" $ "object" "ingress") | fromJson }}
+  {{- $className := $ingress.className }}
+  {{- if eq (toString $ingress.controller) "gke" }}
+    {{- /* GKE ignores ingressClassName, and reads the class from an annotation. */}}
+    {{- $annotations = merge $annotations (dict "kubernetes.io/ingress.class" ($className | default "gce")) }}
+    {{- $className = "" }}
+---
+apiVersion: cloud.google.com/v1
+kind: BackendConfig
+{{ include "omnia-sandboxes.routeMetadata" dict }}
+spec:
+  # This limits a whole response, by default to 30 seconds. A day is the most that Google recommends.
+  timeoutSec: 86400
+  {{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
-{{ include "omnia-sandboxes.routeMetadata" $ingress }}
+{{ include "omnia-sandboxes.routeMetadata" (dict "annotations" $annotations) }}
 spec:
-  {{- with $ingress.className }}
+  {{- with $className }}
   ingressClassName: {{ quote . }}
   {{- end }}
   {{- if or $ingress.tlsSecret $previews.tlsSecret }}
