@@ -12,11 +12,12 @@ import (
 // Debian moves programs from bin to usr/bin from one release to the next.
 const unpackScript = `apt-get download "$1" || { apt-get update; apt-get download "$1"; }
 dpkg-deb --extract ./*.deb .
-if [ -e "usr/bin/$2" ]; then cd usr; fi
-mv "bin/$2" "$3"`
+for folder in usr/bin usr/sbin bin; do if [ -e "$folder/$2" ]; then break; fi; done
+mv "$folder/$2" "$3"`
 
 // DebianProgram gives the path of a program of a Debian package, which it puts into .cluster/bin the first time. The package is
-// not installed, so no service starts and no other package is replaced. The program must need no library but libc.
+// not installed, so no service starts and no other package is replaced.
+// The libraries that the program needs must be installed.
 func (c *Cluster) DebianProgram(ctx context.Context, debianPackage, program string) (string, error) {
 	binary := filepath.Join(c.Info.Dir, "bin", program)
 	if _, err := os.Stat(binary); err == nil {

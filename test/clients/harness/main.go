@@ -38,7 +38,7 @@ const (
 
 // programs holds the paths of what is built or installed while the network can still be reached.
 type programs struct {
-	Root, Kubectl string
+	Root, Kubectl, Nginx string
 	// Node and DataPython come from conda-forge. They are empty on a machine without micromamba.
 	Node, DataPython string
 }
@@ -121,6 +121,10 @@ func install(ctx context.Context) (programs, error) {
 	}
 	group.Go(func() (err error) {
 		p.Kubectl, err = findKubectl(ctx, p.Root)
+		return err
+	})
+	group.Go(func() (err error) {
+		p.Nginx, err = installNginx(ctx, p.Root)
 		return err
 	})
 	group.Go(func() error {

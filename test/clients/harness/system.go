@@ -34,8 +34,10 @@ const (
 	// GatewayURL is where clients reach the gateway.
 	GatewayURL     = "http://" + gatewayAddress
 	gatewayAddress = "127.0.0.1:8080"
-	serverAddress  = "127.0.0.1:8443"
-	previewsFlag   = "--preview-domain=http://previews.localhost:8080"
+	// ServerURL is the server's own port.
+	ServerURL     = "https://" + serverAddress
+	serverAddress = "127.0.0.1:8443"
+	previewsFlag  = "--preview-domain=http://previews.localhost:8080"
 )
 
 const (
@@ -96,7 +98,7 @@ func startSystem(ctx context.Context, installed programs) (*system, error) {
 	go mustRun("sandbox-apiserver", func() error { return runServer(ctx, s.kubeconfig) })
 	go mustRun("sandbox-gateway", func() error { return runGateway(ctx, gatewayKubeconfig) })
 
-	for _, url := range []string{"https://" + serverAddress + "/readyz", GatewayURL + "/v2/sandboxes"} {
+	for _, url := range []string{ServerURL + "/readyz", GatewayURL + "/v2/sandboxes"} {
 		if err := awaitServing(ctx, url); err != nil {
 			return nil, err
 		}
