@@ -46,6 +46,9 @@ func (r *response) begin(code int, header http.Header) {
 	if r.code == 0 {
 		r.code = code
 		maps.Copy(r.ResponseWriter.Header(), header)
+		if isStream(header) { // or nginx would hold progress and the heartbeat back
+			r.ResponseWriter.Header().Set("X-Accel-Buffering", "no")
+		}
 		r.ResponseWriter.WriteHeader(code)
 	}
 }
