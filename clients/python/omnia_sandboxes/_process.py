@@ -237,7 +237,8 @@ def connect(front: Front, pid: int) -> CommandHandle:
     """Fails at once if the sandbox does not know the process."""
     handle = CommandHandle(front, pid)
     with closing(handle._attach(None)) as stream:
-        handle._notice = next(stream, {}).get("notice")
+        if first := next(stream, None):
+            handle._notice = first.get("notice")
     return handle
 
 
