@@ -23,7 +23,7 @@ import (
 var (
 	unauthorized = apierrors.NewUnauthorized("revoked")
 	withoutRole  = apierrors.NewForbidden(v1alpha1.Resource("sandboxclaims"), "claim",
-		errors.New(`User "alice" cannot create resource "sandboxclaims/touch" in API group "sandbox.omnia"`))
+		errors.New(`alice cannot create resource "sandboxclaims/touch" in API group "sandbox.omnia"`))
 	unavailable = apierrors.NewServiceUnavailable("no endpoints")
 )
 
