@@ -67,7 +67,7 @@ func TestPack_Wheel_RecordsEveryFileAndAgreesWithPyproject(t *testing.T) {
 func TestPack_NPMPackage_HasTheVersionAndNothingForDevelopment(t *testing.T) {
 	dist := packed(t, "")
 	assert.ElementsMatch(t, strings.Fields(`LICENSE README.md package.json code.d.ts errors.d.ts index.d.ts process.d.ts
-		archive.js code.js errors.js front.js gateway.js index.js options.js process.js tail.js transfer.js`),
+		archive.js code.js errors.js front.js gateway.js index.js options.js process.js proxies.js tail.js transfer.js`),
 		strings.Fields(shell(t, dist, "tar xzf npm/omnia-sandboxes-0.2.0.tgz; ls -A package")))
 	manifest := read(t, dist+"/package/package.json")
 	assert.Contains(t, manifest, `"version": "0.2.0"`)
