@@ -91,17 +91,18 @@ func (x exchange) connect() error {
 // resume connects to a paused sandbox. If that fails, the sandbox stays paused, as its caller assumes.
 func (x exchange) resume(info *v1alpha1.SandboxInfo, spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) error {
 	status, err := x.start(spec, timeout)
-	if err = cmp.Or(err, x.r.Context().Err()); err == nil {
+	acquired := status.Info != nil
+	if acquired && x.r.Context().Err() == nil { // If its timeout could not be corrected, it counts from the request.
 		writeJSON(x.w, http.StatusCreated, x.accessTo(status))
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), cleanupTimeout)
 	defer cancel()
 	// If this fails too, the server suspends the sandbox at its endAt, unless somebody has been given it.
-	if status.Info != nil || x.isStarting(ctx, info) {
+	if acquired || x.isStarting(ctx, info) {
 		_, _ = x.runtime.Touch(ctx, info, v1alpha1.SandboxTouchSpec{Suspend: true})
 	}
-	return err
+	return cmp.Or(err, x.r.Context().Err())
 }
 
 // isStarting reports whether a sandbox does not run yet, so that no other request can have been given it.

@@ -61,7 +61,7 @@ func TestConnect_AcquiresOnlyTheExistingSandbox(t *testing.T) {
 	}
 }
 
-func TestConnect_ThatFails_LeavesTheSandboxPaused(t *testing.T) {
+func TestConnect_EitherGivesTheSandbox_OrLeavesItPaused(t *testing.T) {
 	queued := v1alpha1.SandboxAcquireStatus{Phase: v1alpha1.PhaseQueued}
 	notReady := &sandboxclient.NotReadyError{}
 	for name, tt := range map[string]struct {
@@ -74,7 +74,7 @@ func TestConnect_ThatFails_LeavesTheSandboxPaused(t *testing.T) {
 		"the runtime is full":          {queued, context.Canceled, v1alpha1.StateStarting, http.StatusTooManyRequests, true},
 		"it starts too slowly":         {err: notReady, becomes: v1alpha1.StateStarting, code: http.StatusGatewayTimeout, suspends: true},
 		"another request may have it":  {err: notReady, becomes: v1alpha1.StateRunning, code: http.StatusGatewayTimeout},
-		"its timeout could not be set": {becomes: v1alpha1.StateRunning, code: http.StatusServiceUnavailable, suspends: true},
+		"its timeout could not be set": {becomes: v1alpha1.StateRunning, code: http.StatusCreated},
 	} {
 		f := newFixture(t, sandboxIn(v1alpha1.StateSuspended))
 		f.onTouch = func() error { return errors.New("connection refused") }
@@ -87,6 +87,14 @@ func TestConnect_ThatFails_LeavesTheSandboxPaused(t *testing.T) {
 		assert.Equal(t, tt.code, f.send(connect, `{"timeout": 10}`).Code, name)
 		assert.Equal(t, tt.suspends, slices.Contains(f.touches, v1alpha1.SandboxTouchSpec{Suspend: true}), name)
 	}
+}
+
+func TestConnect_WhoseCallerHasHungUp_PausesTheSandboxAgain(t *testing.T) {
+	f := newFixture(t, sandboxIn(v1alpha1.StateSuspended))
+	ctx, hangUp := context.WithCancel(t.Context())
+	hangUp()
+	f.sendWith(ctx, connect, "{}")
+	assert.Equal(t, []v1alpha1.SandboxTouchSpec{{Suspend: true}}, f.touches)
 }
 
 // A touch could shorten the sandbox's life, which E2B's connect never does.
