@@ -2,8 +2,10 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -35,12 +37,36 @@ func detached(ctx context.Context) context.Context {
 }
 
 // PassCallerToken wraps the transport of Config.API, so that the API server takes each request for the caller's own.
+// It passes a 401 on only if that is about the caller.
 func PassCallerToken(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
 		r.Header.Set(v1alpha1.CallerTokenHeader, tokenOf(r.Context()))
-		return next.RoundTrip(r)
+		answer, err := next.RoundTrip(r)
+		if err == nil && answer.StatusCode == http.StatusUnauthorized && !acceptsGateway(next, r) {
+			_ = answer.Body.Close()
+			return nil, errors.New("the Kubernetes API does not accept the gateway's own credentials")
+		}
+		return answer, err
 	})
+}
+
+// acceptsGateway repeats a request for the group's discovery, which involves no caller. That fails too if kube-apiserver
+// refuses the gateway's token, or if the server refuses kube-apiserver's certificate.
+func acceptsGateway(next http.RoundTripper, refused *http.Request) bool {
+	group := "/apis/" + v1alpha1.SchemeGroupVersion.String()
+	prefix, _, _ := strings.Cut(refused.URL.Path, group)
+	r := refused.Clone(refused.Context())
+	r.Method = http.MethodGet
+	r.URL = &url.URL{Scheme: refused.URL.Scheme, Host: refused.URL.Host, Path: prefix + group}
+	r.Body, r.GetBody, r.ContentLength = nil, nil, 0
+	r.Header.Del(v1alpha1.CallerTokenHeader)
+	answer, err := next.RoundTrip(r)
+	if err != nil {
+		return true // nothing speaks against the 401
+	}
+	_ = answer.Body.Close()
+	return answer.StatusCode != http.StatusUnauthorized
 }
 
 // credentialOf returns a request's own token or key.

@@ -102,7 +102,7 @@ func (all *holds) leave(key holdKey, h *hold) {
 func (g *Gateway) renewWhileAllowed(ctx context.Context, sandbox *sandboxclient.Sandbox) error {
 	grant, isGrant := callertoken.ReadGrant(tokenOf(ctx))
 	_, isKey := callertoken.ReadKey(tokenOf(ctx))
-	// A 401 is also the answer to a token that has merely expired, such as that of a local gateway's kubeconfig.
+	// Any other token gets a 401 also when it has merely expired, such as that of a local gateway's kubeconfig.
 	seen := access{conclusive: (isGrant || isKey) && g.OwnSeal == nil, confirmed: g.Clock.Now()}
 	for pause := firstRenewal; sleep(ctx, g.Clock, pause); {
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewTimeout) // client-go would log a cancellation as an error
@@ -130,13 +130,13 @@ type access struct {
 func (a *access) update(err error, now time.Time) error {
 	_, gone := errors.AsType[*sandboxclient.GoneError](err)
 	switch {
-	case err == nil:
+	case err == nil, apierrors.IsUnauthorized(err) && !a.conclusive:
 		a.confirmed = now
 	case gone:
 		return errGone
-	case sandboxclient.IsTransient(err):
+	case sandboxclient.IsTransient(err) && !apierrors.IsTooManyRequests(err):
 		a.outage = now
-	case apierrors.IsUnauthorized(err) && a.conclusive, apierrors.IsForbidden(err) && now.Sub(a.outage) > restartGrace:
+	case apierrors.IsUnauthorized(err), apierrors.IsForbidden(err) && now.Sub(a.outage) > restartGrace:
 		return errRevoked
 	}
 	if now.Sub(a.confirmed) >= lifecycle.OutageGrace {

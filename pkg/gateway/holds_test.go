@@ -83,12 +83,13 @@ func TestAccess_OutlastsAnOutage_ButNotForEver(t *testing.T) {
 		touches      []touch
 		last         error
 	}{
-		"its claim is gone":       {touches: []touch{{0, &sandboxclient.GoneError{}}}, last: errGone},
-		"an outage that goes on":  {touches: []touch{{0, unavailable}, {grace - 1, unavailable}, {grace, unavailable}}, last: errUnverified},
-		"two outages":             {touches: []touch{{grace - 2, unavailable}, {grace - 1, nil}, {grace, unavailable}}},
-		"a revocation during one": {touches: []touch{{0, unavailable}, {1, unauthorized}}, last: errRevoked},
-		"roles unknown after one": {touches: []touch{{0, unavailable}, {restartGrace, withoutRole}, {restartGrace + 1, withoutRole}}, last: errRevoked},
-		"a token that may be old": {inconclusive: true, touches: []touch{{0, unauthorized}, {grace, unauthorized}}, last: errUnverified},
+		"its claim is gone":        {touches: []touch{{0, &sandboxclient.GoneError{}}}, last: errGone},
+		"an outage that goes on":   {touches: []touch{{0, unavailable}, {grace - 1, unavailable}, {grace, unavailable}}, last: errUnverified},
+		"two outages":              {touches: []touch{{grace - 2, unavailable}, {grace - 1, nil}, {grace, unavailable}}},
+		"a revocation during one":  {touches: []touch{{0, unavailable}, {1, unauthorized}}, last: errRevoked},
+		"roles unknown after one":  {touches: []touch{{0, unavailable}, {restartGrace, withoutRole}, {restartGrace + 1, withoutRole}}, last: errRevoked},
+		"a token that may be old":  {inconclusive: true, touches: []touch{{0, unauthorized}, {grace, unauthorized}}},
+		"a revocation after a 429": {touches: []touch{{0, apierrors.NewTooManyRequests("", 1)}, {1, withoutRole}}, last: errRevoked},
 	} {
 		began := time.Unix(1000, 0)
 		seen := access{conclusive: !tt.inconclusive, confirmed: began}
@@ -129,4 +130,12 @@ func TestAPI_OutlastsAPassingOutage(t *testing.T) {
 		})
 		assert.Regexp(t, "^503 ", w.send(http.MethodPost, path, ""), action)
 	}
+}
+
+func TestAPI_ThatRefusesTheGatewayItself_IsAnOutage(t *testing.T) {
+	w := newWorld(t, stateful)
+	w.with(func() { w.refusals["search"] = unauthorized })
+	assert.Regexp(t, "^401 ", w.send(http.MethodPost, "/api/search/team/agent", ""))
+	w.with(func() { w.refusesGateway = true })
+	assert.Regexp(t, "^503 ", w.send(http.MethodPost, "/api/search/team/agent", ""))
 }

@@ -61,6 +61,8 @@ type world struct {
 	refusals     map[string]*apierrors.StatusError // by subresource
 	asked        []string                          // each a subresource, its delegation token and its body
 
+	refusesGateway bool // whatever its caller's token is
+
 	running, cancelled chan struct{} // of the tool hang
 }
 
@@ -107,6 +109,12 @@ func (w *world) with(change func()) {
 func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.refusesGateway {
+		out.WriteHeader(http.StatusUnauthorized)
+	}
+	if w.refusesGateway || r.Method == http.MethodGet { // discovery
+		return
+	}
 	assert.Contains(w.t, r.Header.Get(v1alpha1.CallerTokenHeader), goodToken)
 	body, _ := io.ReadAll(r.Body)
 	action := path.Base(r.URL.Path)
