@@ -76,7 +76,7 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return StepWaitUntilGone
 	case in.KeepSuspended && (Asleep(claim) || Suspending(claim)):
 		return RefuseSuspended
-	case mounts.Refused(claim) != nil && !in.DryRun && !in.Renews:
+	case mounts.Refused(claim) != nil && !in.DryRun && !in.Renews && !in.Retries:
 		return StepWithdrawMount
 	case in.OtherMount:
 		return RefuseOtherMount

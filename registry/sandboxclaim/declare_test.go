@@ -130,6 +130,19 @@ func TestDeclare_AfterARefusalThatNobodyWaitedFor_MountsSomethingElse(t *testing
 	assert.Nil(t, w.record(shellClaim).Status.Previous)
 }
 
+func TestRetry_AfterARefusedMount_TriesThatMountAgain(t *testing.T) {
+	w := newWorld(t, 10)
+	failed := w.becomes(w.declares("s", "project a").Name, sandbox.PhaseFailed, v1alpha1.ReasonMountNotFound, "")
+	body := acquireOf("s", failed.Spec.Handle, 0)
+	body.Spec.MustExist, body.Spec.Replaces = true, failed.UID
+
+	got, err := w.acquire(w.agent(), anyClaim, body)
+
+	require.NoError(t, err)
+	assert.NotEqual(t, failed.UID, got.ClaimUID)
+	assert.Equal(t, failed.Spec, w.get(got.ClaimName).Spec)
+}
+
 func TestAcquire_TheClaimIsLostMeanwhile_TheNextHasItsMount(t *testing.T) {
 	for name, lose := range map[string]func(*world){
 		"it fails":    func(w *world) { w.becomes(shellClaim, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "") },
