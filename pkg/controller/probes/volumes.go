@@ -119,8 +119,8 @@ func (v *ImageVolumes) Start(ctx context.Context) error {
 	}
 }
 
-// refresh probes one kind of node, and publishes the result. A probe that cannot tell counts as a failure, which only costs time.
-// One that finds no room changes nothing, because any tenant can fill a node.
+// refresh probes one kind of node, and publishes the result. Only a probe whose container has failed to start or to run
+// revokes an earlier finding. One that a node had no room or no time for does not, because any tenant can cause that.
 func (v *ImageVolumes) refresh(ctx context.Context, probe volumeProbe) error {
 	objects := hostobjects.ImageVolumeProbe(v.ServerNamespace, v.ToolsImage, probe.nodes, probe.hostUsers)
 	failure, err := v.startPod(ctx, objects)
@@ -135,7 +135,7 @@ func (v *ImageVolumes) refresh(ctx context.Context, probe volumeProbe) error {
 		v.proven[probe.kind] = true
 	} else {
 		v.due[probe.kind] = time.Now().Add(volumeRetry)
-		if hostobjects.ObservePod(objects.Pod).Unschedulable == "" {
+		if failure != "" || hostobjects.ObservePod(objects.Pod).WaitingReason != "" {
 			delete(v.proven, probe.kind)
 		}
 	}
