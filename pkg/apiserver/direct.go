@@ -14,6 +14,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/request/x509"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
@@ -46,7 +47,7 @@ func limitRate() func(from string) bool {
 	return func(from string) bool { return rates.Allow(from, connectionRate, connectionBurst) }
 }
 
-// limitDirect answers 429 to direct requests while their address has its share of the places. It does not limit the front proxy's requests, nor those
+// limitDirect answers 429 to direct requests while their address has its share of the places, and 431 to those with many header fields. It does not limit the front proxy's requests, nor those
 // of the server itself.
 func limitDirect(next http.Handler, places int, proxy *authenticatorfactory.RequestHeaderConfig) http.Handler {
 	served, isFrontProxy := fairshare.NewWithGuarantee[string](places, guaranteedRequests), frontProxyCheck(proxy)
@@ -54,6 +55,10 @@ func limitDirect(next http.Handler, places int, proxy *authenticatorfactory.Requ
 		if own := access.IsByServer(r.Context()); own || isFrontProxy(r) {
 			fairshare.Authenticated(r, trustedCaller(own))
 			next.ServeHTTP(w, r)
+			return
+		}
+		if headerlimit.Fields(r.Header, r.Trailer) > headerlimit.MaxFields {
+			headerlimit.Refuse(w, headerlimit.MaxFields)
 			return
 		}
 		from := fairshare.HostOf(r.RemoteAddr)

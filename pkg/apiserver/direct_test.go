@@ -14,6 +14,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/authentication/request/headerrequest"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
@@ -97,4 +98,12 @@ func TestLimitConnections_OpenedTooFast_AreClosed(t *testing.T) {
 	}
 	assert.InDelta(t, connectionBurst, accepted, connectionRate)
 	assert.True(t, inTime("10.0.0.2"))
+}
+
+func TestLimitDirect_ManyHeaderFields_AreRefused(t *testing.T) {
+	handler := limitDirect(http.NotFoundHandler(), 4, &authenticatorfactory.RequestHeaderConfig{CAContentProvider: trusts{}})
+	request, answer := httptest.NewRequest(http.MethodPost, "/apis", nil), httptest.NewRecorder()
+	request.Header["A"] = make([]string, headerlimit.MaxFields+1)
+	handler.ServeHTTP(answer, request)
+	assert.Equal(t, http.StatusRequestHeaderFieldsTooLarge, answer.Code)
 }
