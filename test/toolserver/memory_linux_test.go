@@ -89,6 +89,18 @@ func TestMemory_TheLargestCommandIsKilled_AndLearnsWhy(t *testing.T) {
 	}
 }
 
+func TestMemory_ForkedWorkers_DoNotMultiplyTheirParentsMemory(t *testing.T) {
+	s := startContainer(t, limits{memoryMiB: memoryLimit})
+	const pool = `import os, time
+x = b"x" * (40 << 20)
+for _ in range(8):
+    if os.fork() == 0:
+        time.sleep(600)`
+	require.Empty(t, s.call("run_code", object{"code": pool}).Error)
+	assert.True(t, s.run(greedy).OutOfMemory)
+	assert.Equal(t, "True\n", s.call("run_code", object{"code": "len(x) > 0"}).Result)
+}
+
 const kernelKills = "cd /sys/fs/cgroup; grep -hs '^oom_kill ' memory.events memory/memory.oom_control"
 
 func TestMemory_CachedFilesDoNotCount(t *testing.T) {

@@ -27,6 +27,7 @@ func (w *Watch) Guard(ctx context.Context) {
 		if process.Alone() {
 			select {
 			case <-process.Started():
+				g.lowest = w.cgroup.unreclaimable() // an upload may have filled a memory-backed volume
 			case <-time.After(maxPause): // for kubectl exec
 				continue
 			case <-ctx.Done():

@@ -115,7 +115,7 @@ func largest(size func(entry) int) (found *Family, total int) {
 // LargestInMemory returns the command whose processes have the most memory that cannot be reclaimed; nil if there is
 // none.
 func LargestInMemory() *Family {
-	family, _ := largest(func(e entry) int { return residentKiB(e.pid) })
+	family, _ := largest(residentKiB)
 	return family
 }
 

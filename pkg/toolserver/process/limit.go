@@ -73,6 +73,9 @@ func KillOffender(pid int) bool {
 	for id, named := range offenders.pids {
 		if named == pid {
 			delete(offenders.pids, id)
+			if families()[id] == nil { // it has ended, and its PID may be another command's by now
+				return false
+			}
 			id.kill()
 			return true
 		}

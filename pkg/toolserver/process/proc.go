@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,7 +17,9 @@ type entry struct {
 	threads              int
 	// ended is true for a zombie without threads, which holds nothing but its ID.
 	ended bool
-	mark  mark
+	// forked is true if it has not executed a program since its fork, and so shares memory with its parent.
+	forked bool
+	mark   mark
 }
 
 // otherPIDs lists all processes but this one.
@@ -49,7 +52,8 @@ func otherProcesses() (entries []entry) {
 
 func readEntry(pid int) (_ entry, exists bool) {
 	// The positions of the fields that follow the name. See proc_pid_stat(5).
-	const state, parent, session, threads = 0, 1, 3, 17
+	const state, parent, session, flags, threads = 0, 1, 3, 6, 17
+	const forkNoExec = 0x40
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	nameStart := bytes.IndexByte(stat, '(') + 1
 	nameEnd := bytes.LastIndexByte(stat, ')')
@@ -61,16 +65,28 @@ func readEntry(pid int) (_ entry, exists bool) {
 	e.parent, _ = strconv.Atoi(fields[parent])
 	e.session, _ = strconv.Atoi(fields[session])
 	e.threads, _ = strconv.Atoi(fields[threads])
+	flagBits, _ := strconv.ParseUint(fields[flags], 10, 32)
+	e.forked = flagBits&forkNoExec != 0
 	e.ended = fields[state] == "Z" && e.threads <= 1
 	return e, true
 }
 
 // residentKiB returns how much anonymous and shared memory a process has in RAM. Mapped files are left out, because the
-// kernel can reclaim them.
-func residentKiB(pid int) (total int) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // it may have ended
-	for line := range strings.Lines(string(status)) {
-		if fields := strings.Fields(line); len(fields) > 1 && (fields[0] == "RssAnon:" || fields[0] == "RssShmem:") {
+// kernel can reclaim them. For a fork only its own pages count, which takes longer to find out. Otherwise a pool of
+// workers would seem to have its parent's memory many times over.
+func residentKiB(e entry) int {
+	if e.forked {
+		if own := sumFields(e.pid, "smaps_rollup", "Private_Dirty:"); own > 0 {
+			return own
+		}
+	}
+	return sumFields(e.pid, "status", "RssAnon:", "RssShmem:")
+}
+
+func sumFields(pid int, file string, names ...string) (total int) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file)) // it may have ended
+	for line := range strings.Lines(string(text)) {
+		if fields := strings.Fields(line); len(fields) > 1 && slices.Contains(names, fields[0]) {
 			size, _ := strconv.Atoi(fields[1])
 			total += size
 		}
