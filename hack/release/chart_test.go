@@ -160,7 +160,8 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 			networkPolicy + ".spec.egress.0.ports.4.port": "7443", "NetworkPolicy/sandbox-system/sandbox-gateway.spec.egress.0.ports.4.port": "7443",
 		},
 		// As after `helm upgrade --reuse-values` from a release without these.
-		"bindAuthenticated=null,allPods=null,monitoring=null,resources=null,podLabels=null,userNamespaces=null,gateway.ingress=null,gateway.httpRoute=null,gateway.previews=null,gateway.service=null": {},
+		"bindAuthenticated=null,allPods=null,monitoring=null,resources=null,podLabels=null,userNamespaces=null," +
+			"gateway.ingress=null,gateway.httpRoute=null,gateway.previews=null,gateway.service=null": {},
 		"gateway.previews.domain=example.net": {
 			serverContainer + "args.--preview-domain": "example.net", gatewayContainer + "args.--preview-domain": "example.net",
 		},

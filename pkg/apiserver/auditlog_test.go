@@ -12,7 +12,8 @@ import (
 
 func TestAuditEvents_HaveNoVariablesTokensOrLinks(t *testing.T) {
 	for subresource, bodies := range map[string][2]string{
-		"acquire": {`{"spec": {"settings": {"variables": {"A": "secret"}, "autoResume": true}}, "status": {"token": "secret", "renewalToken": "secret"}}`,
+		"acquire": {`{"spec": {"settings": {"variables": {"A": "secret"}, "autoResume": true}}, ` +
+			`"status": {"token": "secret", "renewalToken": "secret"}}`,
 			`{"spec": {"settings": {"autoResume": true}}, "status": {}}`},
 		"touch": {`{"status": {"link": {"token": "secret"}}}`, `{"status": {}}`},
 	} {

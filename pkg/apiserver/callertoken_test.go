@@ -70,10 +70,11 @@ func TestCallerToken_IsAcceptedRefusedOrLeftOpen(t *testing.T) {
 		credential, user string
 		code             int
 	}{
-		"a valid token":            {credential: "valid", user: "reviewed"},
-		"a wrong token":            {credential: "wrong", code: http.StatusUnauthorized},
-		"a failed TokenReview":     {credential: "unreviewed", code: http.StatusServiceUnavailable},
-		"a key that etcd withheld": {credential: callertoken.Key{Namespace: "a", Name: "b", Runtime: "c"}.New(), code: http.StatusServiceUnavailable},
+		"a valid token":        {credential: "valid", user: "reviewed"},
+		"a wrong token":        {credential: "wrong", code: http.StatusUnauthorized},
+		"a failed TokenReview": {credential: "unreviewed", code: http.StatusServiceUnavailable},
+		"a key that etcd withheld": {credential: callertoken.Key{Namespace: "a", Name: "b", Runtime: "c"}.New(),
+			code: http.StatusServiceUnavailable},
 
 		"a person's link":                  {credential: link("alice", ""), user: "alice"},
 		"a ServiceAccount's link":          {credential: link(accounts+"bot", "uid"), user: accounts + "bot"},

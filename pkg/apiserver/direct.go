@@ -47,8 +47,8 @@ func limitRate() func(from string) bool {
 	return func(from string) bool { return rates.Allow(from, connectionRate, connectionBurst) }
 }
 
-// limitDirect answers 429 to direct requests while their address has its share of the places, and 431 to those with many header fields. It does not limit the front proxy's requests, nor those
-// of the server itself.
+// limitDirect answers 429 to direct requests while their address has its share of the places, and 431 to those with
+// many header fields. It does not limit the front proxy's requests, nor those of the server itself.
 func limitDirect(next http.Handler, places int, proxy *authenticatorfactory.RequestHeaderConfig) http.Handler {
 	served, isFrontProxy := fairshare.NewWithGuarantee[string](places, guaranteedRequests), frontProxyCheck(proxy)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -203,7 +203,8 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 		return err
 	}
 	found := sandboxes.Findings{
-		Enforcement: prober.Finding, DNSFailure: dns.Failure, VerifyNodes: users.Verify, ImageVolumes: volumes.Proven, RecheckImageVolumes: volumes.Recheck,
+		Enforcement: prober.Finding, DNSFailure: dns.Failure, VerifyNodes: users.Verify,
+		ImageVolumes: volumes.Proven, RecheckImageVolumes: volumes.Recheck,
 	}
 	if err := sandboxes.Add(ctx, to, egress, found); err != nil {
 		return err

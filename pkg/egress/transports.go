@@ -62,7 +62,9 @@ type checks struct {
 
 func checksOf(c *rules.Connection) checks { return checks{c.CABundle, c.AllPublicHosts} }
 
-func (t *transports) with(c transportKey, dial func(ctx context.Context, address string, onlyPublic bool) (net.Conn, error)) http.RoundTripper {
+func (t *transports) with(
+	c transportKey, dial func(ctx context.Context, address string, onlyPublic bool) (net.Conn, error),
+) http.RoundTripper {
 	if known, ok := t.byKey.Load(c); ok {
 		return known.(*headerlimit.Transport)
 	}

@@ -84,7 +84,8 @@ func (g *Gateway) release(ctx context.Context, route Route, spec v1alpha1.Sandbo
 		spec.Handle = route.handle()
 	}
 	return g.retry(ctx, func() error {
-		_, err := g.API.SandboxClaims(route.Namespace).Release(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxRelease{Spec: spec}, metav1.CreateOptions{})
+		_, err := g.API.SandboxClaims(route.Namespace).Release(ctx, v1alpha1.AnyClaim,
+			&v1alpha1.SandboxRelease{Spec: spec}, metav1.CreateOptions{})
 		return err
 	})
 }

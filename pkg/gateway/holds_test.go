@@ -83,11 +83,13 @@ func TestAccess_OutlastsAnOutage_ButNotForEver(t *testing.T) {
 		touches      []touch
 		last         error
 	}{
-		"its claim is gone":        {touches: []touch{{0, &sandboxclient.GoneError{}}}, last: errGone},
-		"an outage that goes on":   {touches: []touch{{0, unavailable}, {grace - 1, unavailable}, {grace, unavailable}}, last: errUnverified},
-		"two outages":              {touches: []touch{{grace - 2, unavailable}, {grace - 1, nil}, {grace, unavailable}}},
-		"a revocation during one":  {touches: []touch{{0, unavailable}, {1, unauthorized}}, last: errRevoked},
-		"roles unknown after one":  {touches: []touch{{0, unavailable}, {restartGrace, withoutRole}, {restartGrace + 1, withoutRole}}, last: errRevoked},
+		"its claim is gone": {touches: []touch{{0, &sandboxclient.GoneError{}}}, last: errGone},
+		"an outage that goes on": {touches: []touch{{0, unavailable}, {grace - 1, unavailable}, {grace, unavailable}},
+			last: errUnverified},
+		"two outages":             {touches: []touch{{grace - 2, unavailable}, {grace - 1, nil}, {grace, unavailable}}},
+		"a revocation during one": {touches: []touch{{0, unavailable}, {1, unauthorized}}, last: errRevoked},
+		"roles unknown after one": {touches: []touch{{0, unavailable}, {restartGrace, withoutRole}, {restartGrace + 1, withoutRole}},
+			last: errRevoked},
 		"a token that may be old":  {inconclusive: true, touches: []touch{{0, unauthorized}, {grace, unauthorized}}},
 		"a revocation after a 429": {touches: []touch{{0, apierrors.NewTooManyRequests("", 1)}, {1, withoutRole}}, last: errRevoked},
 	} {

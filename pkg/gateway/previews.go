@@ -39,7 +39,8 @@ func (h *handler) serveVisit(w http.ResponseWriter, r *http.Request, visit previ
 	}
 	token, fromLink := visit.Token(r)
 	grant, isGrant := callertoken.ReadGrant(token)
-	opens := isGrant && !grant.Renewal && grant.UID == target.UID && (grant.Port == target.Port || !grant.IsLink()) && !grant.Expired(h.Clock.Now())
+	opens := isGrant && !grant.Renewal && grant.UID == target.UID &&
+		(grant.Port == target.Port || !grant.IsLink()) && !grant.Expired(h.Clock.Now())
 	switch {
 	case fromLink && (!opens || !grant.IsLink()):
 		return errPrivatePreview

@@ -53,7 +53,8 @@ func (a runtimeAPI) Search(ctx context.Context, spec v1alpha1.SandboxSearchSpec)
 	spec.AgentRuntime = a.route.Runtime
 	var answer *v1alpha1.SandboxSearch
 	err := a.retry(ctx, func() (err error) {
-		answer, err = a.API.SandboxClaims(a.route.Namespace).Search(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxSearch{Spec: spec}, metav1.CreateOptions{})
+		answer, err = a.API.SandboxClaims(a.route.Namespace).Search(ctx, v1alpha1.AnyClaim,
+			&v1alpha1.SandboxSearch{Spec: spec}, metav1.CreateOptions{})
 		return err
 	})
 	if err != nil {
@@ -67,7 +68,8 @@ func (a runtimeAPI) Touch(ctx context.Context, info *v1alpha1.SandboxInfo, spec 
 	spec.UID = info.ClaimUID
 	var answer *v1alpha1.SandboxTouch
 	err := a.retry(ctx, func() (err error) {
-		answer, err = a.API.SandboxClaims(a.route.Namespace).Touch(ctx, info.ClaimName, &v1alpha1.SandboxTouch{Spec: spec}, metav1.CreateOptions{})
+		answer, err = a.API.SandboxClaims(a.route.Namespace).Touch(ctx, info.ClaimName,
+			&v1alpha1.SandboxTouch{Spec: spec}, metav1.CreateOptions{})
 		return err
 	})
 	if err != nil {

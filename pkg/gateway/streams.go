@@ -166,8 +166,8 @@ func (h *handler) callWith(ctx context.Context, grant callertoken.Grant) *call {
 	return &call{Gateway: h.Gateway, request: &request{ctx: ctx, route: routeOfGrant(grant)}}
 }
 
-// sendWithGrant sends a request to a sandbox's tool server, or with a port through its tunnel. The sandbox is in use until the call ends. If the
-// grant stops working before, it calls cut.
+// sendWithGrant sends a request to a sandbox's tool server, or with a port through its tunnel. The sandbox is in use
+// until the call ends. If the grant stops working before, it calls cut.
 func (c *call) sendWithGrant(port int32, r *http.Request, cut func()) (answer *http.Response, err error) {
 	ctx, toolPort := c.ctx, c.route.grant.ToolPort
 	err = c.withSandbox(ctx, func(sandbox *sandboxclient.Sandbox) (err error) {

@@ -113,12 +113,15 @@ func TestRefusals_SayWhatToDo_AndChangeNothing(t *testing.T) {
 		"claim a has no pod. It is Failed":                        {"shell a", failed},
 		"write one path as CLAIM:PATH":                            {"cp x y", asIs},
 		"has not failed":                                          {"retry a", asIs},
-		"has passed its endAt":                                    {"retry a", func(w *world) { failed(w); w.claim.Status.EndAt = &metav1.Time{Time: w.clock.Now()} }},
-		"was written by hand":                                     {"retry a", func(w *world) { failed(w); w.claim.Status.Conditions = nil }},
-		"either claim names or --session":                         {"release a --session s", asIs},
-		"choose json or yaml":                                     {"why a -o wide", asIs},
-		`--image is "A:B:C"`:                                      {"init --apply --image A:B:C", asIs},
-		`--name is "A"`:                                           {"init --apply --name A", asIs},
+		"has passed its endAt": {"retry a", func(w *world) {
+			failed(w)
+			w.claim.Status.EndAt = &metav1.Time{Time: w.clock.Now()}
+		}},
+		"was written by hand":             {"retry a", func(w *world) { failed(w); w.claim.Status.Conditions = nil }},
+		"either claim names or --session": {"release a --session s", asIs},
+		"choose json or yaml":             {"why a -o wide", asIs},
+		`--image is "A:B:C"`:              {"init --apply --image A:B:C", asIs},
+		`--name is "A"`:                   {"init --apply --name A", asIs},
 		"my-agent, other: choose one with --runtime": {"run", func(w *world) {
 			w.others = append(w.others, &omniav1alpha1.AgentRuntime{ObjectMeta: named("other"), Spec: w.runtime.Spec})
 		}},

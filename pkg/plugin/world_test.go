@@ -151,7 +151,9 @@ func (w *world) timePassesUntil(done func() bool) {
 
 func (w *world) SandboxClaims(string) sandboxv1alpha1.SandboxClaimInterface { return w }
 
-func (w *world) Acquire(_ context.Context, _ string, body *v1alpha1.SandboxAcquire, _ metav1.CreateOptions) (*v1alpha1.SandboxAcquire, error) {
+func (w *world) Acquire(
+	_ context.Context, _ string, body *v1alpha1.SandboxAcquire, _ metav1.CreateOptions,
+) (*v1alpha1.SandboxAcquire, error) {
 	body.Status = v1alpha1.SandboxAcquireStatus{ClaimName: "a", Phase: v1alpha1.PhaseBound}
 	args := []string{body.Spec.AgentRuntime, body.Spec.Handle}
 	if declared := body.Spec.Declaration; declared != nil {

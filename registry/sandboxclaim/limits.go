@@ -105,9 +105,10 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 		class = &read.want.Class
 	}
 	if !a.terms.mount.Scratch() || read.record != nil && notScratch(read.record.Spec.Mount) {
-		return transaction{class: class, conditions: unlessJoined(read.revision, read.sameSpec...), also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
-			return a.workspaces.Directories.Write(ctx, read.record, claim)
-		}}, nil
+		return transaction{class: class, conditions: unlessJoined(read.revision, read.sameSpec...),
+			also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
+				return a.workspaces.Directories.Write(ctx, read.record, claim)
+			}}, nil
 	}
 	free := search.next(read.want)
 	out := transaction{conditions: unlessJoined(read.revision, slices.Concat(read.sameRecord, read.sameSpec)...), free: free, class: class}

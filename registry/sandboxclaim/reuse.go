@@ -17,7 +17,8 @@ func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClai
 		return
 	}
 	versioned := versionedClaim(claim)
-	if a.req.issueToken || access.CallerOf(ctx).Grant != nil { // many requests with a sandbox's token carry no notice, so they cannot wait for one
+	// Many requests with a sandbox's token carry no notice, so they cannot wait for one.
+	if a.req.issueToken || access.CallerOf(ctx).Grant != nil {
 		versioned.Status.LastDisruption = nil
 	}
 	if reusable := lifecycle.ReusableFor(versioned, a.terms.owner); reusable > 0 {

@@ -22,7 +22,8 @@ func TestRetry_KeepsTheSettingsOfTheClaim(t *testing.T) {
 	require.NoError(t, refused.Body.Close())
 	require.Equal(t, "SandboxFailed", refused.Header.Get("Omnia-Reason"))
 	ns.Run("kubectl create --validate=false -f $TMPDIR/$NS.json")
-	const describe = `kubectl get -n $NS sandboxclaims -o jsonpath='{.items[0].spec.metadata} {.items[0].spec.requireNoEgress} {.items[0].status.endAt}'`
+	const describe = `kubectl get -n $NS sandboxclaims ` +
+		`-o jsonpath='{.items[0].spec.metadata} {.items[0].spec.requireNoEgress} {.items[0].status.endAt}'`
 	before := ns.Run(describe)
 	assert.Regexp(t, `^{"user":"a"} true 2`, before)
 

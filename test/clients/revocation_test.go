@@ -61,7 +61,9 @@ func TestRevocation(t *testing.T) {
 		}
 	}
 	ns.Run("kubectl delete -n $NS serviceaccount/expired")
-	awaitEnds(t, map[string]openConnections{"a ServiceAccount that is deleted after its token has expired": lasting["a token that has expired"]})
+	awaitEnds(t, map[string]openConnections{
+		"a ServiceAccount that is deleted after its token has expired": lasting["a token that has expired"],
+	})
 	ns.Run(awaitOneCommand) // that of the token that cannot be reviewed
 }
 

@@ -92,7 +92,8 @@ func (r *Reconciler) startsWrongly(ctx context.Context, s *v1alpha1.Sandbox, pod
 	}
 	hostUsers := ptr.Deref(pod.Spec.HostUsers, true)
 	if failure := hostobjects.ImageVolumeFailure(pod); failure != "" {
-		klog.FromContext(ctx).Info("A pod cannot mount the tools, so the next one copies them", "pod", klog.KObj(pod), "node", node.Name, "failure", failure)
+		klog.FromContext(ctx).Info("A pod cannot mount the tools, so the next one copies them",
+			"pod", klog.KObj(pod), "node", node.Name, "failure", failure)
 		r.failedMounts.Set(s.UID, nil, failedMountTTL)
 		r.found.RecheckImageVolumes(node, hostUsers)
 		return true
