@@ -4,7 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"time"
@@ -18,34 +21,75 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
-// serveURLs is a gateway on this machine. It serves whoever has the token or the key that it prints, with the person's rights. Both end with it.
-func (p *plugin) serveURLs(ctx context.Context, config gateway.Config, address, runtime string) error {
+// servePerson runs a gateway, and prints the variables with which the packages and E2B's SDKs find it.
+func (p *plugin) servePerson(ctx context.Context, config gateway.Config, address, runtime string) error {
+	listener, err := p.listenForGateway(address)
+	if err != nil {
+		return err
+	}
+	url := "http://" + listener.Addr().String()
+	token := rand.Text()
+	fmt.Fprintf(p.Out, "export OMNIA_SANDBOX_GATEWAY=%s\n", url)
+	fmt.Fprintf(p.Out, "export OMNIA_SANDBOX_TOKEN=%s\n", token)
+	fmt.Fprintf(p.Out, "export OMNIA_SANDBOX_NAMESPACE=%s\n", p.namespace)
+	if runtime, err = p.runtime(ctx, runtime); err != nil {
+		fmt.Fprintln(p.ErrOut, "No key was created for E2B's SDKs:", escaped(err.Error()))
+		return serveGateway(ctx, config, listener, token)
+	}
+	key := callertoken.Key{Namespace: p.namespace, Name: "local", Runtime: runtime}.New()
+	p.printE2BVariables(url, key)
+	return serveGateway(ctx, config, listener, token, key)
+}
+
+// serveProgram runs a gateway for the program that started the plugin. It ends with the standard input, which the
+// kernel closes however that program ends.
+func (p *plugin) serveProgram(ctx context.Context, config gateway.Config, address string) error {
+	listener, err := p.listenForGateway(address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = listener.Close() }()
+	token := rand.Text()
+	greeting := map[string]string{"url": "http://" + listener.Addr().String(), "token": token, "namespace": p.namespace}
+	if err := json.NewEncoder(p.Out).Encode(greeting); err != nil {
+		return err
+	}
+	ctx, detach := context.WithCancel(ctx)
+	defer detach()
+	go func() {
+		defer detach()
+		_, _ = io.Copy(io.Discard, p.In)
+	}()
+	if err := serveGateway(ctx, config, listener, token); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+func (p *plugin) listenForGateway(address string) (net.Listener, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return fmt.Errorf("%w: give --listen a free port, as in 127.0.0.1:7777", err)
+		return nil, fmt.Errorf("%w: give --listen a free port, as in 127.0.0.1:7777", err)
 	}
-	at := listener.Addr().(*net.TCPAddr)
-	if !at.IP.IsLoopback() {
+	if !listener.Addr().(*net.TCPAddr).IP.IsLoopback() {
 		fmt.Fprintln(p.ErrOut, "Warning: other machines can reach this address, and the token is sent without TLS. "+
 			"Anyone who has it can use sandboxes with your permissions.")
 	}
+	return listener, nil
+}
+
+// serveGateway serves whoever has one of the credentials, with the person's rights. The credentials end with it.
+func serveGateway(ctx context.Context, config gateway.Config, listener net.Listener, credentials ...string) error {
 	config.OwnSeal = &keys.Seal{}
 	_, _ = rand.Read(config.OwnSeal[:]) // it never fails
 	// Browsers resolve the names below localhost themselves.
-	config.Previews = preview.Domain{Scheme: "http", Host: fmt.Sprintf("localhost:%d", at.Port)}
+	port := listener.Addr().(*net.TCPAddr).Port
+	config.Previews = preview.Domain{Scheme: "http", Host: fmt.Sprintf("localhost:%d", port)}
 	g := gateway.New(config)
 	defer g.Close()
 
-	accepted := []string{rand.Text()}
-	fmt.Fprintf(p.Out, "export OMNIA_SANDBOX_GATEWAY=http://%s\nexport OMNIA_SANDBOX_TOKEN=%s\nexport OMNIA_SANDBOX_NAMESPACE=%s\n", at, accepted[0], p.namespace)
-	if runtime, err := p.runtime(ctx, runtime); err != nil {
-		fmt.Fprintln(p.ErrOut, "No key was created for E2B's SDKs:", escaped(err.Error()))
-	} else {
-		key := callertoken.Key{Namespace: p.namespace, Name: "local", Runtime: runtime}.New()
-		accepted = append(accepted, key)
-		p.printE2BVariables("http://"+at.String(), key)
-	}
-	web := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: g.Handler(acceptOnly(accepted), gateway.DefaultMaxCalls)}
+	handler := g.Handler(acceptOnly(credentials), gateway.DefaultMaxCalls)
+	web := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: handler}
 	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
 	return headerlimit.Serve(web, listener)
 }

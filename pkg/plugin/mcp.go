@@ -18,6 +18,7 @@ import (
 func (p *plugin) mcpCommand() *cobra.Command {
 	var route gateway.Route
 	var listen, mount string
+	var attached bool
 	cmd := &cobra.Command{
 		Use: "mcp [RUNTIME [SANDBOX]]", Short: "Serve a sandbox's tools over MCP to an editor or another local program",
 		Example: "  kubectl sandbox mcp my-agent\n  kubectl sandbox mcp --listen 127.0.0.1:7777",
@@ -32,17 +33,23 @@ func (p *plugin) mcpCommand() *cobra.Command {
 			route.Runtime, route.Sandbox = cmp.Or(args[0], route.Runtime), args[1]
 			route.MountRole, route.MountID, _ = strings.Cut(mount, "=")
 			switch {
+			case listen == "" && attached:
+				return errors.New("--attached needs --listen: add --listen 127.0.0.1:0")
 			case listen == "":
 				return p.serveStdio(cmd.Context(), config, route)
 			case route != gateway.Route{Runtime: route.Runtime}:
 				return errors.New("with --listen, each request's URL selects its sandbox: give only the runtime, which E2B's SDKs need")
+			case attached:
+				return p.serveProgram(cmd.Context(), config, listen)
 			default:
-				return p.serveURLs(cmd.Context(), config, listen, route.Runtime)
+				return p.servePerson(cmd.Context(), config, listen, route.Runtime)
 			}
 		}),
 	}
 	p.runtimeFlag(cmd, &route.Runtime)
 	cmd.Flags().StringVar(&listen, "listen", "", "Run a gateway at this local `ADDRESS`, instead of serving one sandbox on standard input and output")
+	cmd.Flags().BoolVar(&attached, "attached", false, "With --listen, print the URL, token and namespace "+
+		"as one line of JSON, and exit when standard input closes")
 	cmd.Flags().StringVar(&route.Session, "session", "", "The session ID. Reuse it to get the same sandbox again; by default a new one")
 	cmd.Flags().StringVar(&mount, "mount", "", "Mount the workspace directory `ROLE[=ID]` on your own behalf, such as project=shop")
 	cmd.Flags().StringVar(&route.Port, "port", "", "The name of the class's MCP port; by default its only port, or the one named mcp")

@@ -68,6 +68,7 @@ func TestCommands(t *testing.T) {
 		"key create --gateway $(x)": {asIs, 1, "", "write a URL such as"},
 		"url a 0":                   {asIs, 1, "", "give a number from 1 to 65535"},
 		"url a 80 --expires 25h":    {asIs, 1, "", "from 1s to 24h"},
+		"mcp --attached":            {asIs, 1, "", "--attached needs --listen"},
 		"mcp --listen nowhere":      {asIs, 1, "", "give --listen a free port"},
 		"version --client":          {asIs, 0, "", "^Client Version: dev\n$"},
 		"init --image b --name n":   {asIs, 0, "", `(?s)image: "b".*kind: ToolRegistry.*kind: AgentRuntime.*"n-facade"\n$`},
