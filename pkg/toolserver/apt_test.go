@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 func TestAptFolders_AreRemovedOnlyIfClosedAndEmpty(t *testing.T) {
@@ -24,5 +26,5 @@ func TestAptSettings_GoIntoTheImage_OnlyIfPrepareHasWrittenNone(t *testing.T) {
 	configureApt(folder, ofImage)
 	assert.NoFileExists(t, ofImage)
 	configureApt(filepath.Join(folder, "missing"), ofImage)
-	assert.Equal(t, aptSettings, string(readSmallFile(ofImage)))
+	assert.Equal(t, aptSettings, string(filesystem.ReadSettings(ofImage)))
 }

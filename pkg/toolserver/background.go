@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
@@ -64,12 +65,12 @@ func (s *server) startProcess(ctx context.Context, c call, in startInput) (*proc
 	if in.Command == "" {
 		return nil, errors.New("command is empty: give a command line")
 	}
-	cmd, err := s.command(commandInput{Command: in.Command, Cwd: in.Cwd, Env: in.Env})
+	cmd, err := s.runner.Command(process.Command{Line: in.Command, Dir: in.Cwd, Env: in.Env})
 	if err != nil {
 		return nil, err
 	}
 	asked := process.Description{Program: cmd.Args[0], Args: cmd.Args[1:], Dir: in.Cwd}
-	p, reader, err := s.processes.Start(process.Spec{Cmd: cmd, Asked: asked, Input: true})
+	p, reader, err := s.processes.Start(process.Spec{Cmd: cmd, OpenInput: true}, asked)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (s *server) listProcesses() *processResult {
 	result := &processResult{}
 	for _, p := range s.processes.Running() {
 		command := strings.Join(append([]string{p.Asked.Program}, p.Asked.Args...), " ")
-		result.Processes = append(result.Processes, listedProcess{p.PID, prefixWithin(command, maxListedCommand)})
+		result.Processes = append(result.Processes, listedProcess{p.PID, clip.Prefix(command, maxListedCommand)})
 		result.Running = true
 	}
 	return result
@@ -125,7 +126,7 @@ func (s *server) stopProcess(ctx context.Context, c call, in stopInput) (*proces
 }
 
 // report reads output until the process ends or the wait is over, keeps its end, and closes the reader.
-func (s *server) report(ctx context.Context, c call, p *process.Process, reader *process.Reader, wait time.Duration) (*processResult, error) {
+func (s *server) report(ctx context.Context, c call, p *process.Job, reader *process.Reader, wait time.Duration) (*processResult, error) {
 	defer reader.Close()
 	limit, err := s.outputLimit(c, 0)
 	if err != nil {
@@ -138,19 +139,19 @@ func (s *server) report(ctx context.Context, c call, p *process.Process, reader 
 	for late := 0; err == nil && late < process.BufferSize; {
 		var chunk process.Chunk
 		chunk, err = reader.Next(ctx)
-		_, _ = out.Write(chunk.Data)
+		out.write(chunk.Data)
 		if ctx.Err() != nil {
 			late += len(chunk.Data)
 		}
 	}
-	out.add(out.partial)
-	result := &processResult{PID: p.PID, Running: !errors.Is(err, io.EOF), Output: out.end(cmp.Or(limit, maxEncoded))}
+	out.flush()
+	result := &processResult{PID: p.PID, Running: !errors.Is(err, io.EOF), Output: out.end(cmp.Or(limit, clip.MaxEncoded))}
 	result.LeftOut = reader.Missed + int64(out.written-len(result.Output))
 	if !result.Running {
 		exit := p.Exit()
 		result.ExitCode = &exit.Code
-		result.OutOfMemory = exit.OutOfMemory
-		if exit.OutOfMemory {
+		result.OutOfMemory = exit.OutOfMemory()
+		if result.OutOfMemory {
 			result.Notice = "A process was killed because " + s.memory.Cause()
 		}
 	}

@@ -33,7 +33,10 @@ func TestBackgroundTools_StartFeedAndStop(t *testing.T) {
 
 func TestVariables_NoCommandRunsWithoutThem_AndTheyOutliveARestart(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "variables")
-	awaits := func(s *server) { s.variables = loadVariables(file, true) }
+	awaits := func(s *server) {
+		s.variables = loadVariables(file, true)
+		s.runner.Variables = s.variables.get
+	}
 	s := newSandbox(t, awaits)
 	assert.Contains(t, s.refusal("run_command", commandInput{Command: "true"}), "has not received its environment variables")
 	assert.Contains(t, s.refusal("start_process", startInput{Command: "true"}), "has not received its environment variables")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
 )
 
@@ -89,7 +90,7 @@ func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult
 			share = limit
 		}
 		*parts[i] = out.end(share)
-		limit -= encodedSize(*parts[i])
+		limit -= clip.EncodedSize(*parts[i])
 		result.Truncated = result.Truncated || len(*parts[i]) < out.written
 	}
 	c.awaitTurn(stdout.written + result.imageBytes)

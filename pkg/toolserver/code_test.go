@@ -7,6 +7,8 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 func TestRunCode(t *testing.T) {
@@ -31,7 +33,7 @@ func TestRunCode(t *testing.T) {
 }
 
 func TestRunCode_WithoutPython_IsNotListed_AndSaysWhy(t *testing.T) {
-	s := newSandbox(t, func(s *server) { s.env = environment{"PATH=" + t.TempDir()} })
+	s := newSandbox(t, func(s *server) { s.runner.Env = process.Environment{"PATH=" + t.TempDir()} })
 	for tool, err := range s.connect("", nil).Tools(t.Context(), nil) {
 		require.NoError(t, err)
 		assert.NotEqual(t, "run_code", tool.Name)

@@ -3,19 +3,13 @@ package toolserver
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
@@ -23,7 +17,6 @@ import (
 const (
 	defaultTimeout    = time.Minute
 	maxTimeoutSeconds = 3600
-	defaultShell      = "/bin/sh"
 )
 
 type commandInput struct {
@@ -80,11 +73,11 @@ type commandResult struct {
 
 // describeRunCommand tells a model what it would otherwise have to find out by failing. Many clients drop a server's instructions.
 func (s *server) describeRunCommand() string {
-	text := fmt.Sprintf("Run a command and wait for it. A command line runs in a new %s each time, in the working folder %s", s.shell, s.workdir)
-	if !writable(s.workdir) {
-		text += fmt.Sprintf(" (read-only; you can write in %s)", s.env.get("HOME"))
+	text := fmt.Sprintf("Run a command and wait for it. A command line runs in a new %s each time, in the working folder %s", s.runner.Shell, s.files.Workdir)
+	if !filesystem.Writable(s.files.Workdir) {
+		text += fmt.Sprintf(" (read-only; you can write in %s)", s.runner.Env.Get("HOME"))
 	}
-	text += fmt.Sprintf(", as the user %s. It is killed after %g seconds unless you give timeout_seconds.", s.env.get("USER"), s.defaultTimeout.Seconds())
+	text += fmt.Sprintf(", as the user %s. It is killed after %g seconds unless you give timeout_seconds.", s.runner.Env.Get("USER"), s.defaultTimeout.Seconds())
 	if s.maxOutput > 0 {
 		text += fmt.Sprintf(" If the output exceeds %d bytes, you get its beginning and end, and a file to search.", s.maxOutput)
 	}
@@ -99,134 +92,37 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	if err != nil {
 		return nil, err
 	}
-	cmd, err := s.command(in)
+	cmd, err := s.runner.Command(process.Command{Line: in.Command, Args: in.Args, Dir: in.Cwd, Env: in.Env})
 	if err != nil {
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.defaultTimeout))
-	defer cancel()
 	send, stopProgress := startProgress(ctx, c.CallToolRequest, s.heartbeat)
 	defer stopProgress()
 	stdout, stderr := s.newOutput("stdout", limit, send), s.newOutput("stderr", limit, send)
 	defer stdout.close()
 	defer stderr.close()
-	killsBefore := s.memory.KernelKills()
-	exit, err := execute(limited, cmd, in.Stdin, stdout, stderr)
+	outputs := map[process.Stream]*output{process.Stdout: stdout, process.Stderr: stderr}
+	spec := process.Spec{
+		Cmd:     cmd,
+		Timeout: cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.defaultTimeout),
+		Output:  func(stream process.Stream, data []byte) { outputs[stream].write(data) },
+	}
+	if in.Stdin != "" {
+		spec.Stdin = strings.NewReader(in.Stdin)
+	}
+	p, err := s.runner.Start(spec)
 	if err != nil {
 		return nil, fmt.Errorf("starting the command: %w", err)
 	}
+	exit := p.Wait(ctx)
 	if exit.TimedOut && ctx.Err() != nil {
 		return nil, fmt.Errorf("the command was killed and may have run in part: %w", context.Cause(ctx))
 	}
+	stdout.flush()
+	stderr.flush()
 	c.awaitTurn(min(stdout.written+stderr.written, cmp.Or(limit, maxContent)))
 	result := &commandResult{ExitCode: exit.Code, TimedOut: exit.TimedOut}
 	result.setOutput(stdout, stderr, limit)
-	result.OutOfMemory, result.Notice = s.memory.Report(memory.Command{
-		KernelKillsBefore: killsBefore, ExitCode: exit.Code, KilledByGuard: exit.OutOfMemory,
-	})
+	result.OutOfMemory, result.Notice = s.memory.Report(exit)
 	return result, nil
-}
-
-// command builds the process.
-func (s *server) command(in commandInput) (*exec.Cmd, error) {
-	if (in.Command == "") == (len(in.Args) == 0) {
-		return nil, errors.New("give either command or args")
-	}
-	cmd := &exec.Cmd{Args: in.Args, Dir: s.resolve(in.Cwd)}
-	if info, err := os.Stat(cmd.Dir); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("cwd %s is not a folder: create it first, or give another", cmd.Dir)
-	}
-	for _, variable := range in.Env {
-		if strings.Index(variable, "=") < 1 {
-			return nil, fmt.Errorf("env has the entry %.100q: write each as NAME=value", variable)
-		}
-	}
-	own, err := s.variables.get()
-	if err != nil {
-		return nil, err
-	}
-	cmd.Env = slices.Concat(s.env, own, []string{"PWD=" + cmd.Dir}, in.Env)
-	if in.Command == "" {
-		cmd.Path, err = lookPath(in.Args[0], cmp.Or(environment(cmd.Env).get("PATH"), s.env.get("PATH")), cmd.Dir)
-		return cmd, err
-	}
-	if cmd.Path, err = exec.LookPath(s.shell); err != nil {
-		return nil, fmt.Errorf("this image has no %s: give args", s.shell)
-	}
-	cmd.Args = []string{s.shell, "-c", in.Command}
-	return cmd, nil
-}
-
-// findShell returns the path of the wanted shell if the image has it, and otherwise defaultShell.
-func findShell(wanted string, env environment, workdir string) string {
-	found, err := lookPath(cmp.Or(wanted, defaultShell), env.get("PATH"), workdir)
-	if err == nil {
-		found, err = exec.LookPath(found)
-	}
-	if err != nil {
-		return defaultShell
-	}
-	return found
-}
-
-// lookPath finds a program by the command's PATH and folder. exec.LookPath alone would use the server's.
-func lookPath(name, path, cwd string) (string, error) {
-	if strings.Contains(name, "/") {
-		return name, nil
-	}
-	for _, folder := range filepath.SplitList(path) {
-		if found, err := exec.LookPath(filepath.Join(resolve(cwd, folder), name)); err == nil {
-			return found, nil
-		}
-	}
-	return "", fmt.Errorf("there is no program %q in PATH (%s): give its full path, or use an image that has it", name, path)
-}
-
-// execute runs cmd, and kills it with all its descendants if ctx ends first. It has pipes of its own for the output: those of os/exec either
-// wait for a background child, or are closed under it.
-func execute(ctx context.Context, cmd *exec.Cmd, stdin string, stdout, stderr *output) (process.Exit, error) {
-	var collecting sync.WaitGroup
-	defer collecting.Wait()
-	for field, out := range map[*io.Writer]*output{&cmd.Stdout: stdout, &cmd.Stderr: stderr} {
-		reader, writer, err := os.Pipe()
-		if err != nil {
-			return process.Exit{}, err
-		}
-		*field = writer
-		collecting.Go(func() { out.collect(reader) })
-		defer func() {
-			_ = reader.SetReadDeadline(time.Now().Add(process.OutputGrace))
-			_ = writer.Close()
-		}()
-	}
-	if stdin != "" {
-		reader, writer, err := os.Pipe()
-		if err != nil {
-			return process.Exit{}, err
-		}
-		cmd.Stdin = reader
-		go func() {
-			_, _ = writer.WriteString(stdin) // the command need not read it all
-			_ = writer.Close()
-		}()
-		defer func() {
-			_ = writer.SetWriteDeadline(time.Now().Add(process.OutputGrace))
-			_ = reader.Close()
-		}()
-	}
-	started, err := process.StartChild(cmd)
-	if err != nil {
-		return process.Exit{}, err
-	}
-	allKilled := make(chan struct{})
-	spare := context.AfterFunc(ctx, func() {
-		defer close(allKilled)
-		started.Kill()
-	})
-	code := started.Wait()
-	killed := !spare()
-	if killed {
-		<-allKilled
-	}
-	return process.Exit{Code: code, TimedOut: killed, OutOfMemory: started.KilledForMemory()}, nil
 }

@@ -51,7 +51,7 @@ func TestRunCommand(t *testing.T) {
 }
 
 func TestRunCommand_Refused_SaysWhatToDo(t *testing.T) {
-	s := newSandbox(t, func(s *server) { s.shell = "/none/sh" })
+	s := newSandbox(t, func(s *server) { s.runner.Shell = "/none/sh" })
 	ok := []string{"true"}
 	for want, in := range map[string]commandInput{
 		"this image has no /none/sh: give args": {Command: "true"},
@@ -73,9 +73,9 @@ func TestRunCommand_Refused_SaysWhatToDo(t *testing.T) {
 
 func TestRunCommand_TheClassesShell_ElseSh(t *testing.T) {
 	for shell, want := range map[string]string{"bash": "1 2 3\n", "/bin/bash": "1 2 3\n", "none": "/bin/sh\n", "/none/bash": "/bin/sh\n", "": "/bin/sh\n"} {
-		s := newSandbox(t, func(s *server) { s.shell = findShell(shell, s.env, s.workdir) })
+		s := newSandbox(t, func(s *server) { s.runner.Shell = s.runner.FindShell(shell) })
 		assert.Equal(t, want, s.sh(`case $0 in *bash) source /dev/null && echo {1..3};; *) echo $0;; esac`), shell)
-		assert.Contains(t, s.describeRunCommand(), "a new "+s.shell+" each time, in the working folder "+s.workdir)
+		assert.Contains(t, s.describeRunCommand(), "a new "+s.runner.Shell+" each time, in the working folder "+s.files.Workdir)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestRunCommand_Silent_ReportsProgress(t *testing.T) {
 	session := s.connect("", &mcp.ClientOptions{ProgressNotificationHandler: func(_ context.Context, r *mcp.ProgressNotificationClientRequest) {
 		assert.Empty(t, r.Params.Message)
 		if r.Params.Progress >= 3 {
-			opened.Do(func() { assert.NoError(t, os.WriteFile(filepath.Join(s.workdir, "gate"), nil, 0o600)) })
+			opened.Do(func() { assert.NoError(t, os.WriteFile(filepath.Join(s.files.Workdir, "gate"), nil, 0o600)) })
 		}
 	}})
 	result, err := session.CallTool(waittest.Context(t), &mcp.CallToolParams{
@@ -108,7 +108,7 @@ const family = "trap '' TERM; exec 3>alive; sleep 600 & echo begun; : >begun; wa
 // watchFamily gives a function that says whether all processes of family have ended.
 func (s *sandbox) watchFamily() func() bool {
 	s.sh("mkfifo alive")
-	fd, err := syscall.Open(filepath.Join(s.workdir, "alive"), syscall.O_RDONLY|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
+	fd, err := syscall.Open(filepath.Join(s.files.Workdir, "alive"), syscall.O_RDONLY|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { _ = syscall.Close(fd) })
 	return func() bool {
@@ -122,7 +122,7 @@ func TestRunCommand_Timeout_KillsTheGroup(t *testing.T) {
 	ended := s.watchFamily()
 	got := succeed[commandResult](s, "run_command", commandInput{Command: family, TimeoutSeconds: 1})
 	want := commandResult{ExitCode: 137, Stdout: "begun\n", TimedOut: true}
-	if _, err := os.Stat(filepath.Join(s.workdir, "begun")); err != nil && got.Stdout == "" {
+	if _, err := os.Stat(filepath.Join(s.files.Workdir, "begun")); err != nil && got.Stdout == "" {
 		want.Stdout = "" // On a slow machine, the timeout can come before the first output.
 	}
 	assert.Equal(t, want, got)
@@ -198,7 +198,7 @@ func TestRunCommand_ProgressToken_OutputIsSentWhileItRuns(t *testing.T) {
 		heard := make(chan []any, 3)
 		session := s.connect(revision, &mcp.ClientOptions{ProgressNotificationHandler: func(_ context.Context, r *mcp.ProgressNotificationClientRequest) {
 			heard <- []any{r.Params.ProgressToken, r.Params.Meta["stream"], r.Params.Message, r.Params.Progress}
-			assert.NoError(t, os.WriteFile(filepath.Join(s.workdir, r.Params.Message), nil, 0o600))
+			assert.NoError(t, os.WriteFile(filepath.Join(s.files.Workdir, r.Params.Message), nil, 0o600))
 		}})
 		// After each write, the command waits until the client has heard it.
 		result, err := session.CallTool(waittest.Context(t), &mcp.CallToolParams{
@@ -217,19 +217,7 @@ func TestOutput_ByteByByte_SentInWholeCharacters(t *testing.T) {
 	var sent []string
 	out := &output{send: func(_, text string) { sent = append(sent, text) }}
 	for _, b := range []byte("aé€😀\xe2b") {
-		_, _ = out.Write([]byte{b})
+		out.write([]byte{b})
 	}
 	assert.Equal(t, []string{"a", "é", "€", "😀", "\ufffdb"}, sent)
-}
-
-func TestOutput_StillInThePipeAtTheDeadline_Kept(t *testing.T) {
-	reader, writer, err := os.Pipe()
-	require.NoError(t, err)
-	_, err = writer.WriteString("last")
-	require.NoError(t, err)
-	require.NoError(t, reader.SetReadDeadline(time.Unix(1, 0)))
-	out := &output{send: func(string, string) {}}
-	out.collect(reader)
-	assert.Equal(t, "last", out.end(maxEncoded))
-	require.NoError(t, writer.Close())
 }

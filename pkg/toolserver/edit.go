@@ -6,12 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
-
-// maxEdited is the size of the largest file that can be edited. It is held in memory twice.
-const maxEdited = 8 << 20
 
 type editInput struct {
 	Path    string `json:"path" jsonschema:"absolute, or relative to the working folder"`
@@ -25,28 +20,17 @@ type editResult struct {
 }
 
 func (s *server) editFile(_ context.Context, _ call, in editInput) (editResult, error) {
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	path := filesystem.FollowLinks(s.resolve(in.Path))
-	if _, err := filesystem.StatRegular(path); err != nil {
-		return editResult{}, err
-	}
-	content, err := readRange(path, 0, maxEdited+1)
-	if err != nil {
-		return editResult{}, err
-	}
-	if len(content) > maxEdited {
-		return editResult{}, fmt.Errorf("%s is larger than 8 MiB: edit it with run_command", path)
-	}
-	at, err := findOnce(content, []byte(in.OldText))
-	if err != nil {
-		return editResult{}, fmt.Errorf("%s was not changed: %w", path, err)
-	}
-	edited := slices.Concat(content[:at], []byte(in.NewText), content[at+len(in.OldText):])
-	if err := filesystem.Write(path, bytes.NewReader(edited), nil); err != nil {
-		return editResult{}, fmt.Errorf("writing %s: %w", path, err)
-	}
-	return editResult{Line: lineOf(content, at), Size: int64(len(edited))}, nil
+	var result editResult
+	err := s.files.Edit(in.Path, func(content []byte) ([]byte, error) {
+		at, err := findOnce(content, []byte(in.OldText))
+		if err != nil {
+			return nil, err
+		}
+		edited := slices.Concat(content[:at], []byte(in.NewText), content[at+len(in.OldText):])
+		result = editResult{Line: lineOf(content, at), Size: int64(len(edited))}
+		return edited, nil
+	})
+	return result, err
 }
 
 // findOnce returns the offset of a text that occurs exactly once. Occurrences that overlap count.

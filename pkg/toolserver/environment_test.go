@@ -8,6 +8,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 func TestHome_IsTheFirstThatCanBeWritten(t *testing.T) {
@@ -15,7 +18,7 @@ func TestHome_IsTheFirstThatCanBeWritten(t *testing.T) {
 	for _, tt := range []struct{ home, tmp, want string }{{own, tmp, own}, {"", tmp, tmp}, {os.DevNull, os.DevNull, "/workspace"}} {
 		t.Setenv("HOME", tt.home)
 		t.Setenv("TMPDIR", tt.tmp)
-		assert.Equal(t, tt.want, commandEnvironment("/workspace").get("HOME"))
+		assert.Equal(t, tt.want, commandEnvironment("/workspace").Get("HOME"))
 	}
 }
 
@@ -45,13 +48,13 @@ func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
 			env := tt.who.complete(strings.Fields(tt.given))
 			assert.Subset(t, env, tt.has)
 			for _, variable := range tt.hasNever {
-				assert.Empty(t, env.get(variable), variable)
+				assert.Empty(t, env.Get(variable), variable)
 			}
 		})
 	}
-	assert.True(t, strings.HasPrefix(user.complete(nil).get("PATH"), defaultPath+":"))
+	assert.True(t, strings.HasPrefix(user.complete(nil).Get("PATH"), defaultPath+":"))
 	require.NoError(t, os.WriteFile(filepath.Join(home, ".npmrc"), []byte("fund=false\nprefix = /npm\n"), 0o600))
-	assert.Empty(t, user.complete(environment{"PATH=/none"}).get("NPM_CONFIG_PREFIX"), "the variable would override the file")
+	assert.Empty(t, user.complete(process.Environment{"PATH=/none"}).Get("NPM_CONFIG_PREFIX"), "the variable would override the file")
 }
 
 func TestUser_GetsAnEntry_AndTheImageKeepsItsOwn(t *testing.T) {
@@ -73,7 +76,7 @@ func TestUser_GetsAnEntry_AndTheImageKeepsItsOwn(t *testing.T) {
 	etc, folder := t.TempDir(), t.TempDir()
 	require.NoError(t, os.WriteFile(etc+"/gitconfig", []byte("[user]\n"), 0o600))
 	require.NoError(t, User{ID: 7, Home: "/home/a"}.AddTo(etc, folder))
-	assert.Equal(t, "[safe]\n\tdirectory = *\n[user]\n", string(readSmallFile(folder+"/gitconfig")))
-	assert.Regexp(t, "^sandbox:x:7:7::/home/a:/bin/(ba)?sh\n$", string(readSmallFile(folder+"/passwd")))
-	assert.Equal(t, "sandbox:x:7:\n", string(readSmallFile(folder+"/group")))
+	assert.Equal(t, "[safe]\n\tdirectory = *\n[user]\n", string(filesystem.ReadSettings(folder+"/gitconfig")))
+	assert.Regexp(t, "^sandbox:x:7:7::/home/a:/bin/(ba)?sh\n$", string(filesystem.ReadSettings(folder+"/passwd")))
+	assert.Equal(t, "sandbox:x:7:\n", string(filesystem.ReadSettings(folder+"/group")))
 }

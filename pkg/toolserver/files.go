@@ -4,82 +4,20 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"unicode/utf8"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/listing"
 )
 
 const (
 	encodingUTF8   = "utf8"
 	encodingBase64 = "base64"
 )
-
-func resolve(folder, path string) string {
-	if filepath.IsAbs(path) {
-		return filepath.Clean(path)
-	}
-	return filepath.Join(folder, path)
-}
-
-// resolve takes ~ for the home folder as a shell does, unless the working folder has something of that name.
-func (s *server) resolve(path string) string {
-	if path == "~" || strings.HasPrefix(path, "~/") {
-		if _, err := os.Lstat(filepath.Join(s.workdir, "~")); err != nil {
-			return filepath.Join(s.env.get("HOME"), path[1:])
-		}
-	}
-	return resolve(s.workdir, path)
-}
-
-// withRemedy adds what to do to the errors of the kernel that callers commonly meet.
-func (s *server) withRemedy(err error) error {
-	errno, _ := errors.AsType[syscall.Errno](err)
-	switch errno {
-	case syscall.ENOENT, syscall.ENOTDIR:
-		return fmt.Errorf("%w: list_files shows what exists", err)
-	case syscall.EACCES, syscall.EROFS:
-		return fmt.Errorf("%w: check the mode, or use a path below %s", err, s.writableFolder())
-	case syscall.ENOTEMPTY:
-		return fmt.Errorf("%w: set recursive to remove it with its content", err)
-	case syscall.E2BIG:
-		return fmt.Errorf("%w: pass long text through stdin or write_file", err)
-	default:
-		return err
-	}
-}
-
-func (s *server) writableFolder() string {
-	if writable(s.workdir) {
-		return s.workdir
-	}
-	return s.env.get("HOME")
-}
-
-// readRange reads up to length bytes of a regular file.
-func readRange(path string, offset int64, length int) ([]byte, error) {
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return nil, err
-	}
-	data, err := io.ReadAll(io.NewSectionReader(file, offset, int64(length)))
-	return data, errors.Join(err, file.Close())
-}
-
-// readSmallFile returns up to maxContent bytes of a file of settings; nothing if it cannot be read.
-func readSmallFile(path string) []byte {
-	if _, err := filesystem.StatRegular(path); err != nil {
-		return nil
-	}
-	data, _ := readRange(path, 0, maxContent)
-	return data
-}
 
 type readInput struct {
 	Path           string `json:"path" jsonschema:"absolute, or relative to the working folder"`
@@ -104,18 +42,19 @@ func (s *server) readFile(_ context.Context, c call, in readInput) (readResult, 
 	if err != nil {
 		return readResult{}, err
 	}
-	path, length := s.resolve(in.Path), min(cmp.Or(in.Length, maxContent), cmp.Or(limit, maxContent))
-	info, err := filesystem.StatRegular(path)
+	file, err := s.files.Open(in.Path)
 	if err != nil {
 		return readResult{}, err
 	}
-	c.awaitTurn(min(length, int(info.Size())))
+	defer file.Close()
+	length := min(cmp.Or(in.Length, maxContent), cmp.Or(limit, maxContent))
+	c.awaitTurn(min(length, int(file.Size)))
 	// One more byte tells whether the file goes on. Its size does not: in /proc that is 0.
-	data, err := readRange(path, in.Offset, length+1)
+	data, err := io.ReadAll(io.NewSectionReader(file, in.Offset, int64(length)+1))
 	if err != nil {
 		return readResult{}, err
 	}
-	result := readResult{Size: info.Size()}
+	result := readResult{Size: file.Size}
 	used := result.setContent(data, length, limit)
 	if result.EOF = used == len(data); !result.EOF {
 		result.NextOffset = in.Offset + int64(used)
@@ -127,11 +66,11 @@ func (s *server) readFile(_ context.Context, c call, in readInput) (readResult, 
 func (r *readResult) setContent(data []byte, length, limit int) int {
 	piece := data[:min(length, len(data))]
 	text := string(piece)
-	if whole := wholeCharacters(text); len(piece) < len(data) && whole > 0 {
+	if whole := clip.WholeCharacters(text); len(piece) < len(data) && whole > 0 {
 		text = text[:whole]
 	}
-	if utf8.ValidString(text) && !strings.Contains(text, "\x00") && (limit > 0 || encodedSize(text) <= maxEncoded) {
-		r.Content, r.Encoding = prefixWithin(text, cmp.Or(limit, maxEncoded)), encodingUTF8
+	if utf8.ValidString(text) && !strings.Contains(text, "\x00") && (limit > 0 || clip.EncodedSize(text) <= clip.MaxEncoded) {
+		r.Content, r.Encoding = clip.Prefix(text, cmp.Or(limit, clip.MaxEncoded)), encodingUTF8
 		return len(r.Content)
 	}
 	if limit > 0 {
@@ -147,21 +86,26 @@ type removeInput struct {
 }
 
 func (s *server) removeFile(_ context.Context, _ call, in removeInput) (struct{}, error) {
-	path := s.resolve(in.Path)
-	if err := s.CheckRemovable(path); err != nil {
-		return struct{}{}, err
-	}
-	err := os.Remove(path)
-	if in.Recursive && errors.Is(err, syscall.ENOTEMPTY) {
-		err = filesystem.RemoveTree(path)
-	}
-	return struct{}{}, err
+	return struct{}{}, s.files.Remove(in.Path, filesystem.RemoveOptions{Recursive: in.Recursive})
 }
 
-// CheckRemovable refuses the working folder, and the folders above it.
-func (s *server) CheckRemovable(path string) error {
-	if path == "/" || strings.HasPrefix(s.workdir+"/", path+"/") {
-		return filesystem.RequestError(fmt.Sprintf("removing %s would remove the working folder: name something in it", path))
+type listInput struct {
+	Path           string `json:"path,omitempty" jsonschema:"absolute, or relative to the working folder, which is the default"`
+	Depth          int    `json:"depth,omitempty" jsonschema:"how many levels to list; by default 1, at most 8"`
+	MaxOutputBytes int    `json:"max_output_bytes,omitempty" jsonschema:"how large the list may be; at most 1048576"`
+}
+
+func (s *server) listFiles(_ context.Context, c call, in listInput) (*listing.Result, error) {
+	if err := listing.CheckDepth(in.Depth); err != nil {
+		return nil, err
 	}
-	return nil
+	limit, err := s.outputLimit(c, in.MaxOutputBytes)
+	if err != nil {
+		return nil, err
+	}
+	list, err := listing.List(s.files, in.Path, in.Depth, limit)
+	if err == nil {
+		c.awaitTurn(list.Size())
+	}
+	return list, err
 }

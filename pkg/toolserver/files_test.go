@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/listing"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
@@ -71,7 +72,7 @@ func TestWriteFile(t *testing.T) {
 			s := newSandbox(t)
 			s.sh("printf old > old; chmod 700 old; ln old hardlink; ln -s old link; ln -s d/new dangling; mkdir -p d/e; ln -s d/e deep; ln -s ../beside d/e/up")
 			assert.EqualValues(t, len(tt.content), succeed[writeResult](s, "write_file", tt.in).Size)
-			content, err := os.ReadFile(filepath.Join(s.workdir, tt.file))
+			content, err := os.ReadFile(filepath.Join(s.files.Workdir, tt.file))
 			require.NoError(t, err)
 			assert.Equal(t, tt.content, string(content))
 			assert.Contains(t, s.sh("ls -l "+tt.file), tt.mode.String())
@@ -82,7 +83,7 @@ func TestWriteFile(t *testing.T) {
 func TestWriteFile_AnOrdinaryFile_IsReplacedAtomically(t *testing.T) {
 	s := newSandbox(t)
 	s.sh("printf old > file")
-	reader, err := os.Open(filepath.Join(s.workdir, "file"))
+	reader, err := os.Open(filepath.Join(s.files.Workdir, "file"))
 	require.NoError(t, err)
 	succeed[writeResult](s, "write_file", writeInput{Path: "file", Content: "new"})
 	seen, err := io.ReadAll(reader)
@@ -106,7 +107,7 @@ func TestEditFile(t *testing.T) {
 		assert.Contains(t, s.refusal("edit_file", in), want)
 	}
 	assert.Equal(t, editResult{Line: 2, Size: 12}, succeed[editResult](s, "edit_file", editInput{"link", " two\naaa", "$1"}))
-	content, err := os.ReadFile(filepath.Join(s.workdir, "file"))
+	content, err := os.ReadFile(filepath.Join(s.files.Workdir, "file"))
 	require.NoError(t, err)
 	assert.Equal(t, "one\n\xff$1\none\n", string(content))
 	s.sh("test -x file -a -L link")
@@ -127,9 +128,9 @@ func TestListFiles_EachPath_CanBeUsedOrIsMarked(t *testing.T) {
 	s := newSandbox(t)
 	names := []string{" a ", "-n", "a\nb", "[1]", "~", "€", "\ufffd", "-'%s\\\xff"}
 	for _, name := range names {
-		require.NoError(t, os.WriteFile(filepath.Join(s.workdir, name), []byte("found"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(s.files.Workdir, name), []byte("found"), 0o600))
 	}
-	entries := succeed[listResult](s, "list_files", listInput{}).Entries
+	entries := succeed[listing.Result](s, "list_files", listInput{}).Entries
 	require.Len(t, entries, len(names))
 	for _, e := range entries {
 		if _, word, marked := strings.Cut(e.Note, "write it as "); marked {
@@ -150,7 +151,7 @@ func TestPaths_ATilde_IsTheHome(t *testing.T) {
 func TestReplace_Fails_OnlyTheOldFileIsLeft(t *testing.T) {
 	s := newSandbox(t)
 	s.sh("echo old > a")
-	require.ErrorIs(t, filesystem.Replace(filepath.Join(s.workdir, "a"), iotest.ErrReader(io.ErrNoProgress), 0o644), io.ErrNoProgress)
+	require.ErrorIs(t, filesystem.Replace(filepath.Join(s.files.Workdir, "a"), iotest.ErrReader(io.ErrNoProgress), 0o644), io.ErrNoProgress)
 	assert.Equal(t, "a\nold\n", s.sh("ls -A; cat a"))
 }
 
@@ -159,14 +160,14 @@ func TestListFiles(t *testing.T) {
 	assert.JSONEq(t, `{"entries":[],"truncated":false}`, textOf(s.call("list_files", nil)))
 	s.sh("mkdir -p a/b; printf 123 > a/b/c; chmod 640 a/b/c; TZ=UTC touch -t 202001020304 a/b/c; ln -s a link; mkfifo pipe")
 	for in, want := range map[listInput][]string{
-		{}:                       {"a directory", "link symlink", "pipe other"},
-		{Depth: 2}:               {"a directory", "a/b directory", "link symlink", "pipe other"},
-		{Path: "link", Depth: 8}: {"link/b directory", "link/b/c file"},
-		{Path: s.workdir + "/a"}: {s.workdir + "/a/b directory"},
-		{Path: "pipe"}:           {"pipe other"},
+		{}:                             {"a directory", "link symlink", "pipe other"},
+		{Depth: 2}:                     {"a directory", "a/b directory", "link symlink", "pipe other"},
+		{Path: "link", Depth: 8}:       {"link/b directory", "link/b/c file"},
+		{Path: s.files.Workdir + "/a"}: {s.files.Workdir + "/a/b directory"},
+		{Path: "pipe"}:                 {"pipe other"},
 	} {
 		var got []string
-		for _, e := range succeed[listResult](s, "list_files", in).Entries {
+		for _, e := range succeed[listing.Result](s, "list_files", in).Entries {
 			got = append(got, e.Path+" "+e.Type)
 		}
 		assert.Equal(t, want, got)
@@ -178,18 +179,18 @@ func TestListFiles(t *testing.T) {
 func TestListFiles_TooMuch_TruncatedAtTheDeepestLevel(t *testing.T) {
 	s := newSandbox(t)
 	s.sh("mkdir a; touch z")
-	for i := range maxEntries {
-		require.NoError(t, os.Link(filepath.Join(s.workdir, "z"), filepath.Join(s.workdir, "a", strconv.Itoa(i))))
+	for i := range filesystem.MaxListed {
+		require.NoError(t, os.Link(filepath.Join(s.files.Workdir, "z"), filepath.Join(s.files.Workdir, "a", strconv.Itoa(i))))
 	}
-	assert.False(t, succeed[listResult](s, "list_files", listInput{Path: "a"}).Truncated)
-	list := succeed[listResult](s, "list_files", listInput{Depth: 2})
+	assert.False(t, succeed[listing.Result](s, "list_files", listInput{Path: "a"}).Truncated)
+	list := succeed[listing.Result](s, "list_files", listInput{Depth: 2})
 	assert.True(t, list.Truncated)
-	require.Len(t, list.Entries, maxEntries)
-	assert.Equal(t, "z", list.Entries[maxEntries-1].Path)
+	require.Len(t, list.Entries, filesystem.MaxListed)
+	assert.Equal(t, "z", list.Entries[filesystem.MaxListed-1].Path)
 
 	long := strings.Repeat("a", 250)
 	s.sh("mv a " + long)
-	assert.True(t, succeed[listResult](s, "list_files", listInput{Path: long}).Truncated, "long paths fill a result sooner")
+	assert.True(t, succeed[listing.Result](s, "list_files", listInput{Path: long}).Truncated, "long paths fill a result sooner")
 }
 
 func TestRemoveFile(t *testing.T) {

@@ -3,19 +3,16 @@ package toolserver
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 const (
 	// maxContent is how much of a stream or a file one result holds.
 	maxContent = 1 << 20
-	// maxEncoded is what that may become in JSON. A zero byte takes six there, and a result holds everything twice, so it could
-	// otherwise exceed the 16 MiB that clients accept.
-	maxEncoded = maxContent * 3 / 2
 	// minLimit is the smallest limit of output that is applied. It has room for the lines that say what is missing.
 	minLimit = 1 << 10
 
@@ -40,9 +37,9 @@ func (s *server) outputLimit(c call, asked int) (int, error) {
 type output struct {
 	stream  string
 	send    func(stream, text string)
-	limit   int    // zero if there is none
-	spool   *spool // nil without a limit
-	partial string // the first bytes of a character whose others are still to come
+	limit   int               // zero if there is none
+	spool   *filesystem.Spool // nil without a limit
+	partial string            // the first bytes of a character whose others are still to come
 	tail    []byte
 	written int
 }
@@ -50,34 +47,29 @@ type output struct {
 func (s *server) newOutput(stream string, limit int, send func(stream, text string)) *output {
 	o := &output{stream: stream, send: send, limit: limit}
 	if limit > 0 {
-		o.spool = &spool{store: s.saved, stream: stream, headSize: limit}
+		o.spool = s.saved.Spool(stream, limit)
 	}
 	return o
 }
 
 func (o *output) close() {
 	if o.spool != nil {
-		o.spool.close()
+		o.spool.Close()
 	}
 }
 
-// collect reads the pipe until its end or its deadline.
-func (o *output) collect(pipe *os.File) {
-	process.Collect(o, pipe)
-	o.add(o.partial)
-}
-
-// Write never fails.
-func (o *output) Write(data []byte) (int, error) {
+func (o *output) write(data []byte) {
 	if o.spool != nil {
-		o.spool.write(data)
+		o.spool.Add(data)
 	}
 	text := o.partial + string(data)
-	end := wholeCharacters(text)
+	end := clip.WholeCharacters(text)
 	o.partial = text[end:]
 	o.add(text[:end])
-	return len(data), nil
 }
+
+// flush adds an incomplete character at the end of the stream.
+func (o *output) flush() { o.add(o.partial) }
 
 func (o *output) add(text string) {
 	if text == "" {
@@ -92,11 +84,11 @@ func (o *output) add(text string) {
 
 // end is as much of the stream's end as takes this many bytes in JSON, in whole characters.
 func (o *output) end(size int) string {
-	return suffixWithin(strings.ToValidUTF8(string(o.tail), ""), size)
+	return clip.Suffix(strings.ToValidUTF8(string(o.tail), ""), size)
 }
 
 // size is how many bytes the stream takes in JSON, or any number above the limit if that is more.
-func (o *output) size() int { return max(o.written, encodedSize(string(o.tail))) }
+func (o *output) size() int { return max(o.written, clip.EncodedSize(string(o.tail))) }
 
 // excerpt returns the stream if it takes at most this many bytes. Otherwise it returns the beginning and the end, and the file to which
 // the stream was saved, if that was possible.
@@ -104,12 +96,12 @@ func (o *output) excerpt(size int) (text, file string) {
 	if o.size() <= size {
 		return string(o.tail), ""
 	}
-	file, where := o.spool.save()
+	file, where := o.spool.Save()
 	gap := func(missing int) string {
 		return fmt.Sprintf("\n[... %d bytes are left out; %s ...]\n", missing, where)
 	}
-	half := (size - encodedSize(gap(o.written))) / 2
-	head := prefixWithin(strings.ToValidUTF8(string(o.spool.head), string(utf8.RuneError)), half)
+	half := (size - clip.EncodedSize(gap(o.written))) / 2
+	head := clip.Prefix(strings.ToValidUTF8(string(o.spool.Head()), string(utf8.RuneError)), half)
 	tail := o.end(half)
 	return head + gap(o.written-len(head)-len(tail)) + tail, file
 }
@@ -117,7 +109,7 @@ func (o *output) excerpt(size int) (text, file string) {
 // setOutput fills in both streams. They share a limit equally, unless one of them needs less than its half.
 func (r *commandResult) setOutput(stdout, stderr *output, limit int) {
 	if limit == 0 {
-		r.Stdout, r.Stderr = stdout.end(maxEncoded), stderr.end(maxEncoded)
+		r.Stdout, r.Stderr = stdout.end(clip.MaxEncoded), stderr.end(clip.MaxEncoded)
 		r.Truncated = len(r.Stdout)+len(r.Stderr) < stdout.written+stderr.written
 		return
 	}

@@ -10,6 +10,9 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 const classLimit = 32 << 10
@@ -20,7 +23,7 @@ func TestOutputLimit_KeepsBothEnds_AndSavesAll(t *testing.T) {
 	s := newSandbox(t, limited)
 	got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000; echo failed >&2"})
 	assert.True(t, got.Truncated)
-	assert.InDelta(t, classLimit-50, encodedSize(got.Stdout+got.Stderr), 50)
+	assert.InDelta(t, classLimit-50, clip.EncodedSize(got.Stdout+got.Stderr), 50)
 	assert.Equal(t, "failed\n", got.Stderr)
 	assert.Empty(t, got.StderrFile)
 	head, rest, _ := strings.Cut(got.Stdout, "\n[... ")
@@ -39,7 +42,7 @@ func TestOutputLimit_HoldsForAnyOutput(t *testing.T) {
 		"seq 3000; seq 3000 >&2": true, "yes € | head -n 99999 >&2": true, `yes "$(printf '\377')" | head -n 9999`: true, "true": false,
 	} {
 		got := succeed[commandResult](s, "run_command", commandInput{Command: command})
-		assert.LessOrEqual(t, encodedSize(got.Stdout+got.Stderr), classLimit, command)
+		assert.LessOrEqual(t, clip.EncodedSize(got.Stdout+got.Stderr), classLimit, command)
 		assert.Equal(t, truncated, got.Truncated, command)
 		assert.Equal(t, truncated, got.StdoutFile+got.StderrFile != "", command)
 	}
@@ -67,7 +70,7 @@ func TestOutputLimit_OfTheCallWins_AndPackagesLiftIt(t *testing.T) {
 func TestSavedOutput_StaysWithinItsBound(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "from before a restart"), make([]byte, 100_000), 0o600))
-	s := newSandbox(t, limited, func(s *server) { s.saved = newSavedOutputs(folder, 400_000) })
+	s := newSandbox(t, limited, func(s *server) { s.saved = filesystem.NewSavedOutputs(folder, 400_000) })
 	var files []string
 	for range 6 {
 		got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
@@ -80,7 +83,7 @@ func TestSavedOutput_StaysWithinItsBound(t *testing.T) {
 }
 
 func TestSavedOutput_CannotBeWritten_TheResultSaysSo(t *testing.T) {
-	s := newSandbox(t, limited, func(s *server) { s.saved = newSavedOutputs(os.DevNull, DefaultMaxSaved) })
+	s := newSandbox(t, limited, func(s *server) { s.saved = filesystem.NewSavedOutputs(os.DevNull, DefaultMaxSaved) })
 	got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
 	assert.Regexp(t, `(?s)^1\n.*they could not be saved: .*200000\n$`, got.Stdout)
 	assert.Empty(t, got.StdoutFile)

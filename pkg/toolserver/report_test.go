@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 func TestUserFiles_AreReported_OnlyIfSmallAndWithoutSecrets(t *testing.T) {
@@ -42,7 +44,7 @@ func TestUserFiles_AreReported_OnlyIfSmallAndWithoutSecrets(t *testing.T) {
 		require.NoError(t, json.Unmarshal(message, &files), name)
 		assert.Len(t, files, 3)
 		for file, text := range files {
-			assert.Equal(t, string(readSmallFile(filepath.Join(folder, file))), text, "%s: %s", name, file)
+			assert.Equal(t, string(filesystem.ReadSettings(filepath.Join(folder, file))), text, "%s: %s", name, file)
 		}
 	}
 }

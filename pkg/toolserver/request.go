@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
-
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
 const (
@@ -42,23 +40,6 @@ func (r *request) awaitTurn(size int) {
 		case <-r.ctx.Done():
 		}
 	})
-}
-
-// awaitTurn keeps no other call from its files while this one waits.
-func (c call) awaitTurn(size int) {
-	if c.endFileTurn != nil && size >= largeSize {
-		c.endFileTurn()
-	}
-	c.request.awaitTurn(size)
-}
-
-// inTurn wraps a tool that works on files. Those that write need none, because they run one at a time.
-func inTurn[In, Out any](run toolFunc[In, Out]) toolFunc[In, Out] {
-	return func(ctx context.Context, c call, in In) (Out, error) {
-		c.endFileTurn = filesystem.AwaitTurn()
-		defer c.endFileTurn()
-		return run(ctx, c, in)
-	}
 }
 
 // refuseWebPages is needed because any page can reach a forwarded port, by DNS rebinding even as its own origin. Browsers send Origin with

@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
@@ -38,14 +39,17 @@ type sandbox struct {
 	*server
 	t   *testing.T
 	url string
+	// address is that of the server itself.
+	address string
 }
 
 func newSandbox(t *testing.T, changes ...func(*server)) *sandbox {
 	t.Helper()
 	s, err := newServer(Options{Workdir: filepath.Join(t.TempDir(), "work")})
 	require.NoError(t, err)
-	s.saved = newSavedOutputs(filepath.Join(t.TempDir(), "saved"), DefaultMaxSaved)
+	s.saved = filesystem.NewSavedOutputs(filepath.Join(t.TempDir(), "saved"), DefaultMaxSaved)
 	s.memory = memory.NewWatch(fstest.MapFS{})
+	s.runner.KernelKills = s.memory.KernelKills
 	for _, change := range changes {
 		change(s)
 	}
@@ -62,7 +66,7 @@ func newSandbox(t *testing.T, changes ...func(*server)) *sandbox {
 		forward.ServeHTTP(w, r)
 	}))
 	waittest.CloseAtEnd(t, proxy)
-	return &sandbox{server: s, t: t, url: proxy.URL + "/mcp"}
+	return &sandbox{server: s, t: t, url: proxy.URL + "/mcp", address: backend.Listener.Addr().String()}
 }
 
 func (s *sandbox) connect(revision string, options *mcp.ClientOptions) *mcp.ClientSession {
@@ -167,7 +171,7 @@ func TestRequest_FromAWebPage_Refused(t *testing.T) {
 	status, answer, _ := s.post(body, http.Header{"Origin": {"http://sandbox.example"}})
 	assert.Equal(t, http.StatusForbidden, status)
 	assert.Contains(t, answer, "without an Origin header")
-	assert.NoFileExists(t, filepath.Join(s.workdir, "ran"))
+	assert.NoFileExists(t, filepath.Join(s.files.Workdir, "ran"))
 }
 
 func TestRequest_TooLarge_Refused(t *testing.T) {

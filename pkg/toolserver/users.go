@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 // User is the user of a sandbox, whose group has the same ID.
@@ -29,7 +30,7 @@ const gitSettings = "[safe]\n\tdirectory = *\n"
 // AddTo writes copies of the files passwd, group and gitconfig of the folder etc to another folder, with what the user needs in them. The pod
 // mounts them in place of the image's, which only root could change.
 func (u User) AddTo(etc, folder string) error {
-	shell := defaultShell
+	shell := process.DefaultShell
 	if _, err := os.Stat("/bin/bash"); err == nil {
 		shell = "/bin/bash"
 	}
@@ -37,7 +38,7 @@ func (u User) AddTo(etc, folder string) error {
 	if strings.ContainsAny(home, ":\n") { // the format has no escapes
 		home = "/"
 	}
-	ofImage := func(file string) string { return string(readSmallFile(filepath.Join(etc, file))) }
+	ofImage := func(file string) string { return string(filesystem.ReadSettings(filepath.Join(etc, file))) }
 	var errs []error
 	for file, text := range map[string]string{
 		"passwd":    u.withEntry(ofImage("passwd"), fmt.Sprintf("%d::%s:%s", u.ID, home, shell)),
@@ -57,7 +58,7 @@ const maxReport = 4096
 func ReportUserFiles(folder, report string) error {
 	files := map[string]string{}
 	for _, name := range []string{"passwd", "group", "gitconfig"} {
-		files[name] = string(readSmallFile(filepath.Join(folder, name)))
+		files[name] = string(filesystem.ReadSettings(filepath.Join(folder, name)))
 	}
 	accounts := files["passwd"] + files["group"]
 	if files["gitconfig"] != gitSettings || hasPassword(accounts) || !utf8.ValidString(accounts) || files["passwd"] == "" || files["group"] == "" {

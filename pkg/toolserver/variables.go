@@ -5,12 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"log"
-	"maps"
 	"net/http"
-	"slices"
 	"sync"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 // variablesFile keeps the claim's variables over a restart of the container. It is in the pod's memory, so they never reach a node's disk.
@@ -23,18 +22,18 @@ type variables struct {
 	file string // empty if they are not stored
 
 	mu      sync.Mutex
-	values  environment
+	values  process.Environment
 	awaited bool // the claim has some, and they have not arrived
 }
 
 func loadVariables(file string, awaited bool) *variables {
 	v := &variables{file: file}
-	stored := json.Unmarshal(readSmallFile(file), &v.values) == nil
+	stored := json.Unmarshal(filesystem.ReadSettings(file), &v.values) == nil
 	v.awaited = awaited && !stored
 	return v
 }
 
-func (v *variables) get() (environment, error) {
+func (v *variables) get() (process.Environment, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.awaited {
@@ -50,11 +49,11 @@ func (v *variables) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "send a JSON object of names and values", http.StatusBadRequest)
 		return
 	}
-	v.set(asEnvironment(values))
+	v.set(process.EnvironmentOf(values))
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func (v *variables) set(values environment) {
+func (v *variables) set(values process.Environment) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.values, v.awaited = values, false
@@ -65,11 +64,4 @@ func (v *variables) set(values environment) {
 	if err := filesystem.Replace(v.file, bytes.NewReader(encoded), 0o600); err != nil {
 		log.Printf("after a restart, the variables will be missing until the sandbox is acquired again: %v", err)
 	}
-}
-
-func asEnvironment(values map[string]string) (env environment) {
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		env = append(env, name+"="+values[name])
-	}
-	return env
 }

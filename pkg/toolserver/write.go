@@ -2,20 +2,14 @@ package toolserver
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
@@ -49,23 +43,22 @@ func (s *server) writeFile(_ context.Context, _ call, in writeInput) (writeResul
 	if err != nil {
 		return writeResult{}, err
 	}
-	bits, err := strconv.ParseUint(strings.TrimPrefix(cmp.Or(in.Mode, "0644"), "0o"), 8, 9)
-	if err != nil {
-		return writeResult{}, fmt.Errorf("mode %q is not valid: give octal permissions from 0000 to 0777", in.Mode)
+	var mode *fs.FileMode
+	if in.Mode != "" {
+		bits, err := strconv.ParseUint(strings.TrimPrefix(in.Mode, "0o"), 8, 9)
+		if err != nil {
+			return writeResult{}, fmt.Errorf("mode %q is not valid: give octal permissions from 0000 to 0777", in.Mode)
+		}
+		mode = new(fs.FileMode(bits))
 	}
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	path, mode, size := s.resolve(in.Path), fs.FileMode(bits), int64(len(data))
-	switch {
-	case in.Append:
-		size, err = appendTo(filesystem.FollowLinks(path), data, mode, in.Mode != "")
-	case in.Mode == "":
-		err = filesystem.Write(path, bytes.NewReader(data), nil)
-	default:
-		err = filesystem.Write(path, bytes.NewReader(data), &mode)
+	size := int64(len(data))
+	if in.Append {
+		size, err = s.files.Append(in.Path, data, mode)
+	} else {
+		err = s.files.Write(in.Path, bytes.NewReader(data), filesystem.WriteOptions{Mode: mode})
 	}
 	if err != nil {
-		return writeResult{}, fmt.Errorf("writing %s: %w", path, err)
+		return writeResult{}, fmt.Errorf("writing %s: %w", s.files.Resolve(in.Path), err)
 	}
 	return writeResult{Size: size}, nil
 }
@@ -82,27 +75,4 @@ func decode(content, encoding string) ([]byte, error) {
 		return data, nil
 	}
 	return nil, fmt.Errorf("encoding %q is not known: give utf8 or base64", encoding)
-}
-
-func appendTo(path string, data []byte, mode fs.FileMode, changeMode bool) (size int64, err error) {
-	if _, err = filesystem.StatRegular(path); errors.Is(err, fs.ErrNotExist) {
-		err = os.MkdirAll(filepath.Dir(path), 0o755)
-	}
-	if err != nil {
-		return 0, err
-	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND|syscall.O_NONBLOCK, mode)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	if changeMode {
-		if err := file.Chmod(mode); err != nil {
-			return 0, err
-		}
-	}
-	if _, err := file.Write(data); err != nil {
-		return 0, err
-	}
-	return file.Seek(0, io.SeekEnd)
 }

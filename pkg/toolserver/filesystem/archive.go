@@ -2,6 +2,7 @@ package filesystem
 
 import (
 	"archive/tar"
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -15,9 +16,19 @@ import (
 // errorRecord is in the last header of an archive that could not be completed, and says why.
 const errorRecord = "SANDBOX.error"
 
+// archiveBuffer is how much of an archive is sent or received at once.
+const archiveBuffer = 64 << 10
+
 // Pack writes what is in a folder as a tar archive: files with their modes, folders and symbolic links. It follows no link within the folder,
 // and leaves out pipes, sockets and devices.
-func Pack(to io.Writer, folder string) error {
+func (f *Files) Pack(to io.Writer, folder string) error {
+	turn := awaitTurn()
+	defer turn.end()
+	buffered := bufio.NewWriterSize(pausing{turn: turn, Writer: to}, archiveBuffer)
+	return errors.Join(pack(buffered, f.Resolve(folder)), buffered.Flush())
+}
+
+func pack(to io.Writer, folder string) error {
 	archive, buffer := tar.NewWriter(to), make([]byte, 32<<10)
 	var add func(path string, info fs.FileInfo) error
 	add = func(path string, info fs.FileInfo) (err error) {
@@ -70,15 +81,23 @@ func packFile(archive *tar.Writer, header *tar.Header, path string, buffer []byt
 }
 
 // Unpack writes the entries of a tar archive into a folder, which it makes if necessary. Each file replaces what has its name, also a link
-// or a read-only file, and an archive that breaks off leaves whole files only.
-func Unpack(from io.Reader, folder string) error {
+// or a read-only file, and an archive that breaks off leaves whole files only. Files and folders get the archive's times.
+func (f *Files) Unpack(from io.Reader, folder string) error {
+	turn := awaitTurn()
+	defer turn.end()
+	folder = f.Resolve(folder)
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
-	for archive := tar.NewReader(from); ; {
+	folderTimes := map[string]time.Time{} // set at the end, because each new entry changes the time of its folder
+	archive := tar.NewReader(bufio.NewReaderSize(pausing{turn: turn, Reader: from}, archiveBuffer))
+	for {
 		header, err := archive.Next()
 		switch {
 		case errors.Is(err, io.EOF):
+			for path, modTime := range folderTimes {
+				setModTime(path, modTime)
+			}
 			return nil
 		case errors.Is(err, tar.ErrHeader):
 			return refuse("the body is not a tar archive: send one without compression, or set Content-Encoding")
@@ -87,8 +106,15 @@ func Unpack(from io.Reader, folder string) error {
 		case !filepath.IsLocal(header.Name):
 			return refuse("the archive has the path %.200q: use relative paths without ..", header.Name)
 		}
-		if err := unpackEntry(filepath.Join(folder, header.Name), header, archive); err != nil {
+		if header.ModTime.Unix() == 0 { // older packages send no times
+			header.ModTime = time.Time{}
+		}
+		path := filepath.Join(folder, header.Name)
+		if err := unpackEntry(path, header, archive); err != nil {
 			return err
+		}
+		if header.Typeflag == tar.TypeDir {
+			folderTimes[path] = header.ModTime
 		}
 	}
 }
@@ -100,7 +126,7 @@ func unpackEntry(path string, header *tar.Header, content io.Reader) error {
 	}
 	switch header.Typeflag {
 	case tar.TypeReg:
-		return Replace(path, content, mode)
+		return replace(path, content, mode, header.ModTime)
 	case tar.TypeDir:
 		return os.MkdirAll(path, mode|0o700)
 	case tar.TypeSymlink:

@@ -6,12 +6,17 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestWrite_ThatBreaksOff_LeavesTheOldFile(t *testing.T) {
@@ -22,7 +27,7 @@ func TestWrite_ThatBreaksOff_LeavesTheOldFile(t *testing.T) {
 		if linked {
 			require.NoError(t, os.Link(path, filepath.Join(t.TempDir(), "other")))
 		}
-		require.ErrorIs(t, Write(path, io.MultiReader(strings.NewReader("new and"), iotest.ErrReader(io.ErrUnexpectedEOF)), nil), io.ErrUnexpectedEOF)
+		require.ErrorIs(t, new(Files).Write(path, io.MultiReader(strings.NewReader("new and"), iotest.ErrReader(io.ErrUnexpectedEOF)), WriteOptions{}), io.ErrUnexpectedEOF)
 		content, err := os.ReadFile(path)
 		require.NoError(t, err)
 		assert.Equal(t, "old", string(content))
@@ -39,12 +44,12 @@ func TestUnpack_RefusesWhatIsNoPartOfAFolder(t *testing.T) {
 	} {
 		var archive bytes.Buffer
 		require.NoError(t, tar.NewWriter(&archive).WriteHeader(&header))
-		assert.ErrorContains(t, Unpack(&archive, t.TempDir()), want)
+		assert.ErrorContains(t, new(Files).Unpack(&archive, t.TempDir()), want)
 	}
 }
 
 func TestWatch_BeyondTheLimit_IsRefusedUntilOneCloses(t *testing.T) {
-	var all Watchers
+	var all Files
 	var last *Watcher
 	var err error
 	for range MaxWatchers {
@@ -58,4 +63,31 @@ func TestWatch_BeyondTheLimit_IsRefusedUntilOneCloses(t *testing.T) {
 	last, err = all.Watch(t.TempDir(), false)
 	require.NoError(t, err)
 	last.Close()
+}
+
+func TestWrite_DuringAnEdit_IsNotUndone(t *testing.T) {
+	for _, name := range []string{"file", "symlink", "hardlink"} {
+		files := &Files{Workdir: t.TempDir()}
+		path := files.Resolve("file")
+		require.NoError(t, os.WriteFile(path, []byte("old"), 0o600))
+		require.NoError(t, os.Symlink(path, files.Resolve("symlink")))
+		if name == "hardlink" {
+			require.NoError(t, os.Link(path, files.Resolve(name)))
+		}
+		written := make(chan error, 1)
+		require.NoError(t, files.Edit("file", func(content []byte) ([]byte, error) {
+			go func() { written <- files.Write(name, strings.NewReader("written"), WriteOptions{}) }()
+			require.Eventually(t, func() bool { return len(written) > 0 || waitsForLock() }, waittest.Patience, time.Millisecond)
+			return append(content, " and edited"...), nil
+		}))
+		require.NoError(t, waittest.Receive(t, written))
+		assert.Equal(t, "written", string(ReadSettings(path)), name)
+	}
+}
+
+// waitsForLock reports whether a goroutine is blocked on the lock of a file.
+func waitsForLock() bool {
+	stacks := make([]byte, 1<<20)
+	stacks = stacks[:runtime.Stack(stacks, true)]
+	return regexp.MustCompile(`sync\.Mutex\.Lock.*\n(.+\n)*.*filesystem\.lock\(`).Match(stacks)
 }

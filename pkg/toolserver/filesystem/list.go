@@ -11,14 +11,8 @@ import (
 	"syscall"
 )
 
-// MaxListed is how many entries List returns.
+// MaxListed is how many entries a list has at most.
 const MaxListed = 10_000
-
-// Entry is a file or a folder.
-type Entry struct {
-	Path string
-	fs.FileInfo
-}
 
 // eachEntry reads a folder in batches, because os.ReadDir would hold all of it in memory. It follows no link among the entries.
 func eachEntry(path string, visit func(path string, entry fs.FileInfo) error) error {
@@ -43,26 +37,57 @@ func eachEntry(path string, visit func(path string, entry fs.FileInfo) error) er
 	}
 }
 
-// List returns what is in a folder, up to a depth, sorted by path. A folder within it that cannot be read is listed without its content.
-func List(folder string, depth int) ([]Entry, error) {
-	var entries []Entry
-	tooMany := refuse("%s has more than %d entries, which is the limit of one list: give a smaller depth, or run find", folder, MaxListed)
-	var add func(folder string, depth int) error
-	add = func(folder string, depth int) error {
-		return eachEntry(folder, func(path string, info fs.FileInfo) error {
-			if len(entries) == MaxListed {
-				return tooMany
+// Walk visits what is in a folder, up to a depth, until visit returns false. Names are relative to the folder, and
+// anything but a folder is visited itself, as ".". It goes level by level, so that one huge folder deep down does not
+// hide what is above it. A folder within it that has gone or may not be read is visited without its content.
+func (f *Files) Walk(path string, depth int, visit func(name string, info fs.FileInfo) bool) error {
+	defer awaitTurn().end()
+	root := f.Resolve(path)
+	info, err := os.Stat(root)
+	if err != nil {
+		return err
+	}
+	if !info.IsDir() {
+		visit(".", info)
+		return nil
+	}
+	for queue := []string{"."}; len(queue) > 0; queue = queue[1:] {
+		folder := queue[0]
+		err := eachEntry(filepath.Join(root, folder), func(_ string, info fs.FileInfo) error {
+			name := filepath.Join(folder, info.Name())
+			if !visit(name, info) {
+				return fs.SkipAll
 			}
-			entries = append(entries, Entry{path, info})
-			if depth > 1 && info.IsDir() && errors.Is(add(path, depth-1), tooMany) {
-				return tooMany
+			if info.IsDir() && strings.Count(name, "/")+1 < depth {
+				queue = append(queue, name)
 			}
 			return nil
 		})
+		if errors.Is(err, fs.SkipAll) {
+			return nil
+		}
+		if err != nil && folder == "." {
+			return err
+		}
 	}
-	if err := add(folder, depth); err != nil {
+	return nil
+}
+
+// List returns all that Walk finds in a folder, sorted by path.
+func (f *Files) List(folder string, depth int) ([]Entry, error) {
+	folder = f.Resolve(folder)
+	if err := f.CheckFolder(folder); err != nil {
 		return nil, err
 	}
+	var entries []Entry
+	err := f.Walk(folder, depth, func(name string, info fs.FileInfo) bool {
+		entries = append(entries, describe(filepath.Join(folder, name), info))
+		return len(entries) <= MaxListed
+	})
+	if len(entries) > MaxListed {
+		return nil, refuse("%s has more than %d entries, which is the limit of one list: give a smaller depth, "+
+			"or run find", folder, MaxListed)
+	}
 	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Path, b.Path) })
-	return entries, nil
+	return entries, err
 }

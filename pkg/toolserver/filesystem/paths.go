@@ -1,43 +1,83 @@
-// Package filesystem reads, writes and watches the files of a sandbox for both fronts of the tool server. It is not a jail: it takes absolute
-// paths, and has the rights of the sandbox's user.
+// Package filesystem is the only way in which the tool server's two fronts reach the files of a sandbox. It is not a
+// jail: it takes any path, and has the rights of the sandbox's user.
 package filesystem
 
 import (
-	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
-	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // maxLinks is how many symbolic links Linux follows in one path.
 const maxLinks = 40
 
-// RequestError is a request that cannot succeed as it stands, and says what to change.
-type RequestError string
+// Files are the files of a sandbox. Its methods take paths as callers give them, and work only while they have a turn.
+type Files struct {
+	// Workdir is where relative paths start, and Home is what ~ stands for. Both are absolute.
+	Workdir, Home string
 
-func (e RequestError) Error() string { return string(e) }
+	editing  sync.Mutex
+	watchers atomic.Int32
+}
 
-func refuse(format string, args ...any) error { return RequestError(fmt.Sprintf(format, args...)) }
+// Resolve returns the absolute form of a path. It takes ~ for the home folder as a shell does, unless the working
+// folder has something of that name.
+func (f *Files) Resolve(path string) string {
+	if path == "~" || strings.HasPrefix(path, "~/") {
+		if _, err := os.Lstat(filepath.Join(f.Workdir, "~")); err != nil {
+			return filepath.Join(f.Home, path[1:])
+		}
+	}
+	return Absolute(f.Workdir, path)
+}
 
-// StatRegular refuses all but regular files: a FIFO or a device could keep a call waiting for ever.
-func StatRegular(path string) (fs.FileInfo, error) {
+// Absolute returns the clean form of a path that may be relative to a folder.
+func Absolute(folder, path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(folder, path)
+}
+
+// Writable reports whether the sandbox's user may write to an absolute path.
+func Writable(path string) bool { return unix.Access(path, unix.W_OK) == nil }
+
+// statRegular refuses all but regular files: a FIFO or a device could keep a call waiting for ever.
+func statRegular(path string) (fs.FileInfo, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
 		return nil, err
 	case info.IsDir():
-		return nil, refuse("%s is a folder: name a file in it", path)
+		return nil, refuseAs(syscall.EISDIR, "%s is a folder: name a file in it", path)
 	case !info.Mode().IsRegular():
 		return nil, refuse("%s is not a regular file: use run_command for pipes and devices", path)
 	}
 	return info, nil
 }
 
-// FollowLinks returns the path that a symbolic link leads to, even if nothing is there yet. A rename would replace the link itself.
-func FollowLinks(path string) string {
+// CheckFolder refuses a path that does not lead to a folder.
+func (f *Files) CheckFolder(path string) error {
+	defer awaitTurn().end()
+	return checkFolder(f.Resolve(path), "")
+}
+
+func checkFolder(path, remedy string) error {
+	info, err := os.Stat(path)
+	if err == nil && !info.IsDir() {
+		return refuseAs(syscall.ENOTDIR, "%s is not a folder%s", path, remedy)
+	}
+	return err
+}
+
+// followLinks returns the path that a symbolic link leads to, even if nothing is there yet. A rename would replace the link itself.
+func followLinks(path string) string {
 	for range maxLinks {
 		target, err := os.Readlink(path)
 		if err != nil {
@@ -53,73 +93,4 @@ func FollowLinks(path string) string {
 		path = filepath.Join(folder, name)
 	}
 	return path
-}
-
-// RemoveTree also removes read-only folders, such as those of Go's module cache.
-func RemoveTree(root string) error {
-	if err := os.RemoveAll(root); !errors.Is(err, fs.ErrPermission) {
-		return err
-	}
-	// WalkDir follows no link, and visits a folder before it reads it. What stays in the way is reported by RemoveAll.
-	_ = filepath.WalkDir(root, func(path string, entry fs.DirEntry, _ error) error {
-		if entry != nil && entry.IsDir() {
-			_ = os.Chmod(path, 0o700)
-		}
-		return nil
-	})
-	return os.RemoveAll(root)
-}
-
-// Move renames a file or a folder, and makes missing folders. Between two volumes it copies, and then removes the original.
-func Move(from, to string) error {
-	info, err := os.Lstat(from)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-		return err
-	}
-	if err := os.Rename(from, to); !errors.Is(err, syscall.EXDEV) {
-		return err
-	}
-	staging, err := os.MkdirTemp(filepath.Dir(to), temporaryPrefix)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = RemoveTree(staging) }()
-	copied := filepath.Join(staging, "copy")
-	if err := copyTree(from, copied, info); err != nil {
-		return err
-	}
-	if err := os.Rename(copied, to); err != nil {
-		return err
-	}
-	return RemoveTree(from)
-}
-
-func copyTree(from, to string, info fs.FileInfo) error {
-	switch info.Mode().Type() {
-	case 0:
-		file, err := os.Open(from)
-		if err != nil {
-			return err
-		}
-		return errors.Join(Replace(to, file, info.Mode().Perm()), file.Close(), os.Chtimes(to, time.Time{}, info.ModTime()))
-	case fs.ModeSymlink:
-		target, err := os.Readlink(from)
-		if err != nil {
-			return err
-		}
-		return os.Symlink(target, to)
-	case fs.ModeDir:
-		if err := os.Mkdir(to, 0o700); err != nil {
-			return err
-		}
-		copyEntry := func(path string, entry fs.FileInfo) error {
-			return copyTree(path, filepath.Join(to, entry.Name()), entry)
-		}
-		return errors.Join(eachEntry(from, copyEntry), os.Chmod(to, info.Mode().Perm()))
-	default:
-		return refuse("%s is a pipe, a socket or a device, and cannot be moved to another volume: remove it first", from)
-	}
 }

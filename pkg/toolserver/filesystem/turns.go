@@ -1,6 +1,7 @@
 package filesystem
 
 import (
+	"io"
 	"sync"
 	"time"
 )
@@ -15,13 +16,36 @@ const (
 
 var turns = make(chan struct{}, maxTurns)
 
-// AwaitTurn waits until the caller may work on files. end may be called more than once.
-func AwaitTurn() (end func()) {
+// turn is the permission to work on files. All work for a caller happens between awaitTurn and end, in one goroutine.
+type turn struct {
+	release func()
+	expiry  *time.Timer
+}
+
+func awaitTurn() *turn {
 	turns <- struct{}{}
 	release := sync.OnceFunc(func() { <-turns })
-	expiry := time.AfterFunc(maxTurn, release)
-	return func() {
-		expiry.Stop()
-		release()
-	}
+	return &turn{release: release, expiry: time.AfterFunc(maxTurn, release)}
+}
+
+// end may be called more than once.
+func (t *turn) end() {
+	t.expiry.Stop()
+	t.release()
+}
+
+// pausing is a client's reader or writer. The turn is given up while it waits, so that a slow client holds up nobody.
+type pausing struct {
+	turn *turn
+	io.Reader
+	io.Writer
+}
+
+func (p pausing) Read(data []byte) (int, error)  { return p.pauseFor(p.Reader.Read, data) }
+func (p pausing) Write(data []byte) (int, error) { return p.pauseFor(p.Writer.Write, data) }
+
+func (p pausing) pauseFor(transfer func([]byte) (int, error), data []byte) (int, error) {
+	p.turn.end()
+	defer func() { *p.turn = *awaitTurn() }()
+	return transfer(data)
 }

@@ -1,6 +1,7 @@
 package filesystem
 
 import (
+	"io"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,11 +14,11 @@ func TestAwaitTurn_FewWorkAtOnce_AndOneThatHangsLosesItsTurn(t *testing.T) {
 	defer func(original chan struct{}) { turns = original }(turns)
 	synctest.Test(t, func(t *testing.T) {
 		turns = make(chan struct{}, maxTurns)
-		end := AwaitTurn()
+		end := awaitTurn().end
 		var admitted atomic.Int32
 		for range 2 * maxTurns {
 			go func() {
-				AwaitTurn()
+				awaitTurn()
 				admitted.Add(1)
 			}()
 		}
@@ -32,3 +33,25 @@ func TestAwaitTurn_FewWorkAtOnce_AndOneThatHangsLosesItsTurn(t *testing.T) {
 		assert.EqualValues(t, 2*maxTurns, admitted.Load())
 	})
 }
+
+func TestTurn_IsGivenUpWhileTheClientIsAwaited(t *testing.T) {
+	held := awaitTurn()
+	client := transferFunc(func([]byte) (int, error) {
+		assert.Empty(t, turns)
+		return 7, io.EOF
+	})
+	paused := pausing{turn: held, Reader: client, Writer: client}
+	for _, transfer := range []transferFunc{paused.Read, paused.Write} {
+		n, err := transfer(nil)
+		assert.Equal(t, 7, n)
+		assert.ErrorIs(t, err, io.EOF)
+		assert.Len(t, turns, 1, "it has a new turn")
+	}
+	held.end()
+	assert.Empty(t, turns)
+}
+
+type transferFunc func([]byte) (int, error)
+
+func (f transferFunc) Read(data []byte) (int, error)  { return f(data) }
+func (f transferFunc) Write(data []byte) (int, error) { return f(data) }

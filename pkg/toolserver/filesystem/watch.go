@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/fsnotify/fsnotify"
 )
@@ -38,9 +37,6 @@ type Event struct {
 	Op   fsnotify.Op
 }
 
-// Watchers starts watchers, up to MaxWatchers at once.
-type Watchers struct{ open atomic.Int32 }
-
 // Watcher reports the changes in a folder.
 type Watcher struct {
 	// Close ends the watcher. It may be called again.
@@ -55,25 +51,25 @@ type Watcher struct {
 }
 
 // Watch starts a watcher, which must be closed.
-func (all *Watchers) Watch(folder string, recursive bool) (*Watcher, error) {
-	if info, err := os.Stat(folder); err != nil {
+func (f *Files) Watch(folder string, recursive bool) (*Watcher, error) {
+	defer awaitTurn().end()
+	folder = f.Resolve(folder)
+	if err := checkFolder(folder, ": watch the folder that it is in"); err != nil {
 		return nil, err
-	} else if !info.IsDir() {
-		return nil, refuse("%s is not a folder: watch the folder that it is in", folder)
 	}
-	if all.open.Add(1) > MaxWatchers {
-		all.open.Add(-1)
+	if f.watchers.Add(1) > MaxWatchers {
+		f.watchers.Add(-1)
 		return nil, ErrTooManyWatchers
 	}
 	notify, err := fsnotify.NewWatcher()
 	if err != nil {
-		all.open.Add(-1)
+		f.watchers.Add(-1)
 		return nil, fmt.Errorf("starting a watcher: %w: the node's fs.inotify.max_user_instances may be too low", err)
 	}
 	w := &Watcher{folder: folder, recursive: recursive, notify: notify, events: make(chan Event, maxPendingEvents)}
 	w.Close = sync.OnceFunc(func() {
 		_ = notify.Close()
-		all.open.Add(-1)
+		f.watchers.Add(-1)
 	})
 	if err := w.add(folder, func(string) error { return nil }); err != nil {
 		w.Close()

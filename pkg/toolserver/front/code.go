@@ -138,7 +138,7 @@ func asASCII(text []byte) []byte {
 }
 
 func (f *Front) describeContext(c *interpreter.Context) map[string]string {
-	return map[string]string{"id": c.ID, "language": interpreter.Language, "cwd": f.Sandbox.Resolve(c.Dir)}
+	return map[string]string{"id": c.ID, "language": interpreter.Language, "cwd": f.Files.Resolve(c.Dir)}
 }
 
 func (f *Front) createContext(w http.ResponseWriter, r *http.Request) error {
@@ -154,7 +154,7 @@ func (f *Front) createContext(w http.ResponseWriter, r *http.Request) error {
 	case errors.Is(err, interpreter.ErrTooMany):
 		return err
 	case err != nil: // E2B's SDK shows the message of no other status.
-		writeJSON(w, http.StatusNotFound, map[string]any{"code": http.StatusNotFound, "message": err.Error()})
+		writeJSON(w, http.StatusNotFound, errorBody{Code: http.StatusNotFound, Message: err.Error()})
 	default:
 		writeJSON(w, http.StatusOK, f.describeContext(c))
 	}

@@ -2,23 +2,18 @@ package front
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io/fs"
-	"os"
-	"os/user"
 	"path/filepath"
-	"strconv"
-	"sync"
-	"syscall"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/listing"
 )
 
 type pathRequest struct {
-	Path  string
-	Depth int
+	Path      string
+	Depth     int
+	Recursive bool
 }
 
 type moveRequest struct{ Source, Destination string }
@@ -47,123 +42,65 @@ type listResponse struct {
 
 var fileTypes = map[fs.FileMode]string{0: "FILE_TYPE_FILE", fs.ModeDir: "FILE_TYPE_DIRECTORY", fs.ModeSymlink: "FILE_TYPE_SYMLINK"}
 
-// describe gives a link the type of its target, if that exists. Older SDKs leave out entries of any other type than file and folder.
-func describe(path string, info fs.FileInfo) entryInfo {
-	stat := info.Sys().(*syscall.Stat_t)
-	entry := entryInfo{
-		Name: filepath.Base(path), Type: fileTypes[info.Mode().Type()], Path: path, Size: info.Size(),
-		Mode: uint32(info.Mode().Perm()), Permissions: info.Mode().String(), Owner: userName(stat.Uid), Group: groupName(stat.Gid),
-		ModifiedTime: info.ModTime().UTC(), IsSymlink: info.Mode().Type() == fs.ModeSymlink,
+// infoOf gives a link the type of its target, if that exists. Older SDKs leave out entries of any other type than file
+// and folder.
+func infoOf(entry filesystem.Entry) entryInfo {
+	info := entryInfo{
+		Name: filepath.Base(entry.Path), Type: fileTypes[entry.Type], Path: entry.Path, Size: entry.Size(),
+		Mode: uint32(entry.Mode().Perm()), Permissions: entry.Mode().String(), Owner: entry.Owner, Group: entry.Group,
+		SymlinkTarget: entry.LinkTarget, IsSymlink: entry.Mode().Type() == fs.ModeSymlink,
 	}
-	if year := entry.ModifiedTime.Year(); year < 1 || year > 9999 { // JSON cannot hold it
-		entry.ModifiedTime = time.Time{}
+	if modified := entry.ModTime().UTC(); modified.Year() >= 1 && modified.Year() <= 9999 { // JSON can hold no other
+		info.ModifiedTime = modified
 	}
-	if entry.IsSymlink {
-		entry.SymlinkTarget, _ = os.Readlink(path) // it may have gone
-		if target, err := os.Stat(path); err == nil {
-			entry.Type = fileTypes[target.Mode().Type()]
-		}
-	}
-	return entry
-}
-
-// Each lookup reads a file, and a list has thousands of entries with the same owner.
-var (
-	userName = remembered(func(id string) (string, error) {
-		found, err := user.LookupId(id)
-		if err != nil {
-			return "", err
-		}
-		return found.Username, nil
-	})
-	groupName = remembered(func(id string) (string, error) {
-		found, err := user.LookupGroupId(id)
-		if err != nil {
-			return "", err
-		}
-		return found.Name, nil
-	})
-)
-
-// remembered returns a function that gives an ID's name, or its number if it has none.
-func remembered(lookup func(id string) (string, error)) func(uint32) string {
-	var names sync.Map
-	return func(id uint32) string {
-		if name, known := names.Load(id); known {
-			return name.(string)
-		}
-		number := strconv.FormatUint(uint64(id), 10)
-		name, err := lookup(number)
-		if err != nil {
-			name = number
-		}
-		names.Store(id, name)
-		return name
-	}
-}
-
-func respondWith(path string) (*entryResponse, error) {
-	info, err := os.Lstat(path)
-	if err != nil {
-		return nil, err
-	}
-	return &entryResponse{describe(path, info)}, nil
+	return info
 }
 
 func (f *Front) stat(_ context.Context, in *pathRequest) (*entryResponse, error) {
-	return respondWith(f.Sandbox.Resolve(in.Path))
+	entry, err := f.Files.Stat(in.Path)
+	if err != nil {
+		return nil, err
+	}
+	return &entryResponse{infoOf(entry)}, nil
 }
 
-func (f *Front) makeDir(_ context.Context, in *pathRequest) (*entryResponse, error) {
-	path := f.Sandbox.Resolve(in.Path)
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return nil, fmt.Errorf("making %s: %w", path, fs.ErrExist)
-	}
-	if err := os.MkdirAll(path, 0o755); errors.Is(err, syscall.ENOTDIR) {
-		return nil, invalid("%v: a file is in the way", err)
-	} else if err != nil {
+func (f *Front) makeDir(ctx context.Context, in *pathRequest) (*entryResponse, error) {
+	if err := f.Files.MakeFolder(in.Path); err != nil {
 		return nil, err
 	}
-	return respondWith(path)
+	return f.stat(ctx, in)
 }
 
-func (f *Front) move(_ context.Context, in *moveRequest) (*entryResponse, error) {
-	from, to := f.Sandbox.Resolve(in.Source), f.Sandbox.Resolve(in.Destination)
-	if err := f.Sandbox.CheckRemovable(from); err != nil {
+func (f *Front) move(ctx context.Context, in *moveRequest) (*entryResponse, error) {
+	to := f.Files.Resolve(in.Destination) // a move can change what ~ means
+	if err := f.Files.Move(in.Source, to); err != nil {
 		return nil, err
 	}
-	if err := filesystem.Move(from, to); err != nil {
-		return nil, err
-	}
-	return respondWith(to)
+	return f.stat(ctx, &pathRequest{Path: to})
 }
 
 func (f *Front) listDir(_ context.Context, in *pathRequest) (*listResponse, error) {
-	path := f.Sandbox.Resolve(in.Path)
-	if err := checkFolder(path); err != nil {
-		return nil, err
-	}
-	entries, err := filesystem.List(path, in.Depth)
+	entries, err := f.Files.List(in.Path, in.Depth)
 	list := &listResponse{}
 	for _, entry := range entries {
-		list.Entries = append(list.Entries, describe(entry.Path, entry.FileInfo))
+		list.Entries = append(list.Entries, infoOf(entry))
 	}
 	return list, err
 }
 
-func checkFolder(path string) error {
-	info, err := os.Stat(path)
-	if err == nil && !info.IsDir() {
-		return invalid("%s is not a folder", path)
-	}
-	return err
+func (f *Front) remove(_ context.Context, in *pathRequest) (*empty, error) {
+	return &empty{}, f.Files.Remove(in.Path, filesystem.RemoveOptions{Force: true})
 }
 
-// remove also removes folders with their content. It is no error if the path does not exist.
-func (f *Front) remove(_ context.Context, in *pathRequest) (*empty, error) {
-	path := f.Sandbox.Resolve(in.Path)
-	if err := f.Sandbox.CheckRemovable(path); err != nil {
-		return nil, err
+// list and delete are ours. They do what the tools list_files and remove_file do.
+func (f *Front) list(_ context.Context, in *pathRequest) (*listing.Result, error) {
+	if err := listing.CheckDepth(in.Depth); err != nil {
+		return nil, invalidError{err}
 	}
-	return &empty{}, filesystem.RemoveTree(path)
+	list, err := listing.List(f.Files, in.Path, in.Depth, 0)
+	return list, f.Files.WithRemedy(err)
+}
+
+func (f *Front) delete(_ context.Context, in *pathRequest) (*empty, error) {
+	return &empty{}, f.Files.WithRemedy(f.Files.Remove(in.Path, filesystem.RemoveOptions{Recursive: in.Recursive}))
 }

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"syscall"
 
 	"connectrpc.com/connect"
+	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
@@ -21,6 +23,9 @@ import (
 type invalidError struct{ error }
 
 func invalid(format string, args ...any) error { return invalidError{fmt.Errorf(format, args...)} }
+
+// ErrEnding is why commands are killed when the tool server shuts down.
+var ErrEnding = errors.New("the sandbox is ending")
 
 // errPortClosed has the words that E2B's SDKs look for.
 var errPortClosed = errors.New("the sandbox is running, but the port is not open")
@@ -41,7 +46,7 @@ var kinds = []struct {
 	{[]error{process.ErrNoInput, process.ErrNoTerminal}, connect.CodeFailedPrecondition, http.StatusConflict},
 	{[]error{process.ErrTooSlow, filesystem.ErrEventsLost}, connect.CodeDataLoss, http.StatusConflict},
 	{[]error{io.ErrUnexpectedEOF, syscall.EINVAL, syscall.EISDIR, syscall.ENAMETOOLONG, syscall.ELOOP}, connect.CodeInvalidArgument, http.StatusBadRequest},
-	{[]error{errPortClosed}, connect.CodeUnavailable, http.StatusBadGateway},
+	{[]error{errPortClosed, ErrEnding}, connect.CodeUnavailable, http.StatusBadGateway},
 	{[]error{context.DeadlineExceeded}, connect.CodeDeadlineExceeded, http.StatusGatewayTimeout},
 	{[]error{context.Canceled}, connect.CodeCanceled, http.StatusBadRequest},
 }
@@ -70,9 +75,59 @@ func rpcError(err error) error {
 	return connect.NewError(code, err)
 }
 
+// errnoOf returns the name of the kernel's error that is the cause or its equivalent; nothing if there is none.
+func errnoOf(err error) string {
+	errno, found := errors.AsType[syscall.Errno](err)
+	if !found && errors.Is(err, fs.ErrExist) {
+		errno = syscall.EEXIST
+	}
+	return unix.ErrnoName(errno)
+}
+
+// errnoHeader carries the name from unaryError to errnoWriter. It is not sent.
+const errnoHeader = "Errno"
+
+func unaryError(err error) error {
+	name := errnoOf(err)
+	err = rpcError(err)
+	if classified, ok := errors.AsType[*connect.Error](err); ok && name != "" {
+		classified.Meta().Set(errnoHeader, name)
+	}
+	return err
+}
+
+// errnoWriter adds the field errno to the error of a unary procedure, because Connect has no way to. Connect writes
+// that JSON object in one piece.
+type errnoWriter struct {
+	http.ResponseWriter
+	errno string
+}
+
+func (w *errnoWriter) WriteHeader(status int) {
+	w.errno = w.Header().Get(errnoHeader)
+	w.Header().Del(errnoHeader)
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w *errnoWriter) Write(body []byte) (int, error) {
+	fields, isObject := bytes.CutSuffix(body, []byte("}"))
+	if w.errno == "" || !isObject {
+		return w.ResponseWriter.Write(body)
+	}
+	_, err := fmt.Fprintf(w.ResponseWriter, `%s,"errno":%q}`, fields, w.errno)
+	return len(body), err
+}
+
+// errorBody is the answer of a plain route that fails.
+type errorBody struct {
+	Code    int    `json:"code"`
+	Message string `json:"message"`
+	Errno   string `json:"errno,omitempty"`
+}
+
 func writeError(w http.ResponseWriter, err error) {
 	_, status := classify(err)
-	writeJSON(w, status, map[string]any{"code": status, "message": err.Error()})
+	writeJSON(w, status, errorBody{Code: status, Message: err.Error(), Errno: errnoOf(err)})
 }
 
 func writeJSON(w http.ResponseWriter, status int, body any) {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"strconv"
 	"time"
 
@@ -16,12 +15,13 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 const (
-	// maxRequests is how many requests may be open at once. Streams, uploads and downloads all count. There may be as many tunnels beside
-	// them, so that the visitors of a preview cannot lock its owner out.
+	// maxRequests is how many requests may be open at once. Streams, uploads and downloads all count. There may be as many tunnels and as many
+	// foreground commands beside them, so that neither the visitors of a preview nor long commands lock the owner out.
 	maxRequests = 256
 	// maxMessage is the limit of a message that is read as a whole.
 	maxMessage = 4 << 20
@@ -33,36 +33,33 @@ const (
 
 var errTooManyRequests = fmt.Errorf("%d streams and requests are open in this sandbox, which is the limit: close some", maxRequests)
 
-// Sandbox is what the front needs to know of the tool server's settings.
-type Sandbox interface {
-	// Command builds a process with the sandbox's environment.
-	Command(process.Description) (*exec.Cmd, error)
-	// Resolve returns the absolute form of a path.
-	Resolve(path string) string
-	// CheckRemovable refuses an absolute path that must not be removed.
-	CheckRemovable(path string) error
-	// User returns the name of the sandbox's user.
-	User() string
-}
-
 // Config is the core that a Front serves.
 type Config struct {
-	Sandbox     Sandbox
+	Files       *filesystem.Files
+	Runner      *process.Runner
 	Processes   *process.Table
 	Interpreter *interpreter.Interpreter
+	Memory      *memory.Watch
+	// DefaultTimeout is for foreground commands that set none. They are also killed when Serving ends.
+	DefaultTimeout time.Duration
+	Serving        context.Context
 }
 
 // Front serves the routes that Register adds.
 type Front struct {
 	Config
-	open, tunnels chan struct{} // have an element for each open request
-	watchers      filesystem.Watchers
-	polled        polledWatchers
+	open, tunnels, commands chan struct{} // have an element for each open request
+	polled                  polledWatchers
 }
 
 // New returns a Front.
 func New(config Config) *Front {
-	return &Front{Config: config, open: make(chan struct{}, maxRequests), tunnels: make(chan struct{}, maxRequests)}
+	return &Front{
+		Config:   config,
+		open:     make(chan struct{}, maxRequests),
+		tunnels:  make(chan struct{}, maxRequests),
+		commands: make(chan struct{}, maxRequests),
+	}
 }
 
 // handler serves a route of plain HTTP. An error is answered for it.
@@ -72,8 +69,8 @@ type handler func(http.ResponseWriter, *http.Request) error
 func (f *Front) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	for pattern, serve := range map[string]handler{
-		"GET /files": takingTurns(f.download), "POST /files": takingTurns(f.upload),
-		"GET /archive": takingTurns(f.downloadFolder), "POST /archive": takingTurns(f.uploadFolder),
+		"GET /files": f.download, "POST /files": f.upload,
+		"GET /archive": f.downloadFolder, "POST /archive": f.uploadFolder,
 		"POST /execute": f.execute, "GET /contexts": f.listContexts, "POST /contexts": f.createContext,
 		"DELETE /contexts/{id}": f.removeContext, "POST /contexts/{id}/restart": f.restartContext,
 		tunnelPattern: tunnel,
@@ -97,6 +94,7 @@ func (f *Front) Register(mux *http.ServeMux) {
 func (f *Front) procedures() map[string]http.Handler {
 	const processes, files = "/process.Process/", "/filesystem.Filesystem/"
 	all := map[string]http.Handler{}
+	all[runProcedure] = http.HandlerFunc(f.run)
 	addStream(all, processes+"Start", f.start)
 	addStream(all, processes+"Connect", f.attach)
 	addUnary(all, processes+"List", f.listProcesses)
@@ -105,13 +103,15 @@ func (f *Front) procedures() map[string]http.Handler {
 	addUnary(all, processes+"CloseStdin", f.closeInput)
 	addUnary(all, processes+"Update", f.resize)
 	all[processes+"StreamInput"] = connect.NewClientStreamHandlerSimple(processes+"StreamInput", f.streamInput, rpcOptions...)
-	addUnary(all, files+"Stat", inTurn(f.stat))
-	addUnary(all, files+"MakeDir", inTurn(f.makeDir))
-	addUnary(all, files+"Move", inTurn(f.move))
-	addUnary(all, files+"ListDir", inTurn(f.listDir))
-	addUnary(all, files+"Remove", inTurn(f.remove))
+	addUnary(all, files+"Stat", f.stat)
+	addUnary(all, files+"MakeDir", f.makeDir)
+	addUnary(all, files+"Move", f.move)
+	addUnary(all, files+"ListDir", f.listDir)
+	addUnary(all, files+"Remove", f.remove)
+	addUnary(all, files+"List", f.list)
+	addUnary(all, files+"Delete", f.delete)
 	addStream(all, files+"WatchDir", f.watch)
-	addUnary(all, files+"CreateWatcher", inTurn(f.createWatcher))
+	addUnary(all, files+"CreateWatcher", f.createWatcher)
 	addUnary(all, files+"GetWatcherEvents", f.watcherEvents)
 	addUnary(all, files+"RemoveWatcher", f.removeWatcher)
 	return all
@@ -121,14 +121,17 @@ func (f *Front) procedures() map[string]http.Handler {
 func (f *Front) admit(r *http.Request, serve func() error) error {
 	asked, _, _ := r.BasicAuth()
 	for _, user := range []string{asked, r.URL.Query().Get("username")} {
-		if own := f.Sandbox.User(); user != "" && user != sandboxUser && user != own {
+		if own := f.Runner.Env.Get("USER"); user != "" && user != sandboxUser && user != own {
 			return invalid("this sandbox runs everything as %s, and cannot switch to %.40q: leave the user out, or use a class with that user "+
 				"(kubectl sandbox init --root writes one for root)", own, user)
 		}
 	}
 	open := f.open
-	if r.Pattern == tunnelPattern {
+	switch r.Pattern {
+	case tunnelPattern:
 		open = f.tunnels
+	case "POST " + runProcedure:
+		open = f.commands
 	}
 	select {
 	case open <- struct{}{}:
@@ -156,10 +159,13 @@ var rpcOptions = []connect.HandlerOption{
 type empty struct{}
 
 func addUnary[In, Out any](to map[string]http.Handler, procedure string, serve func(context.Context, *In) (*Out, error)) {
-	to[procedure] = connect.NewUnaryHandlerSimple(procedure, func(ctx context.Context, in *In) (*Out, error) {
+	handler := connect.NewUnaryHandlerSimple(procedure, func(ctx context.Context, in *In) (*Out, error) {
 		out, err := serve(ctx, in)
-		return out, rpcError(err)
+		return out, unaryError(err)
 	}, rpcOptions...)
+	to[procedure] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handler.ServeHTTP(&errnoWriter{ResponseWriter: w}, r)
+	})
 }
 
 func addStream[In, Out any](to map[string]http.Handler, procedure string,
@@ -169,12 +175,17 @@ func addStream[In, Out any](to map[string]http.Handler, procedure string,
 	}, rpcOptions...)
 }
 
+// keepAliveInterval returns the longest silence that a caller accepts on a stream.
+func keepAliveInterval(header http.Header) time.Duration {
+	if seconds, err := strconv.ParseInt(header.Get("Keepalive-Ping-Interval"), 10, 32); err == nil && seconds > 0 {
+		return min(maxKeepAlive, time.Duration(seconds)*time.Second)
+	}
+	return maxKeepAlive
+}
+
 // relay sends what next returns, until that or ctx ends. After each silence of the interval that the caller asks for, it calls keepAlive.
 func relay[T any](ctx context.Context, header http.Header, next func(context.Context) (T, error), send func(T) error, keepAlive func() error) error {
-	interval := maxKeepAlive
-	if seconds, err := strconv.ParseInt(header.Get("Keepalive-Ping-Interval"), 10, 32); err == nil && seconds > 0 {
-		interval = min(interval, time.Duration(seconds)*time.Second)
-	}
+	interval := keepAliveInterval(header)
 	for ctx.Err() == nil {
 		waiting, cancel := context.WithTimeout(ctx, interval)
 		item, err := next(waiting)

@@ -83,9 +83,27 @@ type endEvent struct {
 	Exited   bool   `json:"exited"`
 	Status   string `json:"status"`
 	Error    string `json:"error,omitempty"`
-	// TimedOut and OutOfMemory are ours.
-	TimedOut    bool `json:"timedOut,omitempty"`
-	OutOfMemory bool `json:"outOfMemory,omitempty"`
+	// The other fields are ours. Only Run sets Truncated and Notice.
+	TimedOut    bool   `json:"timedOut,omitempty"`
+	OutOfMemory bool   `json:"outOfMemory,omitempty"`
+	Truncated   bool   `json:"truncated,omitempty"`
+	Notice      string `json:"notice,omitempty"`
+}
+
+func endOf(exit process.Exit, outOfMemory bool) *endEvent {
+	end := &endEvent{ExitCode: exit.Code, Exited: true, TimedOut: exit.TimedOut, OutOfMemory: outOfMemory}
+	end.Status = fmt.Sprintf("exit status %d", exit.Code)
+	if outOfMemory {
+		end.Status += ": a process was killed at the sandbox's memory limit"
+	}
+	if exit.Code != 0 {
+		end.Error = end.Status
+	}
+	return end
+}
+
+func dataOf(stream process.Stream, data []byte) processEvent {
+	return processEvent{Data: map[string][]byte{streamNames[stream]: data}}
 }
 
 var streamNames = map[process.Stream]string{process.Stdout: "stdout", process.Stderr: "stderr", process.Terminal: "pty"}
@@ -93,19 +111,17 @@ var streamNames = map[process.Stream]string{process.Stdout: "stdout", process.St
 func (f *Front) start(ctx context.Context, request *connect.Request[startRequest], stream *connect.ServerStream[processResponse]) error {
 	in := request.Msg
 	asked := process.Description{Program: in.Process.Cmd, Args: in.Process.Args, Env: in.Process.Envs, Dir: in.Process.Cwd, Tag: in.Tag}
-	cmd, err := f.Sandbox.Command(asked)
+	cmd, err := f.command(in.Process)
 	if err != nil {
-		return invalidError{err}
+		return err
 	}
-	spec := process.Spec{Cmd: cmd, Asked: asked, Terminal: in.PTY.size(), Input: in.Stdin == nil || *in.Stdin, Timeout: timeoutOf(in.TimeoutMs)}
+	spec := process.Spec{Cmd: cmd, Terminal: in.PTY.size(), OpenInput: in.Stdin == nil || *in.Stdin, Timeout: timeoutOf(in.TimeoutMs)}
 	if deadline, limited := ctx.Deadline(); limited {
 		spec.Timeout = max(time.Until(deadline), time.Millisecond)
 	}
-	p, reader, err := f.Processes.Start(spec)
-	if err != nil && !errors.Is(err, process.ErrTooMany) && !errors.Is(err, process.ErrProcessLimit) {
-		return invalid("starting %.200q: %v", cmd.Path, err)
-	} else if err != nil {
-		return err
+	p, reader, err := f.Processes.Start(spec, asked)
+	if err != nil {
+		return startError(cmd, err)
 	}
 	defer reader.Close()
 	return follow(ctx, request.Header(), stream, p, reader, processEvent{Start: &startEvent{PID: p.PID}})
@@ -135,13 +151,13 @@ func (f *Front) attach(ctx context.Context, request *connect.Request[processRequ
 		first[0].Start.Offset, first[0].Start.Missed = reader.Start, reader.Missed
 	case reader.Missed > 0: // E2B's events have no field for it
 		notice := fmt.Appendf(nil, "[%d bytes of earlier output were dropped]\n", reader.Missed)
-		first = append(first, processEvent{Data: map[string][]byte{"stderr": notice}})
+		first = append(first, dataOf(process.Stderr, notice))
 	}
 	return follow(ctx, request.Header(), stream, p, reader, first...)
 }
 
 // follow sends the first events, then a process's output, and then its end.
-func follow(ctx context.Context, header http.Header, stream *connect.ServerStream[processResponse], p *process.Process, reader *process.Reader,
+func follow(ctx context.Context, header http.Header, stream *connect.ServerStream[processResponse], p *process.Job, reader *process.Reader,
 	first ...processEvent) error {
 	send := func(event processEvent) error { return stream.Send(&processResponse{event}) }
 	for _, event := range first {
@@ -149,9 +165,7 @@ func follow(ctx context.Context, header http.Header, stream *connect.ServerStrea
 			return err
 		}
 	}
-	sendChunk := func(chunk process.Chunk) error {
-		return send(processEvent{Data: map[string][]byte{streamNames[chunk.Stream]: chunk.Data}})
-	}
+	sendChunk := func(chunk process.Chunk) error { return send(dataOf(chunk.Stream, chunk.Data)) }
 	err := relay(ctx, header, reader.Next, sendChunk, func() error { return send(processEvent{KeepAlive: &empty{}}) })
 	if !errors.Is(err, io.EOF) {
 		return err
@@ -160,17 +174,10 @@ func follow(ctx context.Context, header http.Header, stream *connect.ServerStrea
 		return context.DeadlineExceeded
 	}
 	exit := p.Exit()
-	end := &endEvent{ExitCode: exit.Code, Exited: true, Status: fmt.Sprintf("exit status %d", exit.Code), TimedOut: exit.TimedOut, OutOfMemory: exit.OutOfMemory}
-	if exit.OutOfMemory {
-		end.Status += ": a process was killed at the sandbox's memory limit"
-	}
-	if exit.Code != 0 {
-		end.Error = end.Status
-	}
-	return send(processEvent{End: end})
+	return send(processEvent{End: endOf(exit, exit.OutOfMemory())})
 }
 
-func (f *Front) find(which selector) (*process.Process, error) {
+func (f *Front) find(which selector) (*process.Job, error) {
 	if which.Tag != "" {
 		return f.Processes.FindTag(which.Tag)
 	}
@@ -208,7 +215,7 @@ func (f *Front) sendInput(ctx context.Context, in *processRequest) (*empty, erro
 type streamedInput struct{ Start, Data *processRequest }
 
 func (f *Front) streamInput(ctx context.Context, stream *connect.ClientStream[streamedInput]) (*empty, error) {
-	var p *process.Process
+	var p *process.Job
 	for stream.Receive() {
 		var err error
 		switch in := stream.Msg(); {

@@ -1,7 +1,6 @@
 package front
 
 import (
-	"bufio"
 	"cmp"
 	"compress/gzip"
 	"errors"
@@ -10,10 +9,10 @@ import (
 	"mime"
 	"mime/multipart"
 	"net/http"
-	"os"
+	"net/url"
 	"path/filepath"
 	"strconv"
-	"syscall"
+	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
@@ -22,22 +21,18 @@ import (
 const maxUploadedFiles = 10_000
 
 func (f *Front) download(w http.ResponseWriter, r *http.Request) error {
-	path := f.Sandbox.Resolve(r.URL.Query().Get("path"))
-	info, err := filesystem.StatRegular(path)
+	file, err := f.Files.Open(r.URL.Query().Get("path"))
 	if err != nil {
 		return err
 	}
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = file.Close() }()
+	defer file.Close()
+	body := struct{ io.Writer }{w} // without ReadFrom, which sends the first 512 bytes in a packet of their own
 	w.Header().Set("Content-Type", "application/octet-stream")
-	if info.Size() < 64<<10 { // In /proc and /sys, the size says nothing about the content.
-		_, err = io.Copy(struct{ io.Writer }{w}, file)
+	if file.Size < 64<<10 { // In /proc and /sys, the size says nothing about the content.
+		_, err = io.Copy(body, file)
 	} else {
-		w.Header().Set("Content-Length", strconv.FormatInt(info.Size(), 10))
-		_, err = io.CopyN(w, file, info.Size())
+		w.Header().Set("Content-Length", strconv.FormatInt(file.Size, 10))
+		_, err = io.CopyN(body, file, file.Size)
 	}
 	abortIf(err)
 	return nil
@@ -56,25 +51,40 @@ type writtenFile struct {
 	Path string `json:"path"`
 }
 
-// upload takes the content of one file, or a multipart form of several. The parameter mode is ours.
-func (f *Front) upload(w http.ResponseWriter, r *http.Request) error {
-	query := r.URL.Query()
-	var mode *fs.FileMode
+// writeOptions reads the parameters mode and mtime, which are ours.
+func writeOptions(query url.Values) (options filesystem.WriteOptions, _ error) {
 	if query.Has("mode") {
 		bits, err := strconv.ParseUint(query.Get("mode"), 8, 9)
 		if err != nil {
-			return invalid("mode is not valid: give octal permissions from 0000 to 0777")
+			return options, invalid("mode is not valid: give octal permissions from 0000 to 0777")
 		}
-		mode = new(fs.FileMode(bits))
+		options.Mode = new(fs.FileMode(bits))
+	}
+	if query.Has("mtime") {
+		seconds, err := strconv.ParseInt(query.Get("mtime"), 10, 64)
+		if err != nil {
+			return options, invalid("mtime is not valid: give whole seconds since 1970")
+		}
+		options.ModTime = time.Unix(seconds, 0)
+	}
+	return options, nil
+}
+
+// upload takes the content of one file, or a multipart form of several.
+func (f *Front) upload(w http.ResponseWriter, r *http.Request) error {
+	query := r.URL.Query()
+	options, err := writeOptions(query)
+	if err != nil {
+		return err
 	}
 	written := []writtenFile{}
 	write := func(path string, content io.Reader) error {
 		if path == "" || len(written) == maxUploadedFiles {
 			return invalid("give each file a path, and upload at most %d at once", maxUploadedFiles)
 		}
-		path = f.Sandbox.Resolve(path)
+		path = f.Files.Resolve(path)
 		written = append(written, writtenFile{Name: filepath.Base(path), Type: "file", Path: path})
-		return filesystem.Write(path, content, mode)
+		return f.Files.Write(path, content, options)
 	}
 	body, err := bodyOf(r)
 	if err != nil {
@@ -129,14 +139,13 @@ func eachFile(form *multipart.Reader, visit func(name string, content io.Reader)
 
 // downloadFolder and uploadFolder are ours. They move a folder as a tar archive.
 func (f *Front) downloadFolder(w http.ResponseWriter, r *http.Request) error {
-	path := f.Sandbox.Resolve(r.URL.Query().Get("path"))
-	if err := checkFolder(path); err != nil {
+	path := r.URL.Query().Get("path")
+	if err := f.Files.CheckFolder(path); err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/x-tar")
-	buffered := bufio.NewWriterSize(w, 64<<10)
-	err := filesystem.Pack(buffered, path)
-	abortIf(errors.Join(buffered.Flush(), http.NewResponseController(w).Flush(), err))
+	err := f.Files.Pack(w, path)
+	abortIf(errors.Join(http.NewResponseController(w).Flush(), err))
 	return nil
 }
 
@@ -145,7 +154,7 @@ func (f *Front) uploadFolder(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := filesystem.Unpack(bufio.NewReaderSize(body, 64<<10), f.Sandbox.Resolve(r.URL.Query().Get("path"))); err != nil {
+	if err := f.Files.Unpack(body, r.URL.Query().Get("path")); err != nil {
 		return err
 	}
 	_, _ = io.Copy(io.Discard, io.LimitReader(body, 1<<20)) // tar pads an archive

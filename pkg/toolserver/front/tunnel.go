@@ -24,8 +24,8 @@ func tunnel(w http.ResponseWriter, r *http.Request) error {
 		return invalid("give a port from 1 to 65535, and upgrade the connection to %s", tunnelProtocol)
 	}
 	if own, known := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); !known || own.Port == int(port) {
-		writeJSON(w, http.StatusForbidden, map[string]any{"code": http.StatusForbidden, "message": "this port belongs to the tool server, " +
-			"and cannot be previewed"})
+		const message = "this port belongs to the tool server, and cannot be previewed"
+		writeJSON(w, http.StatusForbidden, errorBody{Code: http.StatusForbidden, Message: message})
 		return nil
 	}
 	local, err := dialLoopback(r, strconv.FormatUint(port, 10))

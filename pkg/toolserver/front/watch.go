@@ -39,7 +39,7 @@ type watchResponse struct {
 }
 
 func (f *Front) watch(ctx context.Context, request *connect.Request[watchRequest], stream *connect.ServerStream[watchResponse]) error {
-	watcher, err := f.watchers.Watch(f.Sandbox.Resolve(request.Msg.Path), request.Msg.Recursive)
+	watcher, err := f.Files.Watch(request.Msg.Path, request.Msg.Recursive)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ type watcherCreated struct {
 }
 
 func (f *Front) createWatcher(_ context.Context, in *watchRequest) (*watcherCreated, error) {
-	watcher, err := f.watchers.Watch(f.Sandbox.Resolve(in.Path), in.Recursive)
+	watcher, err := f.Files.Watch(in.Path, in.Recursive)
 	if err != nil {
 		return nil, err
 	}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 )
 
 // interruptGrace is how long code may take to stop after an interrupt. Then its context is killed.
@@ -71,9 +69,8 @@ type Context struct {
 	// Dir is empty for the working folder.
 	Dir string
 
-	launch Launcher
-	memory *memory.Watch
-	turn   chan struct{} // full while code runs
+	interpreter *Interpreter
+	turn        chan struct{} // full while code runs
 
 	mu     sync.Mutex
 	kernel *kernel // nil until code is run, and after a restart
@@ -81,7 +78,7 @@ type Context struct {
 }
 
 func (in *Interpreter) newContext(id, dir string) *Context {
-	return &Context{ID: id, Dir: dir, launch: in.launch, memory: in.memory, turn: make(chan struct{}, 1)}
+	return &Context{ID: id, Dir: dir, interpreter: in, turn: make(chan struct{}, 1)}
 }
 
 // Restart drops the context's state, and ends the code that runs in it.
@@ -108,7 +105,7 @@ func (c *Context) ensureKernel() (_ *kernel, err error) {
 		return nil, ErrNotFound
 	}
 	if c.kernel == nil {
-		c.kernel, err = startKernel(c.launch, c.memory, c.Dir)
+		c.kernel, err = c.interpreter.startKernel(c.Dir)
 	}
 	return c.kernel, err
 }
@@ -134,7 +131,7 @@ func (c *Context) run(ctx context.Context, request Request, emit func(Event)) er
 	if !k.execute(limited, request, emit) {
 		c.Restart()
 		died := failure(ErrorDied, "Python ended with exit code %d, and the context's variables are gone. The next code runs in an empty context. %s",
-			k.child.Wait(), k.likelyCause())
+			k.exit().Code, k.likelyCause())
 		died.TimedOut = errors.Is(context.Cause(limited), errTimeout)
 		died.OutOfMemory = k.outOfMemory()
 		emit(died)

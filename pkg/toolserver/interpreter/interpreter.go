@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 const (
@@ -31,12 +32,9 @@ var (
 	ErrTooMany = fmt.Errorf("this sandbox has %d code contexts, which is the limit: remove one", MaxContexts)
 )
 
-// Launcher builds the process that runs the image's Python with these arguments in a folder. An empty folder means the working folder.
-type Launcher func(dir string, args ...string) (*exec.Cmd, error)
-
 // Interpreter has the contexts of a sandbox.
 type Interpreter struct {
-	launch Launcher
+	runner *process.Runner
 	memory *memory.Watch
 
 	mu       sync.Mutex
@@ -44,10 +42,32 @@ type Interpreter struct {
 }
 
 // New returns an Interpreter. It starts no Python until there is code to run.
-func New(launch Launcher, memory *memory.Watch) *Interpreter {
-	in := &Interpreter{launch: launch, memory: memory}
+func New(runner *process.Runner, memory *memory.Watch) *Interpreter {
+	in := &Interpreter{runner: runner, memory: memory}
 	in.contexts = []*Context{in.newContext(DefaultContext, "")}
 	return in
+}
+
+// FindPython returns the path of the image's Python.
+func (in *Interpreter) FindPython() (string, error) {
+	own, _ := in.runner.Variables() // a command reports it if they are missing
+	path := slices.Concat(in.runner.Env, own).Get("PATH")
+	for _, name := range []string{"python3", "python"} {
+		if program, err := process.LookPath(name, path, in.runner.Files.Workdir); err == nil {
+			return program, nil
+		}
+	}
+	return "", fmt.Errorf("code needs Python, and this image has neither python3 nor python in its PATH (%s): "+
+		"use an image that has it", path)
+}
+
+// python builds the process of a context.
+func (in *Interpreter) python(dir string) (*exec.Cmd, error) {
+	program, err := in.FindPython()
+	if err != nil {
+		return nil, err
+	}
+	return in.runner.Command(process.Command{Args: []string{program, "-c", bootstrap, kernelSource}, Dir: dir})
 }
 
 // CheckLanguage refuses every language but Python. An empty one means Python.
@@ -60,7 +80,7 @@ func CheckLanguage(language string) error {
 
 // Create adds a context whose code runs in a folder.
 func (in *Interpreter) Create(dir string) (*Context, error) {
-	if _, err := in.launch(dir); err != nil {
+	if _, err := in.python(dir); err != nil {
 		return nil, err
 	}
 	in.mu.Lock()

@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
@@ -33,72 +34,56 @@ const killedCode = 128 + int(syscall.SIGKILL)
 // kernel is a Python process that runs kernel.py. It reads requests from file descriptor 3, and writes events to 4. Its stdout and stderr are
 // pipes, so that the output of C libraries and of subprocesses is seen too.
 type kernel struct {
-	child    *process.Child
+	process  *process.Process
 	memory   *memory.Watch
 	requests *os.File
 	events   chan Event // closed when no more can be read
-	outputs  []*outputPipe
 	killed   chan struct{}
 	kill     func()
+	exit     func() process.Exit // waits until Python has ended
 
-	// Only the caller of execute uses these. killsWhenAlive is the count of kills for memory when Python last answered.
-	ignoredInterrupt bool
-	killsWhenAlive   int
+	ignoredInterrupt bool // only the caller of execute uses it
 
-	mu   sync.Mutex  // held while output is read and emitted, which keeps it in order with events
-	emit func(Event) // nil between executions
+	mu      sync.Mutex  // held while an event is emitted
+	emit    func(Event) // nil between executions
+	partial [2]string   // the first bytes of a character, by stream
 }
 
-// outputPipe turns the bytes of stdout or stderr into events. The kernel's lock guards it.
-type outputPipe struct {
-	kernel    *kernel
-	file      *os.File
-	eventType string
-	partial   string // the first bytes of a character
-}
+var outputEvents = map[process.Stream]string{process.Stdout: EventStdout, process.Stderr: EventStderr}
 
-func startKernel(launch Launcher, memory *memory.Watch, dir string) (*kernel, error) {
-	cmd, err := launch(dir, "-c", bootstrap, kernelSource)
+func (in *Interpreter) startKernel(dir string) (*kernel, error) {
+	cmd, err := in.python(dir)
 	if err != nil {
 		return nil, err
 	}
-	var readers, writers [4]*os.File // of stdout, stderr, events and requests
-	for i := range readers {
-		if err == nil {
-			readers[i], writers[i], err = os.Pipe()
-		}
+	k := &kernel{memory: in.memory, events: make(chan Event), killed: make(chan struct{})}
+	requestsIn, requestsOut, requestsErr := os.Pipe()
+	eventsIn, eventsOut, eventsErr := os.Pipe()
+	cmd.ExtraFiles = []*os.File{requestsIn, eventsOut}
+	if err = errors.Join(requestsErr, eventsErr); err == nil {
+		k.process, err = in.runner.Start(process.Spec{Cmd: cmd, Output: k.output})
 	}
-	ofChild := []*os.File{writers[0], writers[1], readers[3], writers[2]}
-	own := []*os.File{readers[0], readers[1], readers[2], writers[3]}
-	k := &kernel{memory: memory, requests: writers[3], events: make(chan Event), killed: make(chan struct{})}
-	if err == nil {
-		cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = ofChild[0], ofChild[1], ofChild[2:]
-		k.child, err = process.StartChild(cmd)
-	}
-	closeAll(ofChild)
+	closeAll(cmd.ExtraFiles...)
 	if err != nil {
-		closeAll(own)
+		closeAll(requestsOut, eventsIn)
 		return nil, fmt.Errorf("starting Python: %w", err)
 	}
-	k.killsWhenAlive = memory.KernelKills()
+	k.requests = requestsOut
 	k.kill = sync.OnceFunc(func() {
 		close(k.killed)
-		k.child.Kill()
-		closeAll(own)
+		k.process.Kill()
+		closeAll(requestsOut, eventsIn)
 	})
-	k.outputs = []*outputPipe{{kernel: k, file: readers[0], eventType: EventStdout}, {kernel: k, file: readers[1], eventType: EventStderr}}
-	for _, pipe := range k.outputs {
-		go pipe.follow()
-	}
-	go k.readEvents(readers[2])
+	k.exit = sync.OnceValue(func() process.Exit { return k.process.Wait(context.Background()) })
+	go k.readEvents(eventsIn)
 	go func() { // A forked child may hold the pipe of events open.
-		k.child.Wait()
-		_ = readers[2].SetReadDeadline(time.Now().Add(process.OutputGrace))
+		k.exit()
+		_ = eventsIn.SetReadDeadline(time.Now().Add(process.OutputGrace))
 	}()
 	return k, nil
 }
 
-func closeAll(files []*os.File) {
+func closeAll(files ...*os.File) {
 	for _, file := range files {
 		_ = file.Close() // it may be nil
 	}
@@ -121,48 +106,22 @@ func (k *kernel) readEvents(from *os.File) {
 	}
 }
 
-// follow reads whenever there is something to read, until the pipe ends.
-func (p *outputPipe) follow() {
-	raw, err := p.file.SyscallConn()
-	if err != nil {
-		return
+// output turns the bytes of stdout or stderr into an event. It drops what threads and subprocesses write between two
+// executions.
+func (k *kernel) output(stream process.Stream, data []byte) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	text := k.partial[stream] + string(data)
+	end := clip.WholeCharacters(text)
+	k.partial[stream] = text[end:]
+	if k.emit != nil && end > 0 {
+		k.emit(Event{Type: outputEvents[stream], Text: strings.ToValidUTF8(text[:end], string(utf8.RuneError))})
 	}
-	for ended := false; !ended; {
-		if raw.Read(func(uintptr) bool {
-			var copied int
-			copied, ended = p.copyBuffered()
-			return ended || copied > 0
-		}) != nil {
-			return
-		}
-	}
-}
-
-func (p *outputPipe) copyBuffered() (copied int, ended bool) {
-	p.kernel.mu.Lock()
-	defer p.kernel.mu.Unlock()
-	return process.CopyBuffered(p, p.file)
-}
-
-// Write drops what threads and subprocesses write between two executions.
-func (p *outputPipe) Write(data []byte) (int, error) {
-	text := p.partial + string(data)
-	end := max(0, len(text)-utf8.UTFMax)
-	for utf8.FullRuneInString(text[end:]) {
-		end++
-	}
-	p.partial = text[end:]
-	if emit := p.kernel.emit; emit != nil && end > 0 {
-		emit(Event{Type: p.eventType, Text: strings.ToValidUTF8(text[:end], string(utf8.RuneError))})
-	}
-	return len(data), nil
 }
 
 // setEmit first passes on the output that was written so far.
 func (k *kernel) setEmit(emit func(Event)) {
-	for _, pipe := range k.outputs {
-		pipe.copyBuffered()
-	}
+	k.process.Drain()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.emit = emit
@@ -184,7 +143,7 @@ func (k *kernel) execute(ctx context.Context, request Request, emit func(Event))
 				return false
 			}
 			if event.Type == eventDone {
-				k.killsWhenAlive = k.memory.KernelKills()
+				k.process.IgnoreEarlierKills()
 				return true
 			}
 			if event.Type == EventBegun {
@@ -202,7 +161,7 @@ func (k *kernel) execute(ctx context.Context, request Request, emit func(Event))
 		case <-interrupt:
 			interrupt, ended = nil, nil
 			giveUp = time.After(interruptGrace)
-			_ = syscall.Kill(-k.child.PID, syscall.SIGINT) // as Ctrl-C does, so it reaches subprocesses
+			_ = syscall.Kill(-k.process.PID, syscall.SIGINT) // as Ctrl-C does, so it reaches subprocesses
 		case <-giveUp:
 			k.ignoredInterrupt = true
 			return false
@@ -215,13 +174,11 @@ const startGrace = 30 * time.Second
 
 // pass emits an event after the output that preceded it.
 func (k *kernel) pass(event Event) {
+	if event.Type != EventBegun {
+		k.process.Drain()
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if event.Type != EventBegun {
-		for _, pipe := range k.outputs {
-			process.CopyBuffered(pipe, pipe.file)
-		}
-	}
 	k.emit(event)
 }
 
@@ -234,8 +191,8 @@ func interruptedByTimeout(interrupt Event, timeout time.Duration) Event {
 // outOfMemory reports whether a kernel that has died was killed for memory. Linux only counts its kills, so one of
 // those is a good guess.
 func (k *kernel) outOfMemory() bool {
-	killed := k.child.Wait() == killedCode && !k.ignoredInterrupt
-	return k.child.KilledForMemory() || killed && k.memory.KernelKills() > k.killsWhenAlive
+	exit := k.exit()
+	return exit.KilledByGuard || exit.KernelKill && exit.Code == killedCode && !k.ignoredInterrupt
 }
 
 // likelyCause is a sentence about a kernel that has died.
@@ -245,7 +202,7 @@ func (k *kernel) likelyCause() string {
 		return "It was killed because " + k.memory.Cause()
 	case k.ignoredInterrupt:
 		return "It was killed, because the code did not stop when it was interrupted."
-	case k.child.Wait() == killedCode:
+	case k.exit().Code == killedCode:
 		return "It was killed: by a restart of the context, or by a command."
 	}
 	return "It exited or crashed, while running this code or since the previous run."

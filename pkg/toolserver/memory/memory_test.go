@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 // test/toolserver runs the guard in a real cgroup, of the version that the machine has.
@@ -32,7 +34,7 @@ func TestReport_AKillIsReportedOnce_WithTheLimit(t *testing.T) {
 		kills(1)
 		w := NewWatch(root)
 		report := func(before, exitCode int) string {
-			killed, notice := w.Report(Command{KernelKillsBefore: before, ExitCode: exitCode})
+			killed, notice := w.Report(process.Exit{KernelKill: w.KernelKills() > before, Code: exitCode})
 			return fmt.Sprintf("%t %s", killed, notice)
 		}
 		assert.Equal(t, "false ", report(1, 137), "kill -9 is no lack of memory")

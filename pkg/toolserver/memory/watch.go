@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 // Watch follows the memory of this container.
@@ -31,16 +33,9 @@ func NewWatch(root fs.FS) *Watch {
 // KernelKills returns how many processes the kernel has killed so far; zero if that is not known.
 func (w *Watch) KernelKills() int { return w.cgroup.kills() }
 
-// Command is what Report needs to know of a command that has ended.
-type Command struct {
-	KernelKillsBefore int
-	ExitCode          int
-	KilledByGuard     bool
-}
-
 // Report returns whether a command may have lost a process, and a notice of any kill that no result has reported.
 // Commands run side by side, so after a kill by the kernel, one that failed is told even if another was told first.
-func (w *Watch) Report(command Command) (outOfMemory bool, notice string) {
+func (w *Watch) Report(exit process.Exit) (outOfMemory bool, notice string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	kernelKills := w.KernelKills()
@@ -50,9 +45,9 @@ func (w *Watch) Report(command Command) (outOfMemory bool, notice string) {
 	w.reportedKernelKills = kernelKills
 	w.reportedGuardKills = guardKills
 	switch {
-	case command.KilledByGuard:
+	case exit.KilledByGuard:
 		return true, "This command was killed because " + w.Cause()
-	case kernelKills > command.KernelKillsBefore && (newKernelKill || command.ExitCode != 0):
+	case exit.OutOfMemory() || exit.KernelKill && newKernelKill:
 		return true, "While this command ran, a process was killed because " + w.Cause()
 	case newKernelKill:
 		return false, "Before this command, a background process was killed because " + w.Cause()

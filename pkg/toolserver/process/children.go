@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"sync"
-	"sync/atomic"
 	"syscall"
 )
 
@@ -15,75 +14,46 @@ import (
 // not listed yet.
 var children = struct {
 	sync.Mutex
-	byPID map[int]*Child
+	byPID map[int]*Process
 	// orphans is true if this process reaps other children too.
 	orphans bool
-}{byPID: map[int]*Child{}}
+}{byPID: map[int]*Process{}}
 
 var started = make(chan struct{}, 1)
 
 // Started delivers a value to one receiver after a command has started.
 func Started() <-chan struct{} { return started }
 
-// Child is a command that was started. It leads a session of its own.
-type Child struct {
-	PID int
-
-	mark            mark
-	killedForMemory atomic.Bool
-	reaped          chan struct{}
-	status          syscall.WaitStatus // set when reaped is closed
-}
-
-// StartChild starts a command in a new session, which leaves it no terminal to wait at unless it is given one. The
-// command's input and outputs must be files. At the limit on processes, the error is an ErrProcessLimit.
-func StartChild(cmd *exec.Cmd) (*Child, error) {
-	child, err := startListed(cmd)
+// start starts the command in a new session, which leaves it no terminal to wait at unless it is given one.
+func (p *Process) start(cmd *exec.Cmd) error {
+	cmd.SysProcAttr.Setsid = true
+	err := p.startListed(cmd)
 	if errors.Is(err, syscall.EAGAIN) {
-		return nil, processLimitError()
+		return processLimitError()
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	select {
 	case started <- struct{}{}:
 	default:
 	}
-	return child, nil
+	return nil
 }
 
-func startListed(cmd *exec.Cmd) (*Child, error) {
-	if cmd.SysProcAttr == nil {
-		cmd.SysProcAttr = &syscall.SysProcAttr{}
-	}
-	cmd.SysProcAttr.Setsid = true
+func (p *Process) startListed(cmd *exec.Cmd) error {
 	startReaper()
 	children.Lock()
 	defer children.Unlock()
-	mark := markNextChild()
+	p.mark = markNextChild()
 	if err := cmd.Start(); err != nil {
-		return nil, err
+		return err
 	}
-	child := &Child{PID: cmd.Process.Pid, mark: mark, reaped: make(chan struct{})}
-	children.byPID[child.PID] = child
+	p.PID = cmd.Process.Pid
+	children.byPID[p.PID] = p
 	_ = cmd.Process.Release() // it only closes a file descriptor
-	return child, nil
+	return nil
 }
-
-// Wait returns the exit code as a shell does: 128 plus the number of a signal that ended the command.
-func (c *Child) Wait() int {
-	<-c.reaped
-	if c.status.Signaled() {
-		return 128 + int(c.status.Signal())
-	}
-	return c.status.ExitStatus()
-}
-
-// Kill kills the command and all its descendants, also those in another process group or session.
-func (c *Child) Kill() { killFamily(c.PID, c.mark) }
-
-// KilledForMemory reports whether Family.KillForMemory has killed the command.
-func (c *Child) KilledForMemory() bool { return c.killedForMemory.Load() }
 
 // ReapOrphans takes on the duty of PID 1 for as long as the process lives.
 func ReapOrphans() {

@@ -124,7 +124,7 @@ func (f *Family) KillForMemory() {
 	children.Lock()
 	for _, member := range f.members {
 		if child, listed := children.byPID[member.pid]; listed {
-			child.killedForMemory.Store(true)
+			child.killedByGuard.Store(true)
 		}
 	}
 	children.Unlock()

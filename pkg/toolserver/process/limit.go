@@ -11,7 +11,7 @@ import (
 
 const (
 	// reservedThreads is how many threads ReserveThreads starts. A thread is needed for each of maxProcs, for signals,
-	// and for each system call that blocks at the same moment. filesystem.AwaitTurn keeps those few.
+	// and for each system call that blocks at the same moment. Package filesystem keeps those few.
 	reservedThreads = 24
 	// maxProcs keeps the need for threads from growing with the node's processors.
 	maxProcs = 2

@@ -57,22 +57,16 @@ func (o *output) notify() {
 	o.changed = make(chan struct{})
 }
 
-// streamWriter writes to one stream of an output. It waits for slow readers, and never fails.
-type streamWriter struct {
-	*output
-	stream Stream
-}
-
-func (w streamWriter) Write(data []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for len(w.chunks) > 0 && int(w.end-w.start)+len(data)+chunkCost*len(w.chunks) > BufferSize {
-		w.dropOldest()
+// write waits for slow readers.
+func (o *output) write(stream Stream, data []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for len(o.chunks) > 0 && int(o.end-o.start)+len(data)+chunkCost*len(o.chunks) > BufferSize {
+		o.dropOldest()
 	}
-	w.chunks = append(w.chunks, Chunk{w.stream, slices.Clone(data)})
-	w.end += int64(len(data))
-	w.notify()
-	return len(data), nil
+	o.chunks = append(o.chunks, Chunk{stream, slices.Clone(data)})
+	o.end += int64(len(data))
+	o.notify()
 }
 
 // dropOldest removes the oldest chunk if every reader has it. Otherwise it waits for a change, and drops the readers that take too long.

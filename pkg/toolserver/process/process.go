@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"sync"
@@ -24,157 +25,138 @@ const endOfInput = 4
 
 // Spec says how to start a process.
 type Spec struct {
+	// Cmd comes from Runner.Command.
 	Cmd *exec.Cmd
-	// Asked is how the caller described the command. It is only listed.
-	Asked Description
-	// Terminal is nil for a process with pipes. Input keeps the input of such a process open.
+	// Terminal is nil for a process with pipes.
 	Terminal *Size
-	Input    bool
+	// Stdin is the whole input of a process with pipes. Without it, OpenInput keeps the input open for Write.
+	Stdin     io.Reader
+	OpenInput bool
 	// Timeout is when the process is killed; zero means never.
 	Timeout time.Duration
-}
-
-// Description is a command as a caller gave it.
-type Description struct {
-	Program string
-	Args    []string
-	Env     map[string]string
-	Dir     string
-	Tag     string
+	// Output receives what the process writes, one call at a time, and must not keep the data. The process waits for it.
+	Output func(Stream, []byte)
 }
 
 // Exit says how a process has ended.
 type Exit struct {
 	// Code is 128 plus the signal's number if a signal ended the process.
-	Code                  int
-	TimedOut, OutOfMemory bool
+	Code int
+	// TimedOut is true if Wait killed the process, at its timeout or because the context ended.
+	TimedOut bool
+	// KilledByGuard is true if Family.KillForMemory killed the process.
+	KilledByGuard bool
+	// KernelKill is true if the kernel killed any process of the sandbox for lack of memory while this one ran.
+	KernelKill bool
 }
 
-// Process is a command that outlives the request that started it.
-type Process struct {
-	PID   int
-	Asked Description
+// OutOfMemory reports whether the process probably failed because of the memory limit.
+func (e Exit) OutOfMemory() bool { return e.KilledByGuard || e.KernelKill && e.Code != 0 }
 
-	child    *Child
-	output   *output
+// Process is a command that was started. It leads a session of its own.
+type Process struct {
+	PID int
+
+	mark    mark
+	reaped  chan struct{}
+	status  syscall.WaitStatus // set when reaped is closed
+	timeout time.Duration
+
+	kernelKills       func() int
+	kernelKillsBefore atomic.Int64
+	killedByGuard     atomic.Bool
+
 	terminal bool
+	stdin    io.Reader
 	input    *os.File      // nil if it has none
 	writing  chan struct{} // full during a write, so that the inputs of two callers are not mixed
 
-	exited    atomic.Bool // the process itself has gone, although its output may still arrive
-	collected atomic.Bool // somebody has been told its exit code
-	done      chan struct{}
-	exit      Exit // set when done is closed
+	outputs []outputPipe
+	reading sync.Mutex // held while output is read and delivered
+	deliver func(Stream, []byte)
 }
 
-// ends are this server's ends of a process's pipes or terminal.
-type ends struct {
-	outputs map[Stream]*os.File
-	input   *os.File
-	// ofChild are the other ends, which are closed once the process has them.
-	ofChild []*os.File
-}
-
-func openPipes(spec Spec) (e ends, err error) {
-	e.outputs = map[Stream]*os.File{}
-	for _, stream := range []Stream{Stdout, Stderr} {
-		reader, writer, err := os.Pipe()
-		if err != nil {
-			return e, err
-		}
-		e.outputs[stream], e.ofChild = reader, append(e.ofChild, writer)
+// Start starts a process, for which Wait must be called. At the limit on processes, the error is an ErrProcessLimit.
+func (r *Runner) Start(spec Spec) (*Process, error) {
+	p := &Process{
+		reaped:      make(chan struct{}),
+		timeout:     spec.Timeout,
+		kernelKills: r.KernelKills,
+		terminal:    spec.Terminal != nil,
+		stdin:       spec.Stdin,
+		writing:     make(chan struct{}, 1),
+		deliver:     spec.Output,
 	}
-	spec.Cmd.Stdout, spec.Cmd.Stderr = e.ofChild[0], e.ofChild[1]
-	if spec.Input {
-		reader, writer, err := os.Pipe()
-		if err != nil {
-			return e, err
-		}
-		spec.Cmd.Stdin = reader
-		e.input, e.ofChild = writer, append(e.ofChild, reader)
+	p.IgnoreEarlierKills()
+	open := p.openPipes
+	if p.terminal {
+		open = p.openTerminal
 	}
-	return e, nil
-}
-
-// start starts a process. The returned function follows it to its end.
-func start(spec Spec) (_ *Process, follow func() Exit, _ error) {
-	open := openPipes
-	if spec.Terminal != nil {
-		open = openTerminal
-	}
-	e, err := open(spec)
-	var child *Child
+	childEnds, err := open(spec)
 	if err == nil {
-		child, err = StartChild(spec.Cmd)
+		err = p.start(spec.Cmd)
 	}
-	for _, file := range e.ofChild {
+	for _, file := range childEnds {
 		_ = file.Close()
 	}
 	if err != nil {
-		for _, file := range e.outputs {
-			_ = file.Close()
+		for _, pipe := range p.outputs {
+			_ = pipe.file.Close()
 		}
-		_ = e.input.Close() // it may be nil
-		return nil, nil, err
+		_ = p.input.Close() // it may be nil
+		return nil, err
 	}
-	p := &Process{
-		PID: child.PID, Asked: spec.Asked, child: child, output: newOutput(), terminal: spec.Terminal != nil, input: e.input,
-		writing: make(chan struct{}, 1), done: make(chan struct{}),
-	}
-	return p, func() Exit { return p.follow(e, spec.Timeout) }, nil
+	return p, nil
 }
 
-func (p *Process) follow(e ends, timeout time.Duration) Exit {
+// Wait feeds the process and delivers its output until it ends. At its timeout, or if ctx ends, Wait kills it with all
+// its descendants. After a normal end they keep running.
+func (p *Process) Wait(ctx context.Context) Exit {
+	if p.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, p.timeout)
+		defer cancel()
+	}
+	if p.stdin != nil {
+		go p.feed()
+	}
 	var collecting sync.WaitGroup
-	for stream, file := range e.outputs {
-		collecting.Go(func() { Collect(streamWriter{p.output, stream}, file) })
+	for _, pipe := range p.outputs {
+		collecting.Go(func() { p.collect(pipe) })
 	}
-	stopTimer := func() bool { return true }
-	if timeout > 0 {
-		stopTimer = time.AfterFunc(timeout, p.child.Kill).Stop
-	}
-	code := p.child.Wait()
-	p.exited.Store(true)
-	timedOut := !stopTimer()
-	if !p.terminal {
-		_ = p.input.Close() // it may be nil, or closed
-	}
-	for _, file := range e.outputs {
-		_ = file.SetReadDeadline(time.Now().Add(OutputGrace))
-	}
-	collecting.Wait()
-	return Exit{Code: code, TimedOut: timedOut, OutOfMemory: p.child.KilledForMemory()}
-}
-
-// Attach returns a reader that begins at an offset, or at Unread.
-func (p *Process) Attach(offset int64) *Reader { return p.output.attach(offset) }
-
-// Done is closed when the process has ended, and all its output is in the buffer.
-func (p *Process) Done() <-chan struct{} { return p.done }
-
-// Running reports whether Done is still open.
-func (p *Process) Running() bool {
+	var exit Exit
 	select {
-	case <-p.done:
-		return false
-	default:
-		return true
+	case <-p.reaped:
+	case <-ctx.Done():
+		exit.TimedOut = true
+		p.Kill()
+		<-p.reaped
 	}
+	p.releasePipes()
+	collecting.Wait()
+	exit.Code = p.status.ExitStatus()
+	if p.status.Signaled() {
+		exit.Code = 128 + int(p.status.Signal())
+	}
+	exit.KilledByGuard = p.killedByGuard.Load()
+	exit.KernelKill = int64(p.kernelKills()) > p.kernelKillsBefore.Load()
+	return exit
 }
 
-// Exit waits for the end of the process. From then on it is among the first to be forgotten.
-func (p *Process) Exit() Exit {
-	<-p.done
-	p.collected.Store(true)
-	return p.exit
-}
+// IgnoreEarlierKills leaves the kernel's kills so far out of the Exit, for a process that has just proven to be alive.
+func (p *Process) IgnoreEarlierKills() { p.kernelKillsBefore.Store(int64(p.kernelKills())) }
 
 func (p *Process) checkAlive() error {
-	if p.exited.Load() {
+	select {
+	case <-p.reaped:
 		return fmt.Errorf("%w: %d has ended", ErrNotFound, p.PID)
+	default:
+		return nil
 	}
-	return nil
 }
+
+// Kill kills the process and all its descendants, also those in another process group or session.
+func (p *Process) Kill() { killFamily(p.PID, p.mark) }
 
 // Signal sends a signal to the process's group. SIGKILL reaches all its descendants.
 func (p *Process) Signal(signal syscall.Signal) error {
@@ -182,26 +164,11 @@ func (p *Process) Signal(signal syscall.Signal) error {
 		return err
 	}
 	if signal == syscall.SIGKILL {
-		p.child.Kill()
+		p.Kill()
 	} else {
 		_ = syscall.Kill(-p.PID, signal) // it may have ended just now
 	}
 	return nil
-}
-
-// Stop asks the process to end, and after it has or after the grace, kills all that is left of it and its descendants.
-func (p *Process) Stop(grace time.Duration) {
-	if p.Signal(syscall.SIGTERM) != nil {
-		killFamily(noLeader, p.child.mark)
-		return
-	}
-	timer := time.NewTimer(grace)
-	defer timer.Stop()
-	select {
-	case <-p.done:
-	case <-timer.C:
-	}
-	p.child.Kill()
 }
 
 // Write writes to the process's input. It waits while the process does not read, until ctx ends.

@@ -3,6 +3,7 @@ package process
 import (
 	"errors"
 	"io"
+	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -12,24 +13,39 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 const patience, tick = waittest.Patience, 5 * time.Millisecond
 
+var runner = &Runner{
+	Files:       &filesystem.Files{Workdir: "/"},
+	Shell:       DefaultShell,
+	Env:         os.Environ(),
+	Variables:   func() (Environment, error) { return nil, nil },
+	KernelKills: func() int { return 0 },
+}
+
+func command(t *testing.T, line string) *exec.Cmd {
+	cmd, err := runner.Command(Command{Line: line})
+	require.NoError(t, err)
+	return cmd
+}
+
 func newTable(t *testing.T) *Table {
-	table := &Table{MemoryKills: func() int { return 0 }}
+	table := &Table{Runner: runner}
 	t.Cleanup(func() {
 		for _, p := range table.Running() {
 			_ = p.Signal(syscall.SIGKILL)
-			waittest.Receive(t, p.Done())
+			waittest.Receive(t, p.done)
 		}
 	})
 	return table
 }
 
-func sh(t *testing.T, table *Table, line string) (*Process, *Reader) {
-	p, reader, err := table.Start(Spec{Cmd: exec.Command("/bin/sh", "-c", line)})
+func sh(t *testing.T, table *Table, line string) (*Job, *Reader) {
+	p, reader, err := table.Start(Spec{Cmd: command(t, line)}, Description{})
 	require.NoError(t, err)
 	return p, reader
 }
@@ -48,11 +64,11 @@ func readAll(t *testing.T, reader *Reader) string {
 	}
 }
 
-func TestStartChild_ItEndsBeforeAnybodyWaits_TheExitCodeIsKept(t *testing.T) {
-	child, err := StartChild(exec.Command("/bin/sh", "-c", "exit 7"))
+func TestStart_ItEndsBeforeAnybodyWaits_TheExitCodeIsKept(t *testing.T) {
+	child, err := runner.Start(Spec{Cmd: command(t, "exit 7")})
 	require.NoError(t, err)
 	waittest.Receive(t, child.reaped)
-	assert.Equal(t, 7, waittest.Result(t, child.Wait))
+	assert.Equal(t, 7, child.Wait(waittest.Context(t)).Code)
 	children.Lock()
 	defer children.Unlock()
 	assert.Empty(t, children.byPID)
@@ -90,14 +106,14 @@ func TestTable_RefusesMoreThanItsLimit(t *testing.T) {
 	for range MaxRunning {
 		sh(t, table, "exec sleep 600")
 	}
-	_, _, err := table.Start(Spec{Cmd: exec.Command("true")})
+	_, _, err := table.Start(Spec{Cmd: command(t, "true")}, Description{})
 	assert.ErrorIs(t, err, ErrTooMany)
 }
 
 func TestTable_ShortCommands_DoNotCostAJobItsExitCode(t *testing.T) {
 	table := newTable(t)
 	job, _ := sh(t, table, "exit 7")
-	waittest.Receive(t, job.Done())
+	waittest.Receive(t, job.done)
 	first, _ := sh(t, table, "true")
 	waittest.Result(t, first.Exit)
 	for range MaxFinished + 1 {
@@ -109,4 +125,36 @@ func TestTable_ShortCommands_DoNotCostAJobItsExitCode(t *testing.T) {
 	found, err := table.Find(job.PID)
 	require.NoError(t, err)
 	assert.Equal(t, 7, found.Exit().Code)
+}
+
+func TestOutput_StillInThePipeAtTheDeadline_Kept(t *testing.T) {
+	reader, writer, err := os.Pipe()
+	require.NoError(t, err)
+	_, err = writer.WriteString("last")
+	require.NoError(t, err)
+	require.NoError(t, reader.SetReadDeadline(time.Unix(1, 0)))
+	var got []byte
+	p := &Process{deliver: func(_ Stream, data []byte) { got = append(got, data...) }}
+	p.collect(outputPipe{Stdout, reader})
+	assert.Equal(t, "last", string(got))
+	require.NoError(t, writer.Close())
+}
+
+func TestExit_AKillByTheKernel_CountsForACommandThatFailedMeanwhile(t *testing.T) {
+	kills := 5
+	counting := *runner
+	counting.KernelKills = func() int { return kills }
+	run := func(line string, meanwhile func(*Process)) Exit {
+		p, err := counting.Start(Spec{Cmd: command(t, line)})
+		require.NoError(t, err)
+		meanwhile(p)
+		return p.Wait(waittest.Context(t))
+	}
+	assert.False(t, run("exit 1", func(*Process) {}).OutOfMemory())
+	assert.True(t, run("exit 1", func(*Process) { kills++ }).OutOfMemory())
+	assert.False(t, run("exit 0", func(*Process) { kills++ }).OutOfMemory())
+	assert.False(t, run("exit 1", func(p *Process) {
+		kills++
+		p.IgnoreEarlierKills()
+	}).OutOfMemory())
 }

@@ -1,12 +1,14 @@
-// Package process starts the commands of a sandbox, kills them with their descendants, and keeps a table of those that run in the background,
-// with their latest output. It knows neither HTTP nor MCP.
 package process
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
 )
 
 const (
@@ -23,67 +25,121 @@ var (
 	ErrTooMany = fmt.Errorf("%d processes are running in this sandbox, which is the limit: kill one, or wait for one to end", MaxRunning)
 )
 
-// Table has the processes that outlive their requests.
-type Table struct {
-	// MemoryKills returns how many processes the kernel has killed for lack of memory so far.
-	MemoryKills func() int
-
-	mu  sync.Mutex
-	all []*Process // oldest first
+// Description is a command as a caller gave it. It is only listed.
+type Description struct {
+	Program string
+	Args    []string
+	Env     map[string]string
+	Dir     string
+	Tag     string
 }
 
-// Start starts a process. The reader is attached before any output can be dropped, and must be closed.
-func (t *Table) Start(spec Spec) (*Process, *Reader, error) {
+// Job is a process that outlives the request that started it.
+type Job struct {
+	*Process
+	Asked Description
+
+	output    *output
+	collected atomic.Bool // somebody has been told its exit code
+	done      chan struct{}
+	exit      Exit // set when done is closed
+}
+
+// Attach returns a reader that begins at an offset, or at Unread.
+func (j *Job) Attach(offset int64) *Reader { return j.output.attach(offset) }
+
+// Running reports whether the process runs, or has output that is not in the buffer yet.
+func (j *Job) Running() bool {
+	select {
+	case <-j.done:
+		return false
+	default:
+		return true
+	}
+}
+
+// Exit waits for the end of the process. From then on it is among the first to be forgotten.
+func (j *Job) Exit() Exit {
+	<-j.done
+	j.collected.Store(true)
+	return j.exit
+}
+
+// Stop asks the process to end, and after it has or after the grace, kills all that is left of it and its descendants.
+func (j *Job) Stop(grace time.Duration) {
+	if j.Signal(syscall.SIGTERM) != nil {
+		killFamily(noLeader, j.mark)
+		return
+	}
+	timer := time.NewTimer(grace)
+	defer timer.Stop()
+	select {
+	case <-j.done:
+	case <-timer.C:
+	}
+	j.Kill()
+}
+
+// Table has the jobs of a sandbox.
+type Table struct {
+	Runner *Runner
+
+	mu  sync.Mutex
+	all []*Job // oldest first
+}
+
+// Start starts a job, whose output goes to a buffer. The reader is attached before any output can be dropped, and must
+// be closed.
+func (t *Table) Start(spec Spec, asked Description) (*Job, *Reader, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.running()) >= MaxRunning {
 		return nil, nil, ErrTooMany
 	}
-	killsBefore := t.MemoryKills()
-	p, follow, err := start(spec)
+	output := newOutput()
+	spec.Output = output.write
+	p, err := t.Runner.Start(spec)
 	if err != nil {
 		return nil, nil, err
 	}
-	t.all = append(slices.DeleteFunc(t.all, func(earlier *Process) bool { return earlier.PID == p.PID }), p)
+	job := &Job{Process: p, Asked: asked, output: output, done: make(chan struct{})}
+	t.all = append(slices.DeleteFunc(t.all, func(earlier *Job) bool { return earlier.PID == p.PID }), job)
 	t.forget()
-	reader := p.Attach(0)
+	reader := job.Attach(0)
 	go func() {
-		p.exit = follow()
-		if p.exit.Code != 0 && t.MemoryKills() > killsBefore {
-			p.exit.OutOfMemory = true
-		}
-		close(p.done)
-		p.output.close()
+		job.exit = p.Wait(context.Background())
+		close(job.done)
+		output.close()
 	}()
-	return p, reader, nil
+	return job, reader, nil
 }
 
-func (t *Table) running() []*Process {
-	return slices.DeleteFunc(slices.Clone(t.all), func(p *Process) bool { return !p.Running() })
+func (t *Table) running() []*Job {
+	return slices.DeleteFunc(slices.Clone(t.all), func(p *Job) bool { return !p.Running() })
 }
 
 // forget keeps MaxFinished processes that have ended. Those whose exit code somebody has got go first, so that a series of short commands does
 // not cost a job its result.
 func (t *Table) forget() {
 	for len(t.all)-len(t.running()) > MaxFinished {
-		i := slices.IndexFunc(t.all, func(p *Process) bool { return p.collected.Load() })
+		i := slices.IndexFunc(t.all, func(p *Job) bool { return p.collected.Load() })
 		if i < 0 {
-			i = slices.IndexFunc(t.all, func(p *Process) bool { return !p.Running() })
+			i = slices.IndexFunc(t.all, func(p *Job) bool { return !p.Running() })
 		}
 		t.all = slices.Delete(t.all, i, i+1)
 	}
 }
 
 // Running returns the processes that have not ended, oldest first.
-func (t *Table) Running() []*Process {
+func (t *Table) Running() []*Job {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.running()
 }
 
 // Find returns a process that runs or is remembered.
-func (t *Table) Find(pid int) (*Process, error) {
-	if p := t.newest(func(p *Process) bool { return p.PID == pid }); p != nil {
+func (t *Table) Find(pid int) (*Job, error) {
+	if p := t.newest(func(p *Job) bool { return p.PID == pid }); p != nil {
 		return p, nil
 	}
 	return nil, fmt.Errorf("%w: %d was not started in the background, is older than the last %d finished processes, "+
@@ -92,14 +148,14 @@ func (t *Table) Find(pid int) (*Process, error) {
 }
 
 // FindTag returns the newest process with a tag.
-func (t *Table) FindTag(tag string) (*Process, error) {
-	if p := t.newest(func(p *Process) bool { return p.Asked.Tag == tag }); p != nil {
+func (t *Table) FindTag(tag string) (*Job, error) {
+	if p := t.newest(func(p *Job) bool { return p.Asked.Tag == tag }); p != nil {
 		return p, nil
 	}
 	return nil, fmt.Errorf("%w: none has the tag %.100q", ErrNotFound, tag)
 }
 
-func (t *Table) newest(matches func(*Process) bool) *Process {
+func (t *Table) newest(matches func(*Job) bool) *Job {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range slices.Backward(t.all) {

@@ -3,7 +3,6 @@ package process
 import (
 	"fmt"
 	"os"
-	"syscall"
 
 	"github.com/creack/pty"
 	"golang.org/x/sys/unix"
@@ -12,27 +11,28 @@ import (
 // Size is that of a terminal, in characters.
 type Size struct{ Columns, Rows uint16 }
 
-func openTerminal(spec Spec) (ends, error) {
-	blocking, ofChild, err := pty.Open()
+// openTerminal returns the end that belongs to the child, also with an error.
+func (p *Process) openTerminal(spec Spec) ([]*os.File, error) {
+	blocking, childEnd, err := pty.Open()
 	if err != nil {
-		return ends{}, fmt.Errorf("opening a terminal: %w", err)
+		return nil, fmt.Errorf("opening a terminal: %w", err)
 	}
 	defer func() { _ = blocking.Close() }()
-	e := ends{ofChild: []*os.File{ofChild}}
+	childEnds := []*os.File{childEnd}
 	// Only a file that does not block has deadlines.
 	fd, err := unix.FcntlInt(blocking.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
-		return e, err
+		return childEnds, err
 	}
 	err = unix.SetNonblock(fd, true)
-	e.input = os.NewFile(uintptr(fd), "terminal")
-	e.outputs = map[Stream]*os.File{Terminal: e.input}
+	p.input = os.NewFile(uintptr(fd), "terminal")
+	p.outputs = []outputPipe{{Terminal, p.input}}
 	if err != nil {
-		return e, err
+		return childEnds, err
 	}
-	spec.Cmd.Stdin, spec.Cmd.Stdout, spec.Cmd.Stderr = ofChild, ofChild, ofChild
-	spec.Cmd.SysProcAttr = &syscall.SysProcAttr{Setctty: true}
-	return e, resize(e.input, *spec.Terminal)
+	spec.Cmd.Stdin, spec.Cmd.Stdout, spec.Cmd.Stderr = childEnd, childEnd, childEnd
+	spec.Cmd.SysProcAttr.Setctty = true
+	return childEnds, resize(p.input, *spec.Terminal)
 }
 
 // Resize changes the size of the process's terminal.

@@ -1,4 +1,4 @@
-package toolserver
+package filesystem
 
 import (
 	"errors"
@@ -7,23 +7,16 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 )
 
-const (
-	savedOutputFolder = "/tmp/sandbox-output"
-	// DefaultMaxSaved is the default of Options.MaxSaved.
-	DefaultMaxSaved = 64 << 20
-	// streamsSaved is how many streams of the largest size are kept.
-	streamsSaved = 4
-)
+// streamsSaved is how many streams of the largest size are kept.
+const streamsSaved = 4
 
 var errNoRoom = errors.New("no more is saved")
 
-// savedOutputs are the files with the output that did not fit into results. Together they stay within a limit, because a full volume
+// SavedOutputs are the files with the output that did not fit into results. Together they stay within a limit, because a full volume
 // evicts the pod. The oldest are removed first.
-type savedOutputs struct {
+type SavedOutputs struct {
 	folder string
 	limit  int64
 
@@ -37,9 +30,9 @@ type savedFile struct {
 	size int64
 }
 
-// newSavedOutputs counts the files that are left from before a restart of the container.
-func newSavedOutputs(folder string, limit int64) *savedOutputs {
-	s := &savedOutputs{folder: folder, limit: limit}
+// NewSavedOutputs counts the files that are left from before a restart of the container.
+func NewSavedOutputs(folder string, limit int64) *SavedOutputs {
+	s := &SavedOutputs{folder: folder, limit: limit}
 	entries, _ := os.ReadDir(folder) // usually there is no such folder
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil {
@@ -51,7 +44,7 @@ func newSavedOutputs(folder string, limit int64) *savedOutputs {
 }
 
 // reserve makes room for up to this many bytes, and returns for how many.
-func (s *savedOutputs) reserve(size int64) int64 {
+func (s *SavedOutputs) reserve(size int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for s.used+size > s.limit && len(s.finished) > 0 {
@@ -64,15 +57,15 @@ func (s *savedOutputs) reserve(size int64) int64 {
 	return size
 }
 
-func (s *savedOutputs) finish(file savedFile) {
+func (s *SavedOutputs) finish(file savedFile) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.finished = append(s.finished, file)
 }
 
-// spool saves the bytes of one stream. It holds the beginning in memory, so that short output needs no file.
-type spool struct {
-	store    *savedOutputs
+// Spool saves the bytes of one stream. It holds the beginning in memory, so that short output needs no file.
+type Spool struct {
+	store    *SavedOutputs
 	stream   string
 	headSize int
 
@@ -82,17 +75,26 @@ type spool struct {
 	err             error // why the file ends early, or why there is none
 }
 
-func (s *spool) write(data []byte) {
+// Spool returns a Spool for the stream with this name, which must be closed.
+func (s *SavedOutputs) Spool(stream string, headSize int) *Spool {
+	return &Spool{store: s, stream: stream, headSize: headSize}
+}
+
+// Head returns the beginning of the stream.
+func (s *Spool) Head() []byte { return s.head }
+
+// Add takes the next bytes of the stream.
+func (s *Spool) Add(data []byte) {
 	n := min(len(data), s.headSize-len(s.head))
 	s.head = append(s.head, data[:n]...)
 	if n < len(data) && s.err == nil {
-		defer filesystem.AwaitTurn()()
+		defer awaitTurn().end()
 		s.open()
 		s.append(data[n:])
 	}
 }
 
-func (s *spool) open() {
+func (s *Spool) open() {
 	if s.file != nil || s.err != nil {
 		return
 	}
@@ -103,7 +105,7 @@ func (s *spool) open() {
 	s.append(s.head)
 }
 
-func (s *spool) append(data []byte) {
+func (s *Spool) append(data []byte) {
 	if s.err != nil {
 		return
 	}
@@ -116,8 +118,9 @@ func (s *spool) append(data []byte) {
 	}
 }
 
-// save makes sure that there is a file. It returns its path, and a clause that says what is in it.
-func (s *spool) save() (path, where string) {
+// Save makes sure that there is a file. It returns its path, and a clause that says what is in it.
+func (s *Spool) Save() (path, where string) {
+	defer awaitTurn().end()
 	s.open()
 	switch {
 	case s.file == nil:
@@ -128,7 +131,8 @@ func (s *spool) save() (path, where string) {
 	return s.file.Name(), fmt.Sprintf("all of %s is in %s", s.stream, s.file.Name())
 }
 
-func (s *spool) close() {
+// Close allows the file to be removed when its room is needed.
+func (s *Spool) Close() {
 	if s.file != nil {
 		_ = s.file.Close() // nothing is buffered
 		s.store.finish(savedFile{s.file.Name(), s.reserved})

@@ -1,0 +1,66 @@
+package filesystem
+
+import (
+	"io"
+	"os"
+	"syscall"
+)
+
+// maxSettings is how much of a file ReadSettings returns.
+const maxSettings = 1 << 20
+
+// File is a regular file that is open for reading. It has a turn only during a read, so its reader may be slow.
+type File struct {
+	// Size is what the file had when it was opened. In /proc and /sys, that says nothing about the content.
+	Size int64
+	file *os.File
+}
+
+// Open opens a regular file, which must be closed.
+func (f *Files) Open(path string) (*File, error) {
+	defer awaitTurn().end()
+	return open(f.Resolve(path))
+}
+
+func open(path string) (*File, error) {
+	info, err := statRegular(path)
+	if err != nil {
+		return nil, err
+	}
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+	return &File{Size: info.Size(), file: file}, nil
+}
+
+// ReadAt implements io.ReaderAt.
+func (f *File) ReadAt(data []byte, offset int64) (int, error) {
+	defer awaitTurn().end()
+	return f.file.ReadAt(data, offset)
+}
+
+// Read also works for the few files of /proc that cannot seek.
+func (f *File) Read(data []byte) (int, error) {
+	defer awaitTurn().end()
+	return f.file.Read(data)
+}
+
+// Close cannot lose anything, and so has no error.
+func (f *File) Close() { _ = f.file.Close() }
+
+// readStart reads up to length bytes of a regular file.
+func readStart(path string, length int64) ([]byte, error) {
+	f, err := open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f.file, length))
+}
+
+// ReadSettings returns one of the tool server's own small files, or of the image's; nothing if it cannot be read.
+func ReadSettings(path string) []byte {
+	data, _ := readStart(path, maxSettings)
+	return data
+}

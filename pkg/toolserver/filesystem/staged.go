@@ -1,0 +1,170 @@
+package filesystem
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// temporaryPrefix begins the names of files that are still being written.
+const temporaryPrefix = ".sandbox-tools-"
+
+// staged is the new content of a file, in a temporary file beside it.
+type staged struct {
+	path string
+	// old is the file at path, open for writing. It is nil if there is none, or if it is to be replaced in any case.
+	old *os.File
+	// temporary is empty once it has been renamed. It is elsewhere if the folder of path may not be written.
+	temporary string
+	elsewhere bool
+}
+
+// prepare refuses a path that is not a regular file, or makes the folders of one that does not exist.
+func prepare(path string) (exists bool, _ error) {
+	_, err := statRegular(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, os.MkdirAll(filepath.Dir(path), 0o755)
+	}
+	return err == nil, err
+}
+
+// stage receives the content, unless cat > path would fail.
+func (s *staged) stage(content io.Reader) error {
+	exists, err := prepare(s.path)
+	if exists { // a rename would not mind that the file is read-only
+		s.old, err = os.OpenFile(s.path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+	}
+	if err != nil {
+		return err
+	}
+	return s.receive(content)
+}
+
+// receive writes the temporary file.
+func (s *staged) receive(content io.Reader) error {
+	file, err := os.CreateTemp(filepath.Dir(s.path), temporaryPrefix)
+	if s.old != nil && forbidsRename(err) {
+		s.elsewhere = true
+		file, err = os.CreateTemp("", temporaryPrefix)
+	}
+	if err != nil {
+		return err
+	}
+	s.temporary = file.Name()
+	_, err = io.Copy(file, content)
+	return errors.Join(err, file.Close())
+}
+
+// close leaves nothing behind.
+func (s *staged) close() {
+	_ = s.old.Close() // it may be nil, or closed
+	if s.temporary != "" {
+		_ = os.Remove(s.temporary)
+	}
+}
+
+// commit replaces the file atomically wherever a new file can be the same as the old one in all other respects.
+// Otherwise it copies the content into the file. The caller holds the file's lock.
+func (s *staged) commit(options WriteOptions) error {
+	mode := fs.FileMode(0o644)
+	before, err := os.Stat(s.path)
+	exists := err == nil
+	if exists {
+		mode = before.Mode().Perm()
+	}
+	if options.Mode != nil {
+		mode = *options.Mode
+	}
+	if s.old == nil || !exists {
+		return s.rename(mode, options.ModTime)
+	}
+	if !s.elsewhere && canBeReplaced(s.path, before) {
+		if err := s.rename(mode, options.ModTime); !forbidsRename(err) {
+			return err
+		}
+	}
+	if mode != before.Mode().Perm() {
+		if err := s.old.Chmod(mode); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(copyInPlace(s.old, before.Size(), s.temporary), s.old.Close()); err != nil {
+		return err
+	}
+	setModTime(s.path, options.ModTime)
+	return nil
+}
+
+func (s *staged) rename(mode fs.FileMode, modTime time.Time) error {
+	if err := os.Chmod(s.temporary, mode); err != nil {
+		return err
+	}
+	setModTime(s.temporary, modTime)
+	if err := os.Rename(s.temporary, s.path); err != nil {
+		return err
+	}
+	s.temporary = ""
+	return nil
+}
+
+// setModTime does nothing for the zero time. Only the owner of a file may set its times, and that is no reason to fail
+// a write. os.Chtimes would overflow after the year 2262.
+func setModTime(path string, modTime time.Time) {
+	if spec, err := unix.TimeToTimespec(modTime); err == nil && !modTime.IsZero() {
+		_ = unix.UtimesNano(path, []unix.Timespec{spec, spec})
+	}
+}
+
+// canBeReplaced reports whether a new file in the same folder would have the file's links, owner, group and extended attributes.
+func canBeReplaced(path string, info fs.FileInfo) bool {
+	group := uint32(os.Getegid())
+	if folder, err := os.Stat(filepath.Dir(path)); err == nil && folder.Mode()&fs.ModeSetgid != 0 {
+		group = folder.Sys().(*syscall.Stat_t).Gid
+	}
+	names := make([]byte, 1<<10)
+	n, err := unix.Listxattr(path, names)
+	attributes := strings.TrimPrefix(string(names[:max(n, 0)]), "security.selinux\x00") // every new file gets that one
+	stat := info.Sys().(*syscall.Stat_t)
+	return stat.Nlink == 1 && int(stat.Uid) == os.Geteuid() && stat.Gid == group && attributes == "" && !errors.Is(err, unix.ERANGE)
+}
+
+// forbidsRename reports whether an error means that the folder may not be written, or that the file is a mount or belongs to /proc.
+func forbidsRename(err error) bool {
+	errno, _ := errors.AsType[syscall.Errno](err)
+	return errors.Is(err, fs.ErrPermission) || errno == syscall.EROFS || errno == syscall.EBUSY || errno == syscall.ENOENT
+}
+
+// copyInPlace writes the part beyond the old size first, so that a full disk leaves the old content as it is.
+func copyInPlace(file *os.File, oldSize int64, stagedPath string) error {
+	if err := os.Chmod(stagedPath, 0o600); err != nil {
+		return err
+	}
+	staged, err := os.Open(stagedPath)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = staged.Close() }()
+	size, err := staged.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	copyRange := func(from, to int64) error {
+		_, err := io.Copy(io.NewOffsetWriter(file, from), io.NewSectionReader(staged, from, to-from))
+		return err
+	}
+	shared := min(oldSize, size)
+	if err := copyRange(shared, size); err != nil {
+		return errors.Join(err, file.Truncate(oldSize))
+	}
+	if err := copyRange(0, shared); err != nil {
+		return err
+	}
+	return file.Truncate(size)
+}

@@ -1,0 +1,99 @@
+// Package process builds and runs the commands of a sandbox, kills them with their descendants, and keeps a table of
+// those that run in the background, with their latest output. It knows neither HTTP nor MCP.
+package process
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+)
+
+// DefaultShell runs command lines if the image lacks the class's shell.
+const DefaultShell = "/bin/sh"
+
+// Runner builds and starts every process of the tool server.
+type Runner struct {
+	Files *filesystem.Files
+	// Shell is the path of the program that runs command lines.
+	Shell string
+	// Env is what every command gets.
+	Env Environment
+	// Variables returns the claim's own variables, which override Env. No command is built while it fails.
+	Variables func() (Environment, error)
+	// KernelKills returns how many processes the kernel has killed for lack of memory so far.
+	KernelKills func() int
+}
+
+// Command is what a caller wants to run.
+type Command struct {
+	// Either Line is a command line for the shell, or Args are a program and its arguments.
+	Line string
+	Args []string
+	// Dir is empty for the working folder.
+	Dir string
+	Env Environment
+}
+
+// Command decides the program, folder, environment and attributes of a process.
+func (r *Runner) Command(c Command) (*exec.Cmd, error) {
+	if (c.Line == "") == (len(c.Args) == 0) {
+		return nil, errors.New("give either command or args")
+	}
+	dir := r.Files.Resolve(c.Dir)
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return nil, fmt.Errorf("cwd %s is not a folder: create it first, or give another", dir)
+	}
+	for _, variable := range c.Env {
+		if strings.Index(variable, "=") < 1 {
+			return nil, fmt.Errorf("env has the entry %.100q: write each as NAME=value", variable)
+		}
+	}
+	own, err := r.Variables()
+	if err != nil {
+		return nil, err
+	}
+	env := slices.Concat(r.Env, own, Environment{"PWD=" + dir}, c.Env)
+	cmd := &exec.Cmd{Args: c.Args, Dir: dir, Env: env, SysProcAttr: &syscall.SysProcAttr{}}
+	if c.Line == "" {
+		cmd.Path, err = LookPath(c.Args[0], cmp.Or(env.Get("PATH"), r.Env.Get("PATH")), dir)
+		return cmd, err
+	}
+	if cmd.Path, err = exec.LookPath(r.Shell); err != nil {
+		return nil, fmt.Errorf("this image has no %s: give args", r.Shell)
+	}
+	cmd.Args = []string{r.Shell, "-c", c.Line}
+	return cmd, nil
+}
+
+// FindShell returns the path of the wanted shell if the image has it, and otherwise DefaultShell.
+func (r *Runner) FindShell(wanted string) string {
+	found, err := LookPath(cmp.Or(wanted, DefaultShell), r.Env.Get("PATH"), r.Files.Workdir)
+	if err == nil {
+		found, err = exec.LookPath(found)
+	}
+	if err != nil {
+		return DefaultShell
+	}
+	return found
+}
+
+// LookPath finds a program by the command's PATH and folder. exec.LookPath alone would use the server's.
+func LookPath(name, path, cwd string) (string, error) {
+	if strings.Contains(name, "/") {
+		return name, nil
+	}
+	for _, folder := range filepath.SplitList(path) {
+		if found, err := exec.LookPath(filepath.Join(filesystem.Absolute(cwd, folder), name)); err == nil {
+			return found, nil
+		}
+	}
+	return "", fmt.Errorf("there is no program %q in PATH (%s): give its full path, or use an image that has it", name, path)
+}

@@ -1,0 +1,91 @@
+package toolserver
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+)
+
+// tools returns the MCP server. Its calls are cancelled when serving ends.
+func (s *server) tools(serving context.Context) *mcp.Server {
+	tools := toolschema.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox-tools", Version: version.Version}, &mcp.ServerOptions{
+		Instructions: "The working folder is " + s.files.Workdir + ". Commands and relative paths start there.",
+		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
+	}))
+	readOnly := &mcp.ToolAnnotations{ReadOnlyHint: true}
+	toolschema.Add(tools, &mcp.Tool{Name: "run_command", Description: s.describeRunCommand()}, tool(serving, s, s.runCommand))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "read_file", Annotations: readOnly,
+		Description: fmt.Sprintf("Read a file, by default at most %d bytes per call. "+
+			"To continue, pass next_offset as offset.", cmp.Or(s.maxOutput, maxContent)),
+	}, tool(serving, s, s.readFile))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "write_file", Description: "Write a file or append to it. Missing folders are created.",
+	}, tool(serving, s, s.writeFile))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "edit_file", Description: "Replace one exact piece of text in a file. It fails if the text is missing or occurs more than once.",
+	}, tool(serving, s, s.editFile))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "list_files", Annotations: readOnly, Description: "List a folder, or a single file.",
+	}, tool(serving, s, s.listFiles))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "remove_file", Description: "Remove a file or a folder.",
+	}, tool(serving, s, s.removeFile))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "start_process", Description: "Start a server or a long job in the background. It runs until it ends, you stop it, or the sandbox is idle.",
+	}, tool(serving, s, s.startProcess))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "check_process", Description: "Get the new output and the exit code of a background process, or write to its input. Without a pid, list them.",
+	}, tool(serving, s, s.checkProcess))
+	toolschema.Add(tools, &mcp.Tool{
+		Name: "stop_process", Description: "Stop a background process and everything that it has started.",
+	}, tool(serving, s, s.stopProcess))
+	if _, err := s.interpreter.FindPython(); err == nil {
+		toolschema.Add(tools, &mcp.Tool{Name: "run_code", Description: describeRunCode}, tool(serving, s, s.runCode))
+	} else {
+		tools.Withhold("run_code", err)
+	}
+	return tools.Server
+}
+
+// call is what a tool has beside its arguments.
+type call struct {
+	*mcp.CallToolRequest
+	*request
+}
+
+// toolFunc is what a tool does.
+type toolFunc[In, Out any] = func(context.Context, call, In) (Out, error)
+
+// tool makes a handler of run. Its context ends with the HTTP request, which the SDK arranges for the newest revision only.
+func tool[In, Out any](serving context.Context, s *server, run toolFunc[In, Out]) mcp.ToolHandlerFor[In, Out] {
+	return func(ctx context.Context, req *mcp.CallToolRequest, in In) (_ *mcp.CallToolResult, out Out, err error) {
+		select {
+		case s.calls <- struct{}{}:
+			defer func() { <-s.calls }()
+		default:
+			return nil, out, fmt.Errorf("%d calls are running in this sandbox: call again when one has ended", cap(s.calls))
+		}
+		c := call{CallToolRequest: req, request: ctx.Value(requestContextKey{}).(*request)}
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		defer context.AfterFunc(c.ctx, func() { cancel(nil) })()
+		defer context.AfterFunc(serving, func() { cancel(front.ErrEnding) })()
+		out, err = run(ctx, c, in)
+		if attaches, ok := any(out).(attacher); ok && err == nil && len(attaches.attachments()) > 0 {
+			text, err := json.Marshal(out) // the SDK adds this only to a result without content
+			return &mcp.CallToolResult{Content: append([]mcp.Content{&mcp.TextContent{Text: string(text)}}, attaches.attachments()...)}, out, err
+		}
+		return nil, out, s.files.WithRemedy(err)
+	}
+}
+
+// attacher is a tool's result that has more content than its JSON, such as images.
+type attacher interface{ attachments() []mcp.Content }
