@@ -73,11 +73,13 @@ type commandResult struct {
 
 // describeRunCommand tells a model what it would otherwise have to find out by failing. Many clients drop a server's instructions.
 func (s *server) describeRunCommand() string {
-	text := fmt.Sprintf("Run a command and wait for it. A command line runs in a new %s each time, in the working folder %s", s.runner.Shell, s.files.Workdir)
+	text := fmt.Sprintf("Run a command and wait for it. A command line runs in a new %s each time, in the working folder %s",
+		s.runner.Shell, s.files.Workdir)
 	if !filesystem.Writable(s.files.Workdir) {
 		text += fmt.Sprintf(" (read-only; you can write in %s)", s.runner.Env.Get("HOME"))
 	}
-	text += fmt.Sprintf(", as the user %s. It is killed after %g seconds unless you give timeout_seconds.", s.runner.Env.Get("USER"), s.defaultTimeout.Seconds())
+	text += fmt.Sprintf(", as the user %s. It is killed after %g seconds unless you give timeout_seconds.",
+		s.runner.Env.Get("USER"), s.defaultTimeout.Seconds())
 	if s.maxOutput > 0 {
 		text += fmt.Sprintf(" If the output exceeds %d bytes, you get its beginning and end, and a file to search.", s.maxOutput)
 	}

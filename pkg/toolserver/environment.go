@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/user"
 	"path/filepath"
 	"regexp"
@@ -118,9 +119,12 @@ func Exec(args []string) error {
 	if err != nil {
 		return err
 	}
-	cmd, err := newRunner(workdir, loadVariables(variablesFile, false).get).Command(process.Command{Args: args})
+	// Runner.Command would refuse a folder that this process is in, but could not enter by its path.
+	env, _ := newRunner(workdir, loadVariables(variablesFile, false).get).Environment() // they are not awaited
+	program, err := process.LookPath(args[0], env.Get("PATH"), workdir)
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("starting %s: %w", cmd.Path, syscall.Exec(cmd.Path, cmd.Args, cmd.Environ()))
+	unique := (&exec.Cmd{Env: env}).Environ()
+	return fmt.Errorf("starting %s: %w", program, syscall.Exec(program, args, unique))
 }

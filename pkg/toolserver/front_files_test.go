@@ -63,6 +63,10 @@ func TestListDir_GoesToItsDepth_AndRefusesTooMany(t *testing.T) {
 		"{/link FILE_TYPE_DIRECTORY a} {/z FILE_TYPE_FILE }]",
 		strings.ReplaceAll(fmt.Sprint(list.Entries), s.files.Workdir, ""))
 
+	owners := strings.Fields(s.sh("ls -l z"))[2:4]
+	stat := s.mustFileCall("Stat", `{"path":"z"}`)
+	assert.Contains(t, stat, fmt.Sprintf(`"owner":%q,"group":%q`, owners[0], owners[1]))
+
 	for i := range filesystem.MaxListed {
 		require.NoError(t, os.Link(s.files.Resolve("z"), s.files.Resolve(fmt.Sprint("a/b/c/", i))))
 	}

@@ -33,7 +33,8 @@ func TestFronts_ReachNeitherFilesNorProcessesThemselves(t *testing.T) {
 			for node := range ast.Preorder(file) {
 				if call, ok := node.(*ast.CallExpr); ok {
 					called := types.ExprString(call.Fun)
-					assert.False(t, direct.MatchString(called) && !slices.Contains(harmless, called), "%s calls %s", name, called)
+					forbidden := direct.MatchString(called) && !slices.Contains(harmless, called)
+					assert.False(t, forbidden, "%s calls %s", name, called)
 				}
 			}
 		}

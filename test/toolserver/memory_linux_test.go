@@ -59,6 +59,11 @@ func TestMemory_TheLargestCommandIsKilled_AndLearnsWhy(t *testing.T) {
 			start := object{"process": object{"cmd": "python3", "args": []string{"-c", fill}}}
 			assert.Regexp(t, `"exitCode":137.*memory limit.*"outOfMemory":true`, s.stream("/process.Process/Start", start))
 		},
+		"a program's foreground command": func(t *testing.T, s *sandbox) {
+			run := object{"process": object{"cmd": "python3", "args": []string{"-c", fill}}, "tailBytes": 100}
+			assert.Regexp(t, `"exitCode":137.*"outOfMemory":true,"notice":"This command was killed.*`+namesLimit,
+				s.stream("/process.Process/Run", run))
+		},
 		"a terminal": func(t *testing.T, s *sandbox) {
 			start := object{"process": object{"cmd": "bash", "args": []string{"-ic", greedy + "; true"}}, "pty": object{}}
 			assert.Regexp(t, `"exitCode":137.*memory limit.*"outOfMemory":true`, s.stream("/process.Process/Start", start))

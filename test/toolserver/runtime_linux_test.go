@@ -41,6 +41,13 @@ func TestRuntime(t *testing.T) {
 			got := s.call("run_command", object{"command": "cat; echo $PPID; exit 3", "stdin": "parent "})
 			assert.Equal(t, result{ExitCode: 3, Stdout: "parent 1\n"}, got)
 		},
+		"a program's foreground command, with its input in a temporary file": func(t *testing.T, s *sandbox) {
+			events := s.stream("/process.Process/Run", object{
+				"process": object{"args": []string{"-c", "wc -c; exit 3"}}, "tailBytes": 100,
+			}, make([]byte, 3_000_000)...)
+			assert.Contains(t, events, base64.StdEncoding.EncodeToString([]byte("3000000\n")))
+			assert.Contains(t, events, `"exitCode":3`)
+		},
 		"a terminal": func(t *testing.T, s *sandbox) {
 			events := s.stream("/process.Process/Start", object{
 				"process": object{"cmd": "stty", "args": []string{"size"}},

@@ -55,11 +55,11 @@ func (s *sandbox) post(path string, message object) string {
 }
 
 // stream calls a streaming procedure, and returns all its messages as one text.
-func (s *sandbox) stream(procedure string, message object) string {
+func (s *sandbox) stream(procedure string, message object, input ...byte) string {
 	s.t.Helper()
 	data := s.encode(message)
 	envelope := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(data))), data...)
-	answer, err := s.send(procedure, "application/connect+json", envelope)
+	answer, err := s.send(procedure, "application/connect+json", append(envelope, input...))
 	require.NoError(s.t, err)
 	return string(answer)
 }

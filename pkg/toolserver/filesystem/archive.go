@@ -80,8 +80,9 @@ func packFile(archive *tar.Writer, header *tar.Header, path string, buffer []byt
 	return err
 }
 
-// Unpack writes the entries of a tar archive into a folder, which it makes if necessary. Each file replaces what has its name, also a link
-// or a read-only file, and an archive that breaks off leaves whole files only. Files and folders get the archive's times.
+// Unpack writes the entries of a tar archive into a folder, which it makes if necessary. Each file replaces what has
+// its name, also a link or a read-only file, and an archive that breaks off leaves whole files only. Files and folders
+// get the archive's times.
 func (f *Files) Unpack(from io.Reader, folder string) error {
 	turn := awaitTurn()
 	defer turn.end()

@@ -36,7 +36,7 @@ func (b *Buffer) WriteAt(data []byte, offset int64) (int, error) {
 	defer awaitTurn().end()
 	if b.file == nil {
 		if err := b.moveToFile(); err != nil {
-			return 0, fmt.Errorf("making a temporary file: %w", err)
+			return 0, fmt.Errorf("%w: large input and output need a writable /tmp with free space", err)
 		}
 	}
 	return b.file.WriteAt(data, offset)

@@ -33,8 +33,9 @@ func (f *Files) Stat(path string) (Entry, error) {
 
 func describe(path string, info fs.FileInfo) Entry {
 	stat := info.Sys().(*syscall.Stat_t)
-	entry := Entry{FileInfo: info, Path: path, Owner: userName(stat.Uid), Group: groupName(stat.Gid)}
-	entry.Type = info.Mode().Type()
+	entry := Entry{FileInfo: info, Path: path, Type: info.Mode().Type()}
+	entry.Owner = account{id: stat.Uid}.name()
+	entry.Group = account{id: stat.Gid, isGroup: true}.name()
 	if entry.Type == fs.ModeSymlink {
 		entry.LinkTarget, _ = os.Readlink(path) // it may have gone
 		if target, err := os.Stat(path); err == nil {
@@ -44,37 +45,27 @@ func describe(path string, info fs.FileInfo) Entry {
 	return entry
 }
 
-// Each lookup reads a file, and a list has thousands of entries with the same owner.
-var (
-	userName = remembered(func(id string) (string, error) {
-		found, err := user.LookupId(id)
-		if err != nil {
-			return "", err
-		}
-		return found.Username, nil
-	})
-	groupName = remembered(func(id string) (string, error) {
-		found, err := user.LookupGroupId(id)
-		if err != nil {
-			return "", err
-		}
-		return found.Name, nil
-	})
-)
+// accountNames caches lookups. Each reads a file, and a list has thousands of entries with the same owner.
+var accountNames sync.Map
 
-// remembered returns a function that gives an ID's name, or its number if it has none.
-func remembered(lookup func(id string) (string, error)) func(uint32) string {
-	var names sync.Map
-	return func(id uint32) string {
-		if name, known := names.Load(id); known {
-			return name.(string)
-		}
-		number := strconv.FormatUint(uint64(id), 10)
-		name, err := lookup(number)
-		if err != nil {
-			name = number
-		}
-		names.Store(id, name)
-		return name
+type account struct {
+	id      uint32
+	isGroup bool
+}
+
+// name returns the number if the account has no name.
+func (a account) name() string {
+	if name, known := accountNames.Load(a); known {
+		return name.(string)
 	}
+	name := strconv.FormatUint(uint64(a.id), 10)
+	if a.isGroup {
+		if found, err := user.LookupGroupId(name); err == nil {
+			name = found.Name
+		}
+	} else if found, err := user.LookupId(name); err == nil {
+		name = found.Username
+	}
+	accountNames.Store(a, name)
+	return name
 }

@@ -27,7 +27,8 @@ func TestWrite_ThatBreaksOff_LeavesTheOldFile(t *testing.T) {
 		if linked {
 			require.NoError(t, os.Link(path, filepath.Join(t.TempDir(), "other")))
 		}
-		require.ErrorIs(t, new(Files).Write(path, io.MultiReader(strings.NewReader("new and"), iotest.ErrReader(io.ErrUnexpectedEOF)), WriteOptions{}), io.ErrUnexpectedEOF)
+		broken := io.MultiReader(strings.NewReader("new and"), iotest.ErrReader(io.ErrUnexpectedEOF))
+		require.ErrorIs(t, new(Files).Write(path, broken, WriteOptions{}), io.ErrUnexpectedEOF)
 		content, err := os.ReadFile(path)
 		require.NoError(t, err)
 		assert.Equal(t, "old", string(content))
@@ -77,7 +78,8 @@ func TestWrite_DuringAnEdit_IsNotUndone(t *testing.T) {
 		written := make(chan error, 1)
 		require.NoError(t, files.Edit("file", func(content []byte) ([]byte, error) {
 			go func() { written <- files.Write(name, strings.NewReader("written"), WriteOptions{}) }()
-			require.Eventually(t, func() bool { return len(written) > 0 || waitsForLock() }, waittest.Patience, time.Millisecond)
+			arrived := func() bool { return len(written) > 0 || waitsForLock() }
+			require.Eventually(t, arrived, waittest.Patience, time.Millisecond)
 			return append(content, " and edited"...), nil
 		}))
 		require.NoError(t, waittest.Receive(t, written))

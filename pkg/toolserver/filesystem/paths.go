@@ -76,7 +76,8 @@ func checkFolder(path, remedy string) error {
 	return err
 }
 
-// followLinks returns the path that a symbolic link leads to, even if nothing is there yet. A rename would replace the link itself.
+// followLinks returns the path that a symbolic link leads to, even if nothing is there yet. A rename would replace the
+// link itself.
 func followLinks(path string) string {
 	for range maxLinks {
 		target, err := os.Readlink(path)

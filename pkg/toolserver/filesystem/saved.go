@@ -14,8 +14,8 @@ const streamsSaved = 4
 
 var errNoRoom = errors.New("no more is saved")
 
-// SavedOutputs are the files with the output that did not fit into results. Together they stay within a limit, because a full volume
-// evicts the pod. The oldest are removed first.
+// SavedOutputs are the files with the output that did not fit into results. Together they stay within a limit, because
+// a full volume evicts the pod. The oldest are removed first.
 type SavedOutputs struct {
 	folder string
 	limit  int64

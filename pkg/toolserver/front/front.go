@@ -20,8 +20,9 @@ import (
 )
 
 const (
-	// maxRequests is how many requests may be open at once. Streams, uploads and downloads all count. There may be as many tunnels and as many
-	// foreground commands beside them, so that neither the visitors of a preview nor long commands lock the owner out.
+	// maxRequests is how many requests may be open at once. Streams, uploads and downloads all count. There may be as
+	// many tunnels and as many foreground commands beside them, so that neither the visitors of a preview nor long
+	// commands lock the owner out.
 	maxRequests = 256
 	// maxMessage is the limit of a message that is read as a whole.
 	maxMessage = 4 << 20

@@ -115,7 +115,8 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 	if err != nil {
 		return err
 	}
-	spec := process.Spec{Cmd: cmd, Terminal: in.PTY.size(), OpenInput: in.Stdin == nil || *in.Stdin, Timeout: timeoutOf(in.TimeoutMs)}
+	spec := process.Spec{Cmd: cmd, Terminal: in.PTY.size(), Timeout: timeoutOf(in.TimeoutMs)}
+	spec.OpenInput = in.Stdin == nil || *in.Stdin
 	if deadline, limited := ctx.Deadline(); limited {
 		spec.Timeout = max(time.Until(deadline), time.Millisecond)
 	}

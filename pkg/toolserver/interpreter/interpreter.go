@@ -50,8 +50,8 @@ func New(runner *process.Runner, memory *memory.Watch) *Interpreter {
 
 // FindPython returns the path of the image's Python.
 func (in *Interpreter) FindPython() (string, error) {
-	own, _ := in.runner.Variables() // a command reports it if they are missing
-	path := slices.Concat(in.runner.Env, own).Get("PATH")
+	env, _ := in.runner.Environment() // a command reports it if the claim's variables are missing
+	path := env.Get("PATH")
 	for _, name := range []string{"python3", "python"} {
 		if program, err := process.LookPath(name, path, in.runner.Files.Workdir); err == nil {
 			return program, nil

@@ -42,6 +42,12 @@ type Command struct {
 	Env Environment
 }
 
+// Environment returns Env with the claim's variables. With an error, it returns Env alone.
+func (r *Runner) Environment() (Environment, error) {
+	own, err := r.Variables()
+	return slices.Concat(r.Env, own), err
+}
+
 // Command decides the program, folder, environment and attributes of a process.
 func (r *Runner) Command(c Command) (*exec.Cmd, error) {
 	if (c.Line == "") == (len(c.Args) == 0) {
@@ -56,11 +62,11 @@ func (r *Runner) Command(c Command) (*exec.Cmd, error) {
 			return nil, fmt.Errorf("env has the entry %.100q: write each as NAME=value", variable)
 		}
 	}
-	own, err := r.Variables()
+	env, err := r.Environment()
 	if err != nil {
 		return nil, err
 	}
-	env := slices.Concat(r.Env, own, Environment{"PWD=" + dir}, c.Env)
+	env = slices.Concat(env, Environment{"PWD=" + dir}, c.Env)
 	cmd := &exec.Cmd{Args: c.Args, Dir: dir, Env: env, SysProcAttr: &syscall.SysProcAttr{}}
 	if c.Line == "" {
 		cmd.Path, err = LookPath(c.Args[0], cmp.Or(env.Get("PATH"), r.Env.Get("PATH")), dir)
@@ -95,5 +101,6 @@ func LookPath(name, path, cwd string) (string, error) {
 			return found, nil
 		}
 	}
-	return "", fmt.Errorf("there is no program %q in PATH (%s): give its full path, or use an image that has it", name, path)
+	return "", fmt.Errorf("there is no program %q in PATH (%s): give its full path, or use an image that has it",
+		name, path)
 }
