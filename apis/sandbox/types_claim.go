@@ -40,6 +40,7 @@ type SandboxClaimSpec struct {
 	AutoResume      bool
 	RequireNoEgress bool
 	PublicPreviews  bool
+	Settings        *SandboxSettings
 }
 
 type AgentRuntimeReference struct {

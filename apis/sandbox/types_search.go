@@ -47,6 +47,7 @@ type SandboxInfo struct {
 	EndAt        *metav1.Time
 	SuspendAtEnd bool
 	AutoResume   bool
+	Settings     *SandboxSettings
 	ToolPort     string
 	CPU          *resource.Quantity
 	Memory       *resource.Quantity

@@ -1965,6 +1965,11 @@ func (in *SandboxClaimSpec) DeepCopyInto(out *SandboxClaimSpec) {
 			(*out)[key] = val
 		}
 	}
+	if in.Settings != nil {
+		in, out := &in.Settings, &out.Settings
+		*out = new(SandboxSettings)
+		(*in).DeepCopyInto(*out)
+	}
 	return
 }
 
@@ -2432,6 +2437,11 @@ func (in *SandboxInfo) DeepCopyInto(out *SandboxInfo) {
 	if in.EndAt != nil {
 		in, out := &in.EndAt, &out.EndAt
 		*out = (*in).DeepCopy()
+	}
+	if in.Settings != nil {
+		in, out := &in.Settings, &out.Settings
+		*out = new(SandboxSettings)
+		(*in).DeepCopyInto(*out)
 	}
 	if in.CPU != nil {
 		in, out := &in.CPU, &out.CPU

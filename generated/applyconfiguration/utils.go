@@ -159,6 +159,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxPoolSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxPoolStatus"):
 		return &sandboxv1alpha1.SandboxPoolStatusApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSettings"):
+		return &sandboxv1alpha1.SandboxSettingsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSpec"):
 		return &sandboxv1alpha1.SandboxSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxStatus"):

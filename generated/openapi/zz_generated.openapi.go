@@ -4934,12 +4934,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 							Format:      "",
 						},
 					},
+					"settings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "settings are the settings that the claim was acquired with. They leave out variables, metadata and privatePreviews: see status.variables, metadata and publicPreviews. Only acquire sets them.",
+							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"classRef", "sessionID"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.ConnectionBinding{}.OpenAPIModelName(), v1alpha1.Enrolment{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName()},
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.ConnectionBinding{}.OpenAPIModelName(), v1alpha1.Enrolment{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName()},
 	}
 }
 
@@ -6024,6 +6030,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 							Format:      "",
 						},
 					},
+					"settings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "settings are the sandbox's settings, without its variables and metadata.",
+							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
+						},
+					},
 					"toolPort": {
 						SchemaProps: spec.SchemaProps{
 							Description: "toolPort is the name of the tool server's port; unset if the class has no tool server.",
@@ -6054,7 +6066,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			resource.Quantity{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.SandboxSettings{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 

@@ -6,14 +6,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// SpecFor is the spec of a Sandbox for a claim with this class, without its Connections.
-func SpecFor(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) *v1alpha1.SandboxSpec {
-	return &v1alpha1.SandboxSpec{
-		AgentRuntimeRef: claim.Spec.AgentRuntimeRef, Sandbox: SandboxOf(claim.Spec.Handle), ClassRef: claim.Spec.ClassRef, Class: *class,
-		Workspace: workspaceFor(claim, class),
-	}
-}
-
 // IsFree says whether a Sandbox has no claim, and may get one.
 func IsFree(s *v1alpha1.Sandbox) bool { return s.Spec.ClaimRef == nil && s.DeletionTimestamp == nil }
 

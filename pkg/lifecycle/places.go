@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -208,13 +209,9 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	if verdict, refused := nested(claim, p.OfNamespace); refused {
 		return Placement{Claim: claim, Verdict: verdict}
 	}
-	want, verdict := p.complete(SpecFor(claim, class), claim.Spec.Connections)
+	want, verdict := p.resolve(class, RequestOf(claim))
 	if want == nil {
 		return Placement{Claim: claim, Verdict: verdict}
-	}
-	if claim.Spec.RequireNoEgress && HasEgress(want) {
-		return Placement{Claim: claim, Verdict: failed(string(v1alpha1.StatusReasonEgressNotExcluded),
-			"the claim requires a sandbox without egress, but its class now has Connections or egress: use a class without them")}
 	}
 	if !Admitted(claim) {
 		if limit := session.fullFor(claim); limit != "" {
@@ -231,38 +228,16 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 	return Placement{Claim: claim, Verdict: creating(), Create: want}
 }
 
-// HasEgress reports whether a sandbox may open any connection.
-func HasEgress(spec *v1alpha1.SandboxSpec) bool {
-	egress := spec.Class.Egress
-	return spec.Egress != nil || egress != nil && (egress.DNS || len(egress.AllowedServices) > 0)
-}
-
-// complete adds to the spec of a new Sandbox what the server and the namespace determine. If its Connections are refused, or it needs a
-// volume and there is none, it gives nil and the reason.
-func (p Places) complete(spec *v1alpha1.SandboxSpec, bindings []v1alpha1.ConnectionBinding) (*v1alpha1.SandboxSpec, Verdict) {
-	out := *spec
-	var refusal *connections.Refusal
-	if out.Egress, refusal = connections.Bind(&spec.Class, bindings, p.Connections, p.Seal); refusal == nil {
-		refusal = p.Sessions.Add(out.Egress, &spec.Class, bindings, p.Connections)
-	}
-	if refusal != nil {
-		return nil, failed(string(refusal.Reason), refusal.Message)
-	}
-	if spec.Class.ToolServer != nil || spec.Workspace != nil || out.Egress != nil {
-		out.ToolsImage = p.ToolsImage
-	}
-	if spec.Workspace == nil {
-		return &out, Verdict{}
-	}
-	if p.Storage.Volume == nil {
+// resolve is Resolve for a Sandbox that is to be created, which must wait if it needs a volume and there is none.
+func (p Places) resolve(class *v1alpha1.SandboxClassSpec, request Request) (*v1alpha1.SandboxSpec, Verdict) {
+	spec, verdict := Resolve(class, request, Environment{
+		Connections: p.Connections, Sessions: p.Sessions, Seal: p.Seal,
+		ToolsImage: p.ToolsImage, Volume: ptr.Deref(p.Storage.Volume, v1alpha1.WorkspaceVolume{}), Limits: p.Limits,
+	})
+	if spec != nil && spec.Workspace != nil && p.Storage.Volume == nil {
 		return nil, p.Storage.Verdict
 	}
-	out.Workspace = spec.Workspace.DeepCopy()
-	out.Workspace.WorkspaceVolume = *p.Storage.Volume
-	if out.Workspace.CopyFrom != "" {
-		out.Workspace.MaxFiles, out.Workspace.MaxBytes = p.Limits.Files, p.Limits.Bytes
-	}
-	return &out, Verdict{}
+	return spec, verdict
 }
 
 // bound has the Sandboxes by the UID of their claim. A write that binds a free Sandbox may get no answer, and reach etcd after the claim has got

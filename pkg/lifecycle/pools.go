@@ -31,11 +31,12 @@ const (
 // Pool is a SandboxPool, and what is known about the sandbox that it is for.
 type Pool struct {
 	Object *v1alpha1.SandboxPool
-	// Wanted is the spec of its Sandboxes. It is nil if the pool can have none: then Reason and Message say why.
+	// Class and Request are what Decide resolves to Wanted. Class is nil for a pool that is refused, and for an Agent's.
+	Class   *v1alpha1.SandboxClassSpec
+	Request Request
+	// Wanted is the spec of its Sandboxes. It stays nil if the pool can have none: then Reason and Message say why.
 	Wanted          *v1alpha1.SandboxSpec
 	Reason, Message string
-	// Bindings are the Connections that its Sandboxes get.
-	Bindings []v1alpha1.ConnectionBinding
 	// Arrivals is how many claims for the sandbox were created within PoolWindow. Only a pool with maxReplicas needs it.
 	Arrivals int
 }
@@ -102,9 +103,10 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 		return cannot(v1alpha1.ReasonNotPoolable,
 			"class %s does not offer the scratch mount, which pooled sandboxes need: add it to the class's spec.mounts", ref.Name)
 	}
-	return Pool{Object: pool, Bindings: connections.Resolve(class, runtime, declared), Wanted: &v1alpha1.SandboxSpec{
-		AgentRuntimeRef: &pool.Spec.AgentRuntimeRef, Sandbox: declared.Name, ClassRef: ref, Class: *class,
-		Workspace: workspaceFor(&v1alpha1.SandboxClaim{}, class),
+	return Pool{Object: pool, Class: class, Request: Request{
+		Runtime: &pool.Spec.AgentRuntimeRef, Sandbox: declared.Name, ClassRef: ref,
+		Mount:       v1alpha1.SandboxMount{Role: v1alpha1.MountRoleScratch},
+		Connections: connections.Resolve(class, runtime, declared),
 	}}
 }
 
@@ -140,8 +142,8 @@ func (p Places) planPools(free *stock, room, roomSoon int) []PoolPlan {
 	held := make([][]*v1alpha1.Sandbox, len(pools))
 	for i := range pools {
 		pool := &pools[i]
-		if pool.Wanted != nil && pool.Wanted.Agent == nil {
-			wanted, verdict := p.complete(pool.Wanted, pool.Bindings)
+		if pool.Class != nil {
+			wanted, verdict := p.resolve(pool.Class, pool.Request)
 			if verdict.Reason == string(v1alpha1.StatusReasonUserNotVerified) {
 				verdict = failed(v1alpha1.ReasonNotPoolable,
 					"the sandbox has a perUser Connection, so it must be created for a specific user and cannot be pooled: delete the pool")

@@ -18,13 +18,13 @@ import (
 )
 
 // shellSpec is what claims for the sandbox shell get.
-func shellSpec() *v1alpha1.SandboxSpec { return SpecFor(waiter("a", 0), plainClass) }
+func shellSpec() *v1alpha1.SandboxSpec { return specFor(waiter("a", 0), plainClass) }
 
 // poolOf is a pool for the sandbox shell.
 func poolOf(replicas int32) Pool {
 	object := &v1alpha1.SandboxPool{ObjectMeta: metav1.ObjectMeta{Namespace: "agents", Name: "shell"}}
 	object.Spec = v1alpha1.SandboxPoolSpec{AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: "my-agent"}, Sandbox: "shell", Replicas: &replicas}
-	return Pool{Object: object, Wanted: shellSpec()}
+	return Pool{Object: object, Class: plainClass, Request: RequestOf(waiter("a", 0))}
 }
 
 type change = func(*v1alpha1.Sandbox)
@@ -103,7 +103,7 @@ func TestPools(t *testing.T) {
 		"no place for a new one: an old one goes first":                {2, 2, freeOnes{free("a", outdated), free("b", outdated)}, nil, "+0 -[b] CeilingReached"},
 		"an old one is not Ready: it goes at once":                     {1, 9, freeOnes{free("a", outdated, failing)}, nil, "+1 -[a] Filling"},
 		"it can have none: all go": {2, 9, freeOnes{free("a"), free("b", starting)}, func(p *Pool) {
-			p.Wanted, p.Reason = nil, v1alpha1.ReasonClassNotFound
+			p.Class, p.Reason = nil, v1alpha1.ReasonClassNotFound
 		}, "+0 -[a b] ClassNotFound"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -213,7 +213,7 @@ func TestPools_TheStoreWasSetBack_OlderFreeSandboxesAreDeleted(t *testing.T) {
 func TestPools_AnotherToolsImage_FreeSandboxesAreStillBound_AndReplaced(t *testing.T) {
 	class, pool := plainClass.DeepCopy(), poolOf(1)
 	class.ToolServer = &v1alpha1.ToolServer{}
-	pool.Wanted.Class = *class
+	pool.Class = class
 	old := free("old", func(s *v1alpha1.Sandbox) { s.Spec.Class, s.Spec.ToolsImage = *class, "tools:1" })
 	p := Places{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{old}, Pools: []Pool{pool}, Now: now, ToolsImage: "tools:2",
 		Classes: Classes{{}: class}}
@@ -309,7 +309,7 @@ func TestPools_AnyWorld(t *testing.T) {
 				}
 				if d.Sandbox != nil && IsFree(d.Sandbox) {
 					take(d.Sandbox)
-					assert.True(t, Fits(d.Sandbox, SpecFor(d.Claim, plainClass)))
+					assert.True(t, Fits(d.Sandbox, specFor(d.Claim, plainClass)))
 				}
 			}
 			for _, s := range append(slices.Clone(decided.Delete), decided.Pools[0].Delete...) {
@@ -375,7 +375,7 @@ func carryOut(p Places, decided Decision) (Places, bool) {
 	}
 	pool := *decided.Pools[0].Object
 	pool.Status = decided.Pools[0].Status
-	next.Pools = []Pool{{Object: &pool, Wanted: decided.Pools[0].Wanted}}
+	next.Pools = []Pool{{Object: &pool, Class: decided.Pools[0].Class, Request: decided.Pools[0].Request}}
 	return next, changed
 }
 
@@ -416,11 +416,14 @@ func TestPoolOf(t *testing.T) {
 			pool := PoolOf(poolOf(1).Object, tt.runtime, tt.registry, Classes{small: tt.class})
 			assert.Equal(t, tt.reason, pool.Reason)
 			assert.Contains(t, pool.Message, tt.message)
-			assert.Equal(t, tt.reason == "", pool.Wanted != nil)
+			assert.Equal(t, tt.reason == "", pool.Class != nil)
 		})
 	}
 	claim := waiter("a", 0)
 	claim.Spec.ClassRef = small
-	pool := PoolOf(poolOf(1).Object, runtime, registry(asIs), Classes{small: class})
-	assert.Equal(t, SpecFor(claim, class), pool.Wanted, "what a claim gets is what the pool keeps")
+	for _, class := range []*v1alpha1.SandboxClassSpec{class, withWorkspace} {
+		pool := PoolOf(poolOf(1).Object, runtime, registry(asIs), Classes{small: class})
+		kept, _ := Resolve(pool.Class, pool.Request, Environment{})
+		assert.Equal(t, specFor(claim, class), kept, "what a claim gets is what the pool keeps")
+	}
 }

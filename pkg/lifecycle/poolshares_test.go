@@ -31,7 +31,7 @@ func TestTwoPools_TheCapacityIsTooSmallForBoth_ShareIt(t *testing.T) {
 		"enough for both": {6, sandboxes{a, free("x", web)}, "+2 -[] Filling", "+2 -[] Filling"},
 	} {
 		second := poolOf(3)
-		second.Object.Name, second.Object.Spec.Sandbox, second.Wanted.Sandbox = "web", "web", "web"
+		second.Object.Name, second.Object.Spec.Sandbox, second.Request.Sandbox = "web", "web", "web"
 		p := Places{Runtime: ceilings(tt.maxConcurrent, 3), Sandboxes: tt.sandboxes, Classes: anyClass, Pools: []Pool{poolOf(3), second}, Now: now}
 		plans := p.Decide().Pools
 		assert.Equal(t, []string{tt.shell, tt.web}, []string{planned(plans[0]), planned(plans[1])}, name)

@@ -40,23 +40,6 @@ func permits(class *v1alpha1.SandboxClassSpec, role string) bool {
 	return permitted
 }
 
-// workspaceFor is the directory that a claim gets with this class, on a volume that is still to be named; nil if the class has no workspace.
-func workspaceFor(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) *v1alpha1.SandboxWorkspace {
-	if !hasWorkspace(class) {
-		return nil
-	}
-	mount := claim.Spec.Mounted()
-	access, _ := offered(class, mount.Role)
-	out := &v1alpha1.SandboxWorkspace{Role: mount.Role, Path: mount.Path, MustExist: mount.MustExist, ReadOnly: access == v1alpha1.MountReadOnly}
-	if mount.Role == v1alpha1.MountRoleSession {
-		out.Path = mounts.SessionPath(claim.Name)
-	}
-	if !v1alpha1.IsConfiguredRole(mount.Role) {
-		out.CopyFrom = claim.Spec.TargetPath
-	}
-	return out
-}
-
 // DirectoryOf is the directory that a Sandbox mounts, relative to the workspace's content; empty if it has none.
 func DirectoryOf(s *v1alpha1.Sandbox) string {
 	if s.Spec.Workspace == nil {

@@ -107,7 +107,7 @@ func TestPlaces_NamesTheVolumeToCreate_OnlyIfAClaimOrPoolWaitsForIt(t *testing.T
 	missing := AwaitedStorage("it is being created")
 	missing.CreateFor = &omniav1alpha1.Workspace{}
 	pool := poolOf(1)
-	pool.Wanted = SpecFor(acquired(), offering())
+	pool.Class = offering()
 	for name, tt := range map[string]struct {
 		places Places
 		want   *omniav1alpha1.Workspace
@@ -123,12 +123,12 @@ func TestPlaces_NamesTheVolumeToCreate_OnlyIfAClaimOrPoolWaitsForIt(t *testing.T
 }
 
 func TestFits_WithAWorkspace(t *testing.T) {
-	want := SpecFor(acquired(), offering())
+	want := specFor(acquired(), offering())
 	s := &v1alpha1.Sandbox{Spec: *want.DeepCopy()}
 	s.Spec.Workspace.ClaimName = "volume"
 	assert.True(t, Fits(s, want), "acquire names no volume")
-	assert.False(t, Fits(s, SpecFor(acquired(targeting), offering())))
-	assert.False(t, Fits(s, SpecFor(acquired(mounting("session")), offering())))
+	assert.False(t, Fits(s, specFor(acquired(targeting), offering())))
+	assert.False(t, Fits(s, specFor(acquired(mounting("session")), offering())))
 	want.Workspace.ClaimName = "volume"
 	assert.True(t, Fits(s, want))
 	want.Workspace.Content = "elsewhere"

@@ -154,9 +154,11 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 	if !named {
 		name = ClaimName(key.runtime, key.session, key.handle)
 	}
+	asked := ptr.Deref(spec.Settings, sandbox.SandboxSettings{})
+	settings := convert(&asked, v1alpha1.Convert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings)
 	return &acquisition{
 		AcquireREST: r,
-		terms:       terms{owner: owner, mount: mount, requestedBy: spec.RequestedBy, settings: ptr.Deref(spec.Settings, sandbox.SandboxSettings{})},
+		terms:       terms{owner: owner, mount: mount, requestedBy: spec.RequestedBy, settings: *settings},
 		req: acquireRequest{
 			namespace:       request.NamespaceValue(ctx),
 			name:            name,

@@ -6,6 +6,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
@@ -47,7 +48,7 @@ type terms struct {
 	owner       *omniav1alpha1.AgentRuntime
 	mount       mounts.Wanted
 	requestedBy *sandbox.RequestedBy
-	settings    sandbox.SandboxSettings
+	settings    v1alpha1.SandboxSettings
 }
 
 // history is what the call has done so far.

@@ -3,6 +3,7 @@ package sandboxclaim
 import (
 	"context"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
@@ -28,27 +29,31 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 	if class == nil {
 		return nil, unchanged, err
 	}
-	bindings := connections.Resolve(class, a.terms.owner, a.req.sandbox)
 	read := &txn.Evidence{Unchanged: unchanged}
-	find := remembering(ctx, read, a.connections, version)
-	egress, refused := connections.Bind(class, bindings, find, a.keys().Newest())
-	if refused == nil {
-		if err := a.addSubjects(ctx, bindings, find); err != nil {
+	findSession := remembering(ctx, read, a.sessions, version)
+	env := lifecycle.Environment{
+		Connections: remembering(ctx, read, a.connections, version),
+		Sessions:    connections.Sessions{Find: findSession, Keys: a.keys(), Now: a.clock.Now()},
+		Seal:        a.keys().Newest(),
+	}
+	asked := lifecycle.RequestOf(versionedClaim(fresh))
+	asked.Connections = connections.Resolve(class, a.terms.owner, a.req.sandbox)
+	want, verdict := lifecycle.Resolve(class, asked, env)
+	if verdict.Reason == string(v1alpha1.StatusReasonUserNotVerified) { // only a perUser Connection needs the user
+		if err := a.addSubjects(ctx, asked.Connections, env.Connections); err != nil {
 			return nil, nil, err
 		}
-		refused = connections.Sessions{Find: remembering(ctx, read, a.sessions, version), Keys: a.keys(), Now: a.clock.Now()}.Add(egress, class, bindings, find)
+		want, verdict = lifecycle.Resolve(class, asked, env)
 	}
 	switch {
 	case read.Err != nil:
 		return nil, nil, read.Err
-	case refused != nil:
-		return nil, nil, refusal.New(refused.Reason, a.req.name, "%s", refused.Message)
+	case want == nil:
+		return nil, nil, refusal.New(metav1.StatusReason(verdict.Reason), a.req.name, "%s", verdict.Message)
 	}
-	for _, binding := range bindings {
+	for _, binding := range asked.Connections {
 		fresh.Spec.Connections = append(fresh.Spec.Connections, sandbox.ConnectionBinding(binding))
 	}
-	want := lifecycle.SpecFor(versionedClaim(fresh), class)
-	want.Egress = egress
 	return want, read.Unchanged, nil
 }
 

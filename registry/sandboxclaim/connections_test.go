@@ -16,6 +16,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -77,4 +78,25 @@ func TestAcquire_ABindingWhoseRoleTheClassLacks_IsAWarning(t *testing.T) {
 	claim := w.get(got.ClaimName)
 	assert.Equal(t, v1alpha1.ConditionConnectionsIgnored, warnings(claim))
 	assert.Contains(t, v1alpha1.Warnings(claim.Status.Conditions)[0].Message, `cannot use Connection "index" (role "2"), because its class does not offer`)
+}
+
+func TestAcquire_APerUserConnection_IsBoundToTheVerifiedUser(t *testing.T) {
+	w := enrolWorld(t)
+	w.allowed["acquire agentruntimes"] = true
+	w.registry.Spec.Sandboxes[0].ClassRef.Name = "browser-enrol"
+	w.registry.Spec.Sandboxes[0].Connections = []omniav1alpha1.ConnectionBinding{{Role: "site", Connection: "own"}}
+	w.Acquire.classes = w.Enrol.classes
+	w.Acquire.connections = w.Enrol.connections
+	w.Acquire.sessions = func(context.Context, string, string) (*v1alpha1.ConnectionSession, []txn.Condition, error) {
+		return nil, nil, nil
+	}
+
+	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
+	require.Equal(t, v1alpha1.StatusReasonUserNotVerified, apierrors.ReasonForError(err), "%v", err)
+	require.ErrorContains(t, err, "is not a person")
+
+	_, err = w.acquire(w.person("ann"), anyClaim, acquireOf("s", "shell/default", 0))
+	require.NoError(t, err)
+	want := sandbox.ConnectionBinding{Role: "site", Connection: "own", Subject: delegation.Pseudonym("ann")}
+	assert.Equal(t, []sandbox.ConnectionBinding{want}, w.get(shellClaim).Spec.Connections)
 }

@@ -2,14 +2,12 @@ package sandboxclaim
 
 import (
 	"context"
-	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -21,9 +19,12 @@ type SandboxFinder func(ctx context.Context, name string) (*v1alpha1.Sandbox, er
 // infoOf describes a claim to its caller. Its Sandbox may be nil.
 func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.SandboxInfo {
 	spec, status := &claim.Spec, &claim.Status
+	settings := lifecycle.SettingsOf(spec)
+	settings.Metadata = nil // it can be large, and has a field of its own
 	info := &v1alpha1.SandboxInfo{
 		ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: spec.SessionID, Handle: spec.Handle, Metadata: spec.Metadata,
 		CreatedAt: createdAt(claim), KeepUntil: status.KeepUntil, EndAt: status.EndAt, SuspendAtEnd: spec.SuspendAtEnd, AutoResume: spec.AutoResume,
+		Settings: &settings,
 	}
 	info.State, _ = lifecycle.StateOf(claim)
 	if s == nil {
@@ -49,12 +50,4 @@ func limitOf(limits corev1.ResourceList, name corev1.ResourceName) *resource.Qua
 		return &limit
 	}
 	return nil
-}
-
-func internalInfo(info *v1alpha1.SandboxInfo) *sandbox.SandboxInfo {
-	out := &sandbox.SandboxInfo{}
-	if err := v1alpha1.Convert_v1alpha1_SandboxInfo_To_sandbox_SandboxInfo(info, out, nil); err != nil {
-		panic(fmt.Sprintf("converting a sandbox's description: %v", err)) // cannot happen: both versions have the same fields
-	}
-	return out
 }

@@ -97,6 +97,8 @@ func acquireOnly(spec *sandbox.SandboxClaimSpec) string {
 		return "spec.publicPreviews"
 	case spec.RequireNoEgress:
 		return "spec.requireNoEgress"
+	case spec.Settings != nil:
+		return "spec.settings"
 	case spec.Enrolment != nil:
 		return "spec.enrolment"
 	}

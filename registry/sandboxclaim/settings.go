@@ -2,8 +2,6 @@ package sandboxclaim
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -40,10 +38,6 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 	if class.ToolServer == nil && (len(settings.Variables) > 0 || a.req.issueToken) {
 		return noToolServer(fresh)
 	}
-	if settings.RequireNoEgress && lifecycle.HasEgress(want) {
-		return refusal.New(v1alpha1.StatusReasonEgressNotExcluded, fresh.Name,
-			"a sandbox of class %s has Connections or egress, which cannot be turned off for a single sandbox: use a class without them", name)
-	}
 	for _, reserved := range hostobjects.ReservedVariables(want) {
 		if _, set := settings.Variables[reserved]; set {
 			return refusal.New(v1alpha1.StatusReasonVariableReserved, fresh.Name,
@@ -61,28 +55,17 @@ func noToolServer(claim *sandbox.SandboxClaim) error {
 
 // adoptSettings refuses an existing claim that lacks what the call asks for. Then it takes over the claim's settings, for a replacement.
 func (a *acquisition) adoptSettings(claim *sandbox.SandboxClaim) error {
-	asked, spec := a.terms.settings, &claim.Spec
-	stored, err := a.variables.open(claim)
+	has := lifecycle.SettingsOf(&versionedClaim(claim).Spec)
+	var err error
+	has.Variables, err = a.variables.open(claim)
 	if err != nil { // their delivery reports it, and a replacement has what the call asks for
-		stored = asked.Variables
+		has.Variables = a.terms.settings.Variables
 	}
-	differs := map[string]bool{
-		"variables":       len(asked.Variables) > 0 && !maps.Equal(asked.Variables, stored),
-		"metadata":        len(asked.Metadata) > 0 && !maps.Equal(asked.Metadata, spec.Metadata),
-		"suspendAtEnd":    asked.SuspendAtEnd && !spec.SuspendAtEnd,
-		"autoResume":      asked.AutoResume && !spec.AutoResume,
-		"privatePreviews": asked.PrivatePreviews && spec.PublicPreviews,
-		"requireNoEgress": asked.RequireNoEgress && !spec.RequireNoEgress,
+	if setting := lifecycle.DifferingSetting(a.terms.settings, has); setting != "" {
+		return refusal.New(v1alpha1.StatusReasonDeclarationMismatch, claim.Name,
+			"sandbox %s already exists with different settings.%s, which cannot be changed after creation: "+
+				"leave them out, or use a new session", claim.Name, setting)
 	}
-	for _, setting := range slices.Sorted(maps.Keys(differs)) {
-		if differs[setting] {
-			return refusal.New(v1alpha1.StatusReasonDeclarationMismatch, claim.Name,
-				"sandbox %s already exists with different settings.%s, which cannot be changed after creation: leave them out, or use a new session", claim.Name, setting)
-		}
-	}
-	a.terms.settings = sandbox.SandboxSettings{
-		Variables: stored, Metadata: spec.Metadata, SuspendAtEnd: spec.SuspendAtEnd, AutoResume: spec.AutoResume,
-		RequireNoEgress: spec.RequireNoEgress, PrivatePreviews: !spec.PublicPreviews,
-	}
+	a.terms.settings = has
 	return nil
 }

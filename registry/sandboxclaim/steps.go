@@ -223,11 +223,11 @@ func (a *acquisition) notCreated(ctx context.Context, err error) (progress, erro
 }
 
 func (a *acquisition) newClaim() *sandbox.SandboxClaim {
-	var mounted []sandbox.SandboxMount
+	var mounted []v1alpha1.SandboxMount
 	if !a.terms.mount.Scratch() {
-		mounted = []sandbox.SandboxMount{sandbox.SandboxMount(a.terms.mount.Mount)}
+		mounted = []v1alpha1.SandboxMount{a.terms.mount.Mount}
 	}
-	return &sandbox.SandboxClaim{
+	claim := &v1alpha1.SandboxClaim{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: a.req.namespace,
 			Name:      a.req.name,
@@ -237,29 +237,18 @@ func (a *acquisition) newClaim() *sandbox.SandboxClaim {
 				BlockOwnerDeletion: ptr.To(true),
 			}},
 		},
-		Spec: sandbox.SandboxClaimSpec{
-			AgentRuntimeRef: &sandbox.AgentRuntimeReference{Name: a.req.key.runtime},
-			ClassRef:        classOf(a.req.sandbox),
+		Spec: v1alpha1.SandboxClaimSpec{
+			AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: a.req.key.runtime},
+			ClassRef:        lifecycle.ClassOf(a.req.sandbox),
 			SessionID:       a.req.key.session,
 			Handle:          a.req.key.handle,
 			TargetPath:      a.req.sandbox.TargetPath,
 			Mounts:          mounted,
 			DeclaredBy:      a.terms.mount.DeclaredBy,
-			RequestedBy:     a.terms.requestedBy,
+			RequestedBy:     (*v1alpha1.RequestedBy)(a.terms.requestedBy),
 			MaxInstances:    ptr.To(a.req.sandbox.Instances()),
-			Metadata:        a.terms.settings.Metadata,
-			SuspendAtEnd:    a.terms.settings.SuspendAtEnd,
-			AutoResume:      a.terms.settings.AutoResume,
-			RequireNoEgress: a.terms.settings.RequireNoEgress,
 		},
 	}
-}
-
-// versionedClaim converts a claim for pkg/lifecycle.
-func versionedClaim(claim *sandbox.SandboxClaim) *v1alpha1.SandboxClaim {
-	out := &v1alpha1.SandboxClaim{}
-	if err := v1alpha1.Convert_sandbox_SandboxClaim_To_v1alpha1_SandboxClaim(claim, out, nil); err != nil {
-		panic(fmt.Sprintf("converting a claim: %v", err)) // cannot happen: both versions have the same fields
-	}
-	return out
+	lifecycle.SetSettings(&claim.Spec, a.terms.settings)
+	return internalClaim(claim)
 }

@@ -89,12 +89,6 @@ func bindTo(claim *sandbox.SandboxClaim, ready *v1alpha1.Sandbox, now metav1.Mic
 	copyStatus(versioned, claim)
 }
 
-func copyStatus(versioned *v1alpha1.SandboxClaim, claim *sandbox.SandboxClaim) {
-	if err := v1alpha1.Convert_v1alpha1_SandboxClaimStatus_To_sandbox_SandboxClaimStatus(&versioned.Status, &claim.Status, nil); err != nil {
-		panic(fmt.Sprintf("converting a claim's status: %v", err)) // cannot happen: both versions have the same fields
-	}
-}
-
 func (strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList {
 	return validation.ValidateSandboxClaim(obj.(*sandbox.SandboxClaim))
 }
@@ -104,6 +98,9 @@ func (strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	claim, before := obj.(*sandbox.SandboxClaim), old.(*sandbox.SandboxClaim)
 	claim.Status = before.Status
 	claim.Generation = before.Generation
+	if claim.Spec.Settings == nil { // a client that does not know the field must still be able to update the claim
+		claim.Spec.Settings = before.Spec.Settings
+	}
 	if !apiequality.Semantic.DeepEqual(claim.Spec, before.Spec) {
 		claim.Generation++
 	}

@@ -119,6 +119,11 @@ type SandboxClaimSpec struct {
 	// public previews.
 	// +optional
 	PublicPreviews bool `json:"publicPreviews,omitempty"`
+	// settings are the settings that the claim was acquired with. They leave out variables, metadata and
+	// privatePreviews: see status.variables, metadata and publicPreviews. Only acquire sets them.
+	// +optional
+	// +k8s:opaqueType
+	Settings *SandboxSettings `json:"settings,omitempty"`
 }
 
 // AgentRuntimeReference names an AgentRuntime in the claim's own namespace.

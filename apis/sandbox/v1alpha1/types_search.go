@@ -113,6 +113,9 @@ type SandboxInfo struct {
 	// autoResume is the claim's spec.autoResume.
 	// +optional
 	AutoResume bool `json:"autoResume,omitempty"`
+	// settings are the sandbox's settings, without its variables and metadata.
+	// +optional
+	Settings *SandboxSettings `json:"settings,omitempty"`
 	// toolPort is the name of the tool server's port; unset if the class has no tool server.
 	// +optional
 	ToolPort string `json:"toolPort,omitempty"`

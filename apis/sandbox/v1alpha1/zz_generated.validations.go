@@ -2909,6 +2909,7 @@ func Validate_SandboxClaimSpec(
 	// field SandboxClaimSpec.AutoResume has no validation
 	// field SandboxClaimSpec.RequireNoEgress has no validation
 	// field SandboxClaimSpec.PublicPreviews has no validation
+	// field SandboxClaimSpec.Settings has no validation
 	return errs
 }
 

@@ -57,7 +57,7 @@ func (r *Reconciler) claimsAndSandboxes(ctx context.Context, key types.Namespace
 func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string, places *lifecycle.Places) (err error) {
 	var bindings []v1alpha1.ConnectionBinding
 	for _, pool := range places.Pools {
-		bindings = append(bindings, pool.Bindings...)
+		bindings = append(bindings, pool.Request.Connections...)
 	}
 	unbound := places.Unbound()
 	for _, claim := range unbound {

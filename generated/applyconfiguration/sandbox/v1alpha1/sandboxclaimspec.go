@@ -54,6 +54,9 @@ type SandboxClaimSpecApplyConfiguration struct {
 	// publicPreviews lets anyone who knows the claim's UID open its previews. Only acquire sets it, and only if the class allows
 	// public previews.
 	PublicPreviews *bool `json:"publicPreviews,omitempty"`
+	// settings are the settings that the claim was acquired with. They leave out variables, metadata and
+	// privatePreviews: see status.variables, metadata and publicPreviews. Only acquire sets them.
+	Settings *SandboxSettingsApplyConfiguration `json:"settings,omitempty"`
 }
 
 // SandboxClaimSpecApplyConfiguration constructs a declarative configuration of the SandboxClaimSpec type for use with
@@ -211,5 +214,13 @@ func (b *SandboxClaimSpecApplyConfiguration) WithRequireNoEgress(value bool) *Sa
 // If called multiple times, the PublicPreviews field is set to the value of the last call.
 func (b *SandboxClaimSpecApplyConfiguration) WithPublicPreviews(value bool) *SandboxClaimSpecApplyConfiguration {
 	b.PublicPreviews = &value
+	return b
+}
+
+// WithSettings sets the Settings field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Settings field is set to the value of the last call.
+func (b *SandboxClaimSpecApplyConfiguration) WithSettings(value *SandboxSettingsApplyConfiguration) *SandboxClaimSpecApplyConfiguration {
+	b.Settings = value
 	return b
 }

@@ -1,0 +1,99 @@
+package lifecycle
+
+import (
+	"fmt"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
+)
+
+// Request is what a claim or a pool asks of a class.
+type Request struct {
+	Runtime     *v1alpha1.AgentRuntimeReference
+	Sandbox     string // its name in the ToolRegistry
+	ClassRef    v1alpha1.ClassReference
+	Mount       v1alpha1.SandboxMount
+	TargetPath  string
+	Connections []v1alpha1.ConnectionBinding
+	Settings    v1alpha1.SandboxSettings // without variables, which are in no Sandbox's spec
+}
+
+// RequestOf returns a claim's request.
+func RequestOf(claim *v1alpha1.SandboxClaim) Request {
+	spec := &claim.Spec
+	mount := spec.Mounted()
+	if mount.Role == v1alpha1.MountRoleSession {
+		mount.Path = mounts.SessionPath(claim.Name)
+	}
+	return Request{
+		Runtime: spec.AgentRuntimeRef, Sandbox: SandboxOf(spec.Handle), ClassRef: spec.ClassRef,
+		Mount: mount, TargetPath: spec.TargetPath, Connections: spec.Connections, Settings: SettingsOf(spec),
+	}
+}
+
+// Environment is what the namespace and the server contribute to a Sandbox's spec.
+type Environment struct {
+	Connections connections.Finder
+	Sessions    connections.Sessions
+	Seal        keys.Seal
+
+	// Acquire leaves the rest empty. It only looks for a free Sandbox, and Fits does not need them.
+	ToolsImage string
+	Volume     v1alpha1.WorkspaceVolume
+	Limits     task.Limits
+}
+
+// Resolve returns the spec of the Sandbox for a request, or nil and the verdict that refuses the request. Acquire, the
+// controller and pools all get their specs here, and a claim gets a free Sandbox only if that Fits the result. So a
+// setting that changes the pod is applied here, to the spec. The class is shared with a cache, and must not be changed.
+func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment) (*v1alpha1.SandboxSpec, Verdict) {
+	spec := &v1alpha1.SandboxSpec{
+		AgentRuntimeRef: request.Runtime, Sandbox: request.Sandbox, ClassRef: request.ClassRef, Class: *class,
+		Workspace: workspaceFor(class, request, env),
+	}
+	var refusal *connections.Refusal
+	spec.Egress, refusal = connections.Bind(class, request.Connections, env.Connections, env.Seal)
+	if refusal == nil {
+		refusal = env.Sessions.Add(spec.Egress, class, request.Connections, env.Connections)
+	}
+	if refusal != nil {
+		return nil, failed(string(refusal.Reason), refusal.Message)
+	}
+	if request.Settings.RequireNoEgress && hasEgress(spec) {
+		return nil, failed(string(v1alpha1.StatusReasonEgressNotExcluded), fmt.Sprintf(
+			"a sandbox of class %s has Connections or egress, which cannot be turned off for a single sandbox: "+
+				"use a class without them", request.ClassRef.Name))
+	}
+	if class.ToolServer != nil || spec.Workspace != nil || spec.Egress != nil {
+		spec.ToolsImage = env.ToolsImage
+	}
+	return spec, Verdict{}
+}
+
+// workspaceFor returns the directory that a request gets; nil if the class has no workspace.
+func workspaceFor(class *v1alpha1.SandboxClassSpec, request Request, env Environment) *v1alpha1.SandboxWorkspace {
+	if !hasWorkspace(class) {
+		return nil
+	}
+	mount := request.Mount
+	access, _ := offered(class, mount.Role)
+	out := &v1alpha1.SandboxWorkspace{
+		WorkspaceVolume: env.Volume, Role: mount.Role, Path: mount.Path, MustExist: mount.MustExist,
+		ReadOnly: access == v1alpha1.MountReadOnly,
+	}
+	if request.TargetPath != "" && !v1alpha1.IsConfiguredRole(mount.Role) {
+		out.CopyFrom = request.TargetPath
+		out.MaxFiles = env.Limits.Files
+		out.MaxBytes = env.Limits.Bytes
+	}
+	return out
+}
+
+// hasEgress reports whether a sandbox may open any connection.
+func hasEgress(spec *v1alpha1.SandboxSpec) bool {
+	egress := spec.Class.Egress
+	return spec.Egress != nil || egress != nil && (egress.DNS || len(egress.AllowedServices) > 0)
+}

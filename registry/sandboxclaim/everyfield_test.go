@@ -1,0 +1,171 @@
+package sandboxclaim
+
+import (
+	"context"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/registry/rest"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+)
+
+// samples are the values of the types that fill cannot derive. Add one for a setting that is an enumeration.
+var samples = []any{resource.MustParse("1"), metav1.NewTime(began), metav1.NewMicroTime(began)}
+
+// fill sets a value, and all that it contains, to something other than zero.
+func fill(v reflect.Value) {
+	for _, sample := range samples {
+		if reflect.TypeOf(sample) == v.Type() {
+			v.Set(reflect.ValueOf(sample))
+			return
+		}
+	}
+	switch v.Kind() {
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.String:
+		v.SetString("filled")
+	case reflect.Int32, reflect.Int64:
+		v.SetInt(1)
+	case reflect.Pointer:
+		v.Set(filled(v.Type().Elem()).Addr())
+	case reflect.Slice:
+		v.Set(reflect.Append(v, filled(v.Type().Elem())))
+	case reflect.Map:
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(filled(v.Type().Key()), filled(v.Type().Elem()))
+	case reflect.Struct:
+		for _, field := range v.Fields() {
+			fill(field)
+		}
+	default:
+		panic("add a sample of " + v.Type().String())
+	}
+}
+
+func filled(of reflect.Type) reflect.Value {
+	v := reflect.New(of).Elem()
+	fill(v)
+	return v
+}
+
+// withEachField returns, by the name of each field of a struct, a copy of base in which that field is filled.
+func withEachField[T any](base T) map[string]T {
+	out := map[string]T{}
+	for field := range reflect.TypeFor[T]().Fields() {
+		one := base
+		reflect.ValueOf(&one).Elem().FieldByIndex(field.Index).Set(filled(field.Type))
+		out[field.Name] = one
+	}
+	return out
+}
+
+// newPermissiveWorld has a class that permits every setting, and with which each makes a difference.
+func newPermissiveWorld(t *testing.T) *world {
+	w := newWorld(t, 10)
+	class := &v1alpha1.SandboxClassSpec{Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true}}
+	w.Acquire.classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
+		[]txn.Condition, error) {
+		return class, nil, nil
+	}
+	return w
+}
+
+// assertSettings checks the settings of the session s: as they are listed, and as a new Sandbox is resolved from them.
+func (w *world) assertSettings(want sandbox.SandboxSettings, when string) {
+	w.t.Helper()
+	claim := w.get(shellClaim)
+	variables, err := w.Acquire.variables.open(claim)
+	require.NoError(w.t, err)
+	assert.Equal(w.t, want.Variables, variables, "the variables %s", when)
+	want.Variables = nil
+
+	requested := lifecycle.RequestOf(versionedClaim(claim)).Settings
+	resolved := convert(&requested, v1alpha1.Convert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings)
+	assert.Equal(w.t, want, *resolved, "the request for a Sandbox %s", when)
+
+	page, err := w.search(w.agent(), sandbox.SandboxSearchSpec{})
+	require.NoError(w.t, err)
+	require.Len(w.t, page.Items, 1)
+	listed := *page.Items[0].Settings
+	listed.Metadata = page.Items[0].Metadata
+	assert.Equal(w.t, want, listed, "the listing %s", when)
+}
+
+func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testing.T) {
+	cases := withEachField(sandbox.SandboxSettings{})
+	cases["all"] = filled(reflect.TypeFor[sandbox.SandboxSettings]()).Interface().(sandbox.SandboxSettings)
+	for name, settings := range cases {
+		t.Run(name, func(t *testing.T) {
+			w := newPermissiveWorld(t)
+			acquire := func(body *sandbox.SandboxAcquire) *sandbox.SandboxAcquireStatus {
+				t.Helper()
+				got, err := w.acquire(w.agent(), anyClaim, body)
+				require.NoError(t, err, "a new setting may need a sample, or a permission in newPermissiveWorld")
+				return got
+			}
+			require.True(t, acquire(acquireWith("s", settings)).Created)
+			w.assertSettings(settings, "after the create")
+			require.False(t, acquire(acquireWith("s", settings)).Created, "a caller may repeat the settings")
+
+			w.sleeps(shellClaim)
+			require.Equal(t, v1alpha1.ReasonResuming, acquire(acquireOf("s", "shell/default", 0)).Reason)
+			w.assertSettings(settings, "after a resume")
+
+			w.becomes(shellClaim, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "")
+			require.True(t, acquire(acquireOf("s", "shell/default", 0)).Created)
+			w.assertSettings(settings, "after a replacement")
+
+			retry := acquireOf("s", "shell/default", 0)
+			retry.Spec.MustExist = true
+			retry.Spec.Replaces = w.becomes(shellClaim, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "").UID
+			require.True(t, acquire(retry).Created)
+			w.assertSettings(settings, "after a retry")
+		})
+	}
+}
+
+func TestEverySetting_IsFixedAtCreation(t *testing.T) {
+	w := newPermissiveWorld(t)
+	w.hold("s", "shell/default")
+	for name, settings := range withEachField(sandbox.SandboxSettings{}) {
+		_, err := w.acquire(w.agent(), anyClaim, acquireWith("s", settings))
+		require.True(t, v1alpha1.IsDeclarationMismatch(err), "%s: %v", name, err)
+		assert.Contains(t, strings.ToLower(err.Error()), "settings."+strings.ToLower(name)+",")
+	}
+	_, err := w.acquire(w.agent(), anyClaim, acquireWith("s", sandbox.SandboxSettings{Metadata: map[string]string{}}))
+	assert.NoError(t, err, "the packages send empty maps")
+}
+
+func TestClaimSettings_HoldNoVariables_AndOnlyAcquireWritesThem(t *testing.T) {
+	w := newPermissiveWorld(t)
+	asked := sandbox.SandboxSettings{AutoResume: true, Variables: map[string]string{"KEY": "secret"}}
+	_, err := w.acquire(w.agent(), anyClaim, acquireWith("s", asked))
+	require.NoError(t, err)
+	stored := &sandbox.SandboxSettings{AutoResume: true}
+	claim := w.get(shellClaim)
+	assert.Equal(t, stored, claim.Spec.Settings)
+
+	update := func(settings *sandbox.SandboxSettings) error {
+		claim := w.get(shellClaim).DeepCopy()
+		claim.Spec.Settings = settings
+		_, _, err := w.Claims.Update(asClaims(w.agent()), shellClaim, rest.DefaultUpdatedObjectInfo(claim),
+			nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+		return err
+	}
+	require.NoError(t, update(nil), "a client of an earlier release does not send the field")
+	assert.Equal(t, stored, w.get(shellClaim).Spec.Settings)
+	require.ErrorContains(t, update(&sandbox.SandboxSettings{}), "is immutable")
+
+	_, err = w.byHand(&sandbox.SandboxClaim{Spec: sandbox.SandboxClaimSpec{Settings: stored}})
+	assert.ErrorContains(t, err, "spec.settings can be set only by the server")
+}
