@@ -1,7 +1,6 @@
 package sandboxclaim
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -26,6 +25,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -91,7 +91,8 @@ func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string,
 	if err := checkBody(ctx, "SandboxAcquire", name, body, errs, admit); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(confineAcquire(ctx, &spec), checkKeepUntil("SandboxAcquire", name, spec.KeepUntil, r.clock.Now(), r.maxKeep)); err != nil {
+	confineAcquire(access.CallerOf(ctx).Grant, &spec)
+	if err := checkKeepUntil("SandboxAcquire", name, spec.KeepUntil, r.clock.Now(), r.maxKeep); err != nil {
 		return nil, err
 	}
 	namespace := request.NamespaceValue(ctx)
@@ -117,10 +118,14 @@ func (r *AcquireREST) acquire(ctx context.Context, span spans.Span, name string,
 	return body, nil
 }
 
-// checkBody refuses the body of an action in which validation has found errors, and sends any other through admission.
+// checkBody refuses the body of an action if the caller's grant does not allow it, or if validation has found errors.
+// It sends any other through admission.
 func checkBody(ctx context.Context, kind, name string, body runtime.Object, errs field.ErrorList, admit rest.ValidateObjectFunc) error {
 	if err := refusal.OtherName(kind, body.(metav1.Object).GetName(), name); err != nil {
 		return err
+	}
+	if grant := access.CallerOf(ctx).Grant; grant != nil && !grantAllows(grant, name, body) {
+		return errBeyondGrant
 	}
 	if len(errs) > 0 {
 		return apierrors.NewInvalid(sandbox.Kind(kind), name, errs)

@@ -1,9 +1,7 @@
 package sandboxclaim
 
 import (
-	"cmp"
 	"context"
-	"errors"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -91,50 +89,4 @@ func (g *grants) link(ctx context.Context, claim *sandbox.SandboxClaim, asked sa
 	return &sandbox.PreviewLink{
 		Token: token, URL: g.previews.Link(preview.Target{UID: claim.UID, Port: asked.Port}, token), ExpiresAt: metav1.Unix(grant.Expires, 0),
 	}, nil
-}
-
-var errBeyondGrant = apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), "",
-	errors.New("a sandbox's token only gives access to its processes, files and ports: use your own token or key for this"))
-
-// refuseGrant refuses a call with a sandbox's token.
-func refuseGrant(ctx context.Context) error {
-	if access.CallerOf(ctx).Grant != nil {
-		return errBeyondGrant
-	}
-	return nil
-}
-
-// confineAcquire limits an acquire with a sandbox's token to finding that sandbox.
-func confineAcquire(ctx context.Context, spec *sandbox.SandboxAcquireSpec) error {
-	grant := access.CallerOf(ctx).Grant
-	if grant == nil {
-		return nil
-	}
-	if spec.SessionID != grant.Session || spec.Handle != grant.Handle || spec.Declaration != nil || spec.Settings != nil ||
-		spec.KeepUntil != nil || spec.EndAt != nil || spec.IssueToken || grant.Renewal {
-		return errBeyondGrant
-	}
-	var confined v1alpha1.SandboxAcquireSpec
-	grant.Confine(&confined)
-	spec.MustExist, spec.UID = confined.MustExist, confined.UID
-	spec.ResumeSession, spec.KeepSuspended = confined.ResumeSession, confined.KeepSuspended
-	spec.UsedAt = cmp.Or(confined.UsedAt, spec.UsedAt)
-	return nil
-}
-
-// confineTouch limits a touch with a sandbox's token to keeping that sandbox in use, finding its pod, and reporting its
-// disruption. A link may not do the last of these, and a renewal token only the first.
-func confineTouch(ctx context.Context, name string, spec *sandbox.SandboxTouchSpec) error {
-	grant := access.CallerOf(ctx).Grant
-	if grant == nil {
-		return nil
-	}
-	if name != grant.Claim || spec.KeepUntil != nil || spec.EndAt != nil || spec.Suspend || spec.Link != nil {
-		return errBeyondGrant
-	}
-	if spec.ReportedDisruption != nil && (grant.IsLink() || grant.Renewal) || spec.FindPod && grant.Renewal {
-		return errBeyondGrant
-	}
-	spec.UID, spec.KeepRelease = grant.UID, true
-	return nil
 }

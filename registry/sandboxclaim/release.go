@@ -23,7 +23,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -46,20 +45,9 @@ func (r *ReleaseREST) Create(ctx context.Context, name string, obj runtime.Objec
 	if !ok {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxRelease", obj))
 	}
-	if err := refusal.OtherName("SandboxRelease", body.Name, name); err != nil {
+	errs := validation.ValidateSandboxRelease(body, name == v1alpha1.AnyClaim)
+	if err := checkBody(ctx, "SandboxRelease", name, body, errs, admit); err != nil {
 		return nil, err
-	}
-	if err := refuseGrant(ctx); err != nil {
-		return nil, err
-	}
-	anyClaim := name == v1alpha1.AnyClaim
-	if errs := validation.ValidateSandboxRelease(body, anyClaim); len(errs) > 0 {
-		return nil, apierrors.NewInvalid(sandbox.Kind("SandboxRelease"), name, errs)
-	}
-	if admit != nil {
-		if err := admit(ctx, body.DeepCopyObject()); err != nil {
-			return nil, err
-		}
 	}
 	claims, owner, err := r.find(ctx, name, body)
 	if err != nil {

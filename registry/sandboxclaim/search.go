@@ -42,7 +42,7 @@ func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object
 	if !ok || name != v1alpha1.AnyClaim {
 		return nil, apierrors.NewBadRequest("send a SandboxSearch to sandboxclaims/-/search")
 	}
-	if err := cmp.Or(refuseGrant(ctx), checkBody(ctx, "SandboxSearch", name, body, validation.ValidateSandboxSearch(body), admit)); err != nil {
+	if err := checkBody(ctx, "SandboxSearch", name, body, validation.ValidateSandboxSearch(body), admit); err != nil {
 		return nil, err
 	}
 	owner, err := r.callers.authorize(ctx, request.NamespaceValue(ctx), body.Spec.AgentRuntime)

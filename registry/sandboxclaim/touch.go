@@ -1,7 +1,6 @@
 package sandboxclaim
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // maxFinding is how many touches of a replica may ask the host cluster for a pod at once.
@@ -55,7 +55,8 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 		return nil, err
 	}
 	spec := &body.Spec
-	if err := cmp.Or(confineTouch(ctx, name, spec), checkKeepUntil("SandboxTouch", name, spec.KeepUntil, r.claims.clock.Now(), r.maxKeep)); err != nil {
+	confineTouch(access.CallerOf(ctx).Grant, spec)
+	if err := checkKeepUntil("SandboxTouch", name, spec.KeepUntil, r.claims.clock.Now(), r.maxKeep); err != nil {
 		return nil, err
 	}
 	claim, owner, err := claimToUse(ctx, r.claims, r.callers, name, spec.UID)

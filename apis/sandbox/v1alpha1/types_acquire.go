@@ -271,6 +271,8 @@ type SandboxTouchSpec struct {
 	// link requests a preview link, which is returned in status.link.
 	// +optional
 	Link *PreviewLinkRequest `json:"link,omitempty"`
+
+	// Add no field here. A new operation is a subresource or a kind, because RBAC cannot tell fields apart.
 }
 
 // PreviewLinkRequest asks for a link that opens one port of a sandbox in a browser.
