@@ -1,5 +1,5 @@
 // Command release writes everything that a release consists of into one folder: images, manifests, the Helm chart, the kubectl plugin and checksums.
-// `make release` runs it. The same source, options and version of Go give the same bytes.
+// `make release` runs it. The same source, options and versions of Go and Python give the same bytes.
 //
 // It refuses to publish anything, and to replace a folder that holds anything but an earlier release.
 package main

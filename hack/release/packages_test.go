@@ -2,11 +2,7 @@ package main
 
 import (
 	"archive/zip"
-	"crypto/sha256"
-	"encoding/base64"
-	"fmt"
 	"io/fs"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -17,7 +13,7 @@ import (
 // copyClients copies the packages' sources to a repository, without node_modules.
 func copyClients(t *testing.T, root string) {
 	t.Helper()
-	files, err := readMatching("../../clients", "README.md", "python/omnia_sandboxes/*.*", "typescript/*.*")
+	files, err := readMatching("../../clients", "README.md", "python/pyproject.toml", "python/omnia_sandboxes/*.*", "typescript/*.*")
 	require.NoError(t, err)
 	for _, f := range files {
 		write(t, root+"/clients/"+f.name, string(f.content))
@@ -39,28 +35,19 @@ func TestPythonVersion(t *testing.T) {
 	}
 }
 
-func TestPack_Wheel_RecordsEveryFileAndAgreesWithPyproject(t *testing.T) {
+func TestPack_Wheel_HasTheVersionTheDependenciesAndTheTypes(t *testing.T) {
 	const info = "omnia_sandboxes-0.2.0.dist-info/"
 	wheel, err := zip.OpenReader(packed(t, "") + "/omnia_sandboxes-0.2.0-py3-none-any.whl")
 	require.NoError(t, err)
 	defer func() { _ = wheel.Close() }()
-	contents, record := map[string]string{}, []string{info + "RECORD,,"}
-	for _, f := range wheel.File {
-		content, err := fs.ReadFile(wheel, f.Name)
-		require.NoError(t, err)
-		contents[f.Name] = string(content)
-		if sum := sha256.Sum256(content); f.Name != info+"RECORD" {
-			record = append(record, fmt.Sprintf("%s,sha256=%s,%d", f.Name, base64.RawURLEncoding.EncodeToString(sum[:]), len(content)))
-		}
+	for _, name := range []string{"omnia_sandboxes/__init__.py", "omnia_sandboxes/py.typed", info + "licenses/LICENSE"} {
+		_, err := fs.Stat(wheel, name)
+		assert.NoError(t, err)
 	}
-	assert.ElementsMatch(t, record, strings.Fields(contents[info+"RECORD"]))
-	assert.Contains(t, contents, "omnia_sandboxes/__init__.py")
-	assert.Contains(t, contents, "omnia_sandboxes/py.typed")
-	assert.Contains(t, contents[info+"METADATA"], "\nVersion: 0.2.0\n")
-	for key, field := range map[string]string{"name": "Name", "description": "Summary", "requires-python": "Requires-Python"} {
-		value := regexp.MustCompile(key + ` = "(.*)"`).FindStringSubmatch(read(t, "../../clients/python/pyproject.toml"))
-		require.NotNil(t, value, key)
-		assert.Contains(t, contents[info+"METADATA"], "\n"+field+": "+value[1]+"\n")
+	metadata, err := fs.ReadFile(wheel, info+"METADATA")
+	require.NoError(t, err)
+	for _, line := range []string{"\nVersion: 0.2.0\n", "\nRequires-Dist: aiohttp", "\n# omnia-sandboxes\n"} {
+		assert.Contains(t, string(metadata), line)
 	}
 }
 

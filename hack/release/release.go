@@ -50,7 +50,7 @@ func run(ctx context.Context, o options, progress io.Writer) error {
 	if err := r.compile(ctx, progress); err != nil {
 		return err
 	}
-	if err := r.pack(); err != nil {
+	if err := r.pack(ctx); err != nil {
 		return err
 	}
 	if err := replace(r.dist, r.output(".")); err != nil {
@@ -86,7 +86,7 @@ func (r *release) compile(ctx context.Context, progress io.Writer) error {
 }
 
 // pack writes the release's files from the compiled programs and the manifests.
-func (r *release) pack() error {
+func (r *release) pack(ctx context.Context) error {
 	license, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func (r *release) pack() error {
 	if err := r.writePlugin(license); err != nil {
 		return fmt.Errorf("writing the plugin: %w", err)
 	}
-	if err := r.writePackages(license); err != nil {
+	if err := r.writePackages(ctx, license); err != nil {
 		return fmt.Errorf("writing the client packages: %w", err)
 	}
 	return writeChecksums(r.output("."))

@@ -65,7 +65,7 @@ func packed(t *testing.T, registry string) string {
 			write(t, r.binary(program, p), program+" "+p.os+" "+p.arch)
 		}
 	}
-	require.NoError(t, r.pack())
+	require.NoError(t, r.pack(t.Context()))
 	return r.output(".")
 }
 

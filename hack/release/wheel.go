@@ -1,0 +1,88 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// backend is the build backend that pyproject.toml names. Its version is fixed, because it is written into the wheel.
+const backend = "flit_core==4.2.0"
+
+var (
+	pythonPhases     = map[string]string{"alpha": "a", "beta": "b", "rc": "rc", "dev": ".dev"}
+	pythonPrerelease = regexp.MustCompile(`^(alpha|beta|rc|dev)[.-]?(0|[1-9]\d*)?$`)
+	versionWord      = regexp.MustCompile(`[a-z0-9]+`)
+)
+
+// pythonVersion spells a semantic version as PEP 440 demands. A pre-release that has no such spelling becomes a
+// development release with a local label, which also sorts before the release.
+func pythonVersion(version string) string {
+	base, prerelease, found := strings.Cut(strings.ToLower(strings.TrimPrefix(version, "v")), "-")
+	if !found {
+		return base
+	}
+	if match := pythonPrerelease.FindStringSubmatch(prerelease); match != nil {
+		return base + pythonPhases[match[1]] + cmp.Or(match[2], "0")
+	}
+	return strings.TrimSuffix(base+".dev0+"+strings.Join(versionWord.FindAllString(prerelease, -1), "."), "+")
+}
+
+// writeWheel builds the Python package from a copy that has the release's version, the README and the license.
+func (r *release) writeWheel(ctx context.Context, license, readme []byte) error {
+	files, err := readMatching(filepath.Join(r.root, "clients", "python"),
+		"pyproject.toml", "omnia_sandboxes/*.py", "omnia_sandboxes/py.typed")
+	if err != nil {
+		return err
+	}
+	fields := fmt.Appendf(nil, "version = %q\nreadme = \"README.md\"", pythonVersion(r.version))
+	files[0].content = bytes.Replace(files[0].content, []byte(`version = "0.0.0"`), fields, 1)
+	source := filepath.Join(r.work, "python")
+	if err := os.MkdirAll(filepath.Join(source, "omnia_sandboxes"), 0o755); err != nil {
+		return err
+	}
+	for _, f := range append(files, file{"LICENSE", 0o644, license}, file{"README.md", 0o644, readme}) {
+		if err := os.WriteFile(filepath.Join(source, f.name), f.content, 0o644); err != nil {
+			return err
+		}
+	}
+	installed, err := r.installBackend(ctx)
+	if err != nil {
+		return err
+	}
+	env := []string{"PYTHONPATH=" + installed, fmt.Sprint("SOURCE_DATE_EPOCH=", archiveTime.Unix())}
+	return runPython(ctx, env, "python3", "-m", "flit_core.wheel", "--outdir", r.output("."), source)
+}
+
+// installBackend returns the folder that has the backend. Only the first release of a user needs the network for it.
+func (r *release) installBackend(ctx context.Context) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	folder := filepath.Join(cache, "omnia-sandboxes", backend)
+	if _, err := os.Stat(filepath.Join(folder, "flit_core")); err == nil {
+		return folder, nil
+	}
+	venv := filepath.Join(r.work, "venv")
+	if err := runPython(ctx, nil, "python3", "-m", "venv", venv); err != nil {
+		return "", err
+	}
+	return folder, runPython(ctx, nil, filepath.Join(venv, "bin", "pip"), "install", "--target", folder, backend)
+}
+
+func runPython(ctx context.Context, env []string, args ...string) error {
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), env...)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: the wheel needs Python 3.9 or later with venv (on Debian, python3-venv)\n%s",
+			strings.Join(args, " "), err, output)
+	}
+	return nil
+}
