@@ -79,6 +79,7 @@ test-prepare:
 
 .PHONY: test-cluster
 test-cluster:
+	hack/install-packages.sh
 	go run ./hack/cluster up --fake-nodes=2
 
 # The suites of make test, beside verify.
@@ -212,6 +213,7 @@ bench-full: ## The same with more turns and up to 5,000 claims: long
 # A cluster of its own, and nothing of it left: what thousands of claims leave behind would slow whatever comes next.
 # kube-controller-manager's default of 20 requests a second would be all that is measured.
 define alone
+hack/install-packages.sh
 go run ./hack/cluster down
 go run ./hack/cluster up --fake-nodes=$(BENCH_NODES) --real-node=$(or $(REAL),true) --controller-qps=$(BENCH_CONTROLLER_QPS)
 $(1); status=$$?; go run ./hack/cluster down && exit $$status
@@ -250,7 +252,7 @@ verify-scripts:
 
 .PHONY: verify-compat
 verify-compat:
-	hack/install-interpreters.sh
+	hack/install-packages.sh
 	go run ./hack/compat
 
 .PHONY: verify-vulnerabilities

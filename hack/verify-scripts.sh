@@ -27,14 +27,14 @@ sources() { checked "$@" | { grep -vE '(^|/)(test|testdata)/|(^|/)test_[^/]*$|\.
 # on_input runs a command on the files that its input names, unless there are none.
 on_input() { xargs --no-run-if-empty --delimiter='\n' "$@"; }
 
-hack/install-interpreters.sh
+hack/install-packages.sh
 install_python_tools
 [[ $config/node_modules/.package-lock.json -nt $config/package-lock.json ]] ||
 	npm --prefix "$config" ci --engine-strict --ignore-scripts --prefer-offline
 [[ ${1:-} != --install-only ]] || exit 0
 
 checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
-sources '*.py' | on_input "$python_env/bin/mypy" --strict --follow-imports=silent
+sources '*.py' | PYTHONPATH=bin/python on_input "$python_env/bin/mypy" --strict --follow-imports=silent
 checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings \
 	--ignore-pattern '*.d.ts' # tsc writes those
 sources '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict --skipLibCheck \

@@ -68,7 +68,7 @@ class SandboxTest(unittest.TestCase):
             with self.assertRaisesRegex(Interrupted, "timed out"):
                 action()
         script({"fault": "hang"})
-        with patch("omnia_sandboxes._sandbox.SLACK_SECONDS", 0), self.assertRaisesRegex(Interrupted, "timed out"):
+        with patch("omnia_sandboxes._commands.SLACK_SECONDS", 0), self.assertRaisesRegex(Interrupted, "timed out"):
             self.command("true", timeout=0.3)
 
     def test_example(self):

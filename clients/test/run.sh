@@ -3,9 +3,9 @@
 set -o errexit -o nounset -o pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-export PYTHONDONTWRITEBYTECODE=1
+export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$PWD/bin/python
 
-hack/install-interpreters.sh
+hack/install-packages.sh
 go build -o bin/sandbox-tools ./cmd/sandbox-tools
 with_gateway=(python3 "$PWD/clients/test/fake_gateway.py" "$PWD/bin/sandbox-tools")
 
@@ -14,7 +14,6 @@ cd clients/python
 
 cd ../typescript
 "${with_gateway[@]}" node --test index.test.js archive.test.js
-npm ci --include=dev --ignore-scripts --prefer-offline
 node_modules/.bin/tsc
 for types in *.d.ts; do
 	diff -u "$types" "build/$types" || { echo "$types is not up to date: run npm run types in clients/typescript"; exit 1; }
@@ -26,6 +25,6 @@ trap 'rm -rf "$consumer"' EXIT
 npm pack --silent --pack-destination "$consumer" ../.. >/dev/null
 exports=$(node --input-type=module --eval 'console.log(Object.keys(await import("./index.js")))')
 cd "$consumer"
-npm install --prefix . --silent --offline --no-audit ./omnia-sandboxes-*.tgz
+npm install --prefix . --silent --prefer-offline --no-audit ./omnia-sandboxes-*.tgz
 node --input-type=module --eval 'console.log(Object.keys(await import("omnia-sandboxes")))' | diff -u <(echo "$exports") -
 test -f "node_modules/omnia-sandboxes/$(node --print 'require("omnia-sandboxes/package.json").types')"

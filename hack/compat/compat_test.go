@@ -60,6 +60,12 @@ func TestCompare_AFieldMayBecomeOptional_ButNotRequired(t *testing.T) {
 	assert.Len(t, surface{}.compare(optional, needed), 1)
 }
 
+func TestCompare_AnAttributeMayBecomeAnAsyncMethod_ButABlockingMethodMayNot(t *testing.T) {
+	async := promises{"A.f": "async", "A.f.self": "at position 0 (required)"}
+	assert.Empty(t, surface{}.compare(promises{"A.f": ""}, async))
+	assert.Len(t, surface{}.compare(promises{"A.f": "", "A.f.self": async["A.f.self"]}, async), 1)
+}
+
 func TestAddHelp(t *testing.T) {
 	got := promises{}
 	assert.Equal(t, []string{"ls"}, got.addHelp("p", `Aliases:

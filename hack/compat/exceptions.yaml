@@ -11,3 +11,10 @@
   reason: The result is narrower than before, because it is never null.
   changes:
     - "tools: sandbox-tools list_files.output.entries: changed from [[null array]] to [array]"
+- releases: [c1ed730]
+  reason: These methods passed their arguments on to those of Sandbox. They now name the same arguments themselves.
+  changes:
+    - "python: AsyncSandbox.commands.run.args: removed"
+    - "python: AsyncSandbox.commands.run.options: removed"
+    - "python: AsyncSandbox.commands.run.cmd: added as required"
+    - "python: AsyncSandbox.files.read.limits: removed"

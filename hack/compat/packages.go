@@ -19,6 +19,7 @@ var pythonProbe string
 func readPython(ctx context.Context, root string) (promises, error) {
 	cmd := exec.CommandContext(ctx, "python3", "-B", "-c", pythonProbe, "omnia_sandboxes")
 	cmd.Dir = filepath.Join(root, "clients/python")
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(root, "bin/python")) // its dependencies
 	text, err := output(cmd)
 	return parsePromises(string(text)), err
 }

@@ -55,6 +55,18 @@ func TestTypeScript_OwnTests(t *testing.T) {
 	runNodeTests(t, newPackageNamespace(t), script)
 }
 
+func TestPython_CommandsAndFiles(t *testing.T) {
+	t.Parallel()
+	runPythonTests(t, harness.NewNamespace(t), "cd test/clients/testdata; python3 -m unittest -v commands_and_files")
+}
+
+func TestPython_Clients(t *testing.T) {
+	t.Parallel()
+	other := harness.NewNamespace(t)
+	runPythonTests(t, harness.NewNamespace(t),
+		"cd test/clients/testdata; OTHER_NS="+other.Name+" OTHER_KEY="+other.Key+" python3 -m unittest -v several_clients")
+}
+
 func TestPython_VariablesSurviveThePod(t *testing.T) {
 	t.Parallel()
 	ns := harness.NewNamespace(t, "--e2b", "--pool", "1")

@@ -143,7 +143,7 @@ func (c coder) runsEverydayCommands() {
 	assert.Equal(c.t, "0", agent.prints("timeout 20 sh -c 'while pgrep -x sleep; do :; done' >/dev/null; echo $?"))
 
 	assert.Equal(c.t, "sandbox", c.does("kubectl sandbox run -n $NS -- sh -c 'git init -q . && git status --short && whoami' 2>&1 | tail -1"))
-	assert.Equal(c.t, "1048576", c.does(agent.exports()+`PYTHONPATH="$ROOT/clients/python" python3 -Bc "$1"`,
+	assert.Equal(c.t, "1048576", c.does(agent.exports()+`PYTHONPATH="$ROOT/bin/python" python3 -Bc "$1"`,
 		"from omnia_sandboxes import *; print(len(Sandbox.connect('my-agent', 's').commands.run('seq 1 200000').stdout))"))
 }
 
@@ -213,7 +213,7 @@ func (c coder) losesItsSandbox() {
 	assert.Contains(c.t, c.does("kubectl sandbox ls -n $NS"), "PodLost (")
 	assert.Regexp(c.t, `Disrupted: .* ago \(PodLost\): .*its pod was deleted`,
 		c.does("kubectl sandbox why -n $NS $(kubectl sandbox ls -n $NS -o jsonpath={..metadata.name})"))
-	assert.Equal(c.t, "PodLost\nPodLost", c.does(one.exports()+`PYTHONPATH="$ROOT/clients/python" python3 -Bc "$1"; cd npm; node --input-type=module -e "$2"`,
+	assert.Equal(c.t, "PodLost\nPodLost", c.does(one.exports()+`PYTHONPATH="$ROOT/bin/python" python3 -Bc "$1"; cd npm; node --input-type=module -e "$2"`,
 		"from omnia_sandboxes import *; print(Sandbox.connect('my-agent', 's').last_disruption().reason)",
 		"import { Sandbox } from 'omnia-sandboxes'; console.log((await (await Sandbox.connect('my-agent', 's')).lastDisruption()).reason)"))
 

@@ -17,7 +17,7 @@ import (
 
 const (
 	// inComputer runs one of the Python programs of testdata/computer.
-	inComputer = `export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$ROOT/clients/python"; cd "$ROOT/test/install/testdata/computer"; `
+	inComputer = `export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$ROOT/bin/python"; cd "$ROOT/test/install/testdata/computer"; `
 	// listens begins a script that uses the gateway of kubectl sandbox mcp --listen.
 	listens = `coproc { exec kubectl sandbox mcp -n $NS --listen 127.0.0.1:0; }; trap "kill $!" EXIT
 		for _ in {1..6}; do read -r line <&$COPROC; eval "$line"; done; export no_proxy='*'

@@ -63,7 +63,7 @@ func (c coder) plots(node string, ofNode error) {
 
 	folder := c.t.TempDir()
 	assert.Regexp(c.t, `north +291\nsouth +302\nsaved sales.png$`,
-		c.prints(listens+`cd "$1"; PYTHONPATH="$ROOT/clients/python" python3 -B "$ROOT/examples/plot/plot.py"`, folder))
+		c.prints(listens+`cd "$1"; PYTHONPATH="$ROOT/bin/python" python3 -B "$ROOT/examples/plot/plot.py"`, folder))
 	file, err := os.Open(filepath.Join(folder, "sales.png"))
 	require.NoError(c.t, err)
 	defer func() { _ = file.Close() }()

@@ -24,7 +24,7 @@ const (
 
 	// deleteClaims waits for the pods, because a gateway may reach one until it has ended.
 	deleteClaims  = "kubectl delete sbclaim -n $NS --all --cascade=foreground"
-	pythonExample = `PYTHONPATH="$ROOT/clients/python" python3 -B "$ROOT/examples/agent/agent.py"`
+	pythonExample = `PYTHONPATH="$ROOT/bin/python" python3 -B "$ROOT/examples/agent/agent.py"`
 )
 
 // agent is a person with the address of the installed gateway, and a token of my-agent for it.

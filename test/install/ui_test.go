@@ -121,7 +121,7 @@ func (p page) retriesAFailedClaim() {
 
 func (p page) showsWhatASandboxDoes() {
 	claim := p.gets("my-agent", "s", "shell")
-	p.does(p.withToken().exports()+`PYTHONPATH="$ROOT/clients/python" python3 -Bc "$1" "$2" "$3"`, `import sys, omnia_sandboxes
+	p.does(p.withToken().exports()+`PYTHONPATH="$ROOT/bin/python" python3 -Bc "$1" "$2" "$3"`, `import sys, omnia_sandboxes
 sandbox = omnia_sandboxes.Sandbox.connect("my-agent", "s")
 sandbox.commands.run(sys.argv[1])
 sandbox.commands.run(sys.argv[2], background=True)`,

@@ -4,17 +4,19 @@
         print(sandbox.commands.run("uname -s").stdout)
 """
 
-from ._asyncio import AsyncCommandHandle, AsyncSandbox
-from ._code import CodeContexts, Execution, ExecutionError, Result
+from ._asyncio import AsyncSandbox
+from ._client import Client
+from ._code import Execution, ExecutionError, Result
 from ._errors import Ended, Forbidden, Interrupted, Limit, NotReady, SandboxError, ToolError
+from ._handles import CodeContexts, CommandHandle, Pty, Watch
 from ._info import SandboxInfo
-from ._process import CommandHandle, ProcessInfo, Pty
+from ._process import AsyncCommandHandle
+from ._results import FileEvent, ProcessInfo
 from ._sandbox import CommandResult, Commands, Disruption, Entry, Files, Sandbox
-from ._transfer import FileEvent, Watch
 
 __all__ = [
     "CommandResult", "Commands", "Disruption", "Ended", "Entry", "Files", "Forbidden", "Interrupted", "Limit", "NotReady",
     "Sandbox", "SandboxError", "ToolError",
     "AsyncCommandHandle", "AsyncSandbox", "CodeContexts", "CommandHandle", "Execution", "ExecutionError", "FileEvent", "ProcessInfo", "Pty",
-    "Result", "SandboxInfo", "Watch",
+    "Result", "SandboxInfo", "Watch", "Client",
 ]

@@ -1,31 +1,48 @@
-"""Folders as tar archives. The sandbox that writes one is not trusted, and tarfile's own extraction is not safe in every supported Python."""
+"""Folders as tar archives. The sandbox is not trusted, and tarfile's extraction is not safe in every Python."""
 
 from __future__ import annotations
 
+import errno
+import io
 import os
 import re
+import shutil
 import stat
 import tarfile
 import tempfile
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
+import uuid
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import IO, Any
 
-from ._errors import SandboxError, ToolError
-from ._front import PIECE_BYTES, Response, reading
+from ._errors import Interrupted, SandboxError, ToolError
+from ._http import PIECE_BYTES
 
 BLOCK = tarfile.BLOCKSIZE
+READ_BYTES = 32 << 10
+# tarfile keeps the headers of an entry in memory, whatever their size.
 MAX_HEADER_BYTES = 64 << 10
-# How long the paths of all folders and links may be together. They are kept in memory.
+# How long the paths of all folders, links and skipped entries may be together. They are kept in memory.
 MAX_PATHS_LENGTH = 32 << 20
-# On Windows these would name another folder or drive.
-NOT_IN_NAME = re.compile(r"[\\:\0]" if os.name == "nt" else r"\0")
+# The last header of an archive that could not be completed has this record.
+ERROR_RECORD = "SANDBOX.error"
+STAGED_PREFIX = ".download-"
+
+WINDOWS = os.name == "nt"
+# On Windows, such a name is refused, or means another file, a drive or a device.
+NOT_ON_WINDOWS = re.compile(
+    r'[<>:"|?*\\\x00-\x1f]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)', re.IGNORECASE,
+)
+# The errors by which a file system refuses a name, and a link. Windows reports a missing privilege as EINVAL.
+NAME_ERRORS = (errno.ENAMETOOLONG, errno.EILSEQ, errno.EINVAL)
+LINK_ERRORS = (*NAME_ERRORS, errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS)
 
 
 def pack(folder: Path) -> Iterator[bytes]:
-    """Yields an archive of what is in a folder. It follows no link within it, and leaves out pipes, sockets and devices."""
+    """Yields an archive of what is in a folder. It follows no link within it, and leaves out special files."""
     pending = bytearray()
-    for piece in _entries(folder, ""):
+    for piece in _packed_entries(folder, ""):
         pending += piece
         if len(pending) >= PIECE_BYTES:
             yield bytes(pending)
@@ -33,18 +50,21 @@ def pack(folder: Path) -> Iterator[bytes]:
     yield bytes(pending) + bytes(2 * BLOCK)
 
 
-def _entries(folder: Path, prefix: str) -> Iterator[bytes]:
+def _packed_entries(folder: Path, prefix: str) -> Iterator[bytes]:
     with os.scandir(folder) as entries:
         for entry in entries:
-            info, header = entry.stat(follow_symlinks=False), tarfile.TarInfo(prefix + entry.name)
+            info = entry.stat(follow_symlinks=False)
+            header = tarfile.TarInfo(prefix + entry.name)
             header.mode = stat.S_IMODE(info.st_mode)
+            header.mtime = int(info.st_mtime)
             if entry.is_symlink():
-                header.type, header.linkname = tarfile.SYMTYPE, os.readlink(entry.path)
+                header.type = tarfile.SYMTYPE
+                header.linkname = os.readlink(entry.path)
                 yield header.tobuf(tarfile.PAX_FORMAT)
             elif entry.is_dir():
                 header.type = tarfile.DIRTYPE
                 yield header.tobuf(tarfile.PAX_FORMAT)
-                yield from _entries(Path(entry.path), header.name + "/")
+                yield from _packed_entries(Path(entry.path), header.name + "/")
             elif entry.is_file():
                 header.size = info.st_size
                 yield header.tobuf(tarfile.PAX_FORMAT)
@@ -61,104 +81,174 @@ def _content(path: str, size: int) -> Iterator[bytes]:
     yield bytes(-size % BLOCK)
 
 
-def save(path: Path, pieces: Iterable[bytes], mode: int) -> None:
-    """Replaces a file by rename, so a download that breaks off leaves the old one, and a link at the path is not followed."""
-    descriptor, staged = tempfile.mkstemp(dir=path.parent, prefix=".download-")
+@contextmanager
+def replacing(path: Path, mode: int, modified: float | None) -> Iterator[IO[bytes]]:
+    """Replaces a file by rename, so a download that breaks off leaves the old one, and no link is followed."""
+    descriptor, staged = tempfile.mkstemp(dir=path.parent, prefix=STAGED_PREFIX)
     try:
         with open(descriptor, "wb") as file:
-            for piece in pieces:
-                file.write(piece)
+            yield file
         os.chmod(staged, mode & 0o755 | 0o600)
+        _set_time(staged, modified)
         os.replace(staged, path)
     except BaseException:
         os.unlink(staged)
         raise
 
 
-def unpack(response: Response, target: Path, max_bytes: int, max_entries: int) -> list[str]:
-    """Writes an archive into a folder, and returns the links that it has left out because they lead outside."""
+def _set_time(path: str | Path, modified: float | None) -> None:
+    if modified is not None:
+        with suppress(OverflowError, ValueError, OSError):  # The file system cannot hold this time.
+            os.utime(path, (modified, modified))
+
+
+class Pieces(io.BytesIO):
+    """A file that consists of what a function returns."""
+
+    def __init__(self, next_piece: Callable[[], bytes]) -> None:
+        self._next_piece = next_piece
+        self._piece = io.BytesIO()
+
+    def read(self, size: int | None = -1) -> bytes:
+        if data := self._piece.read(size):
+            return data
+        self._piece = io.BytesIO(self._next_piece())
+        return self._piece.read(size)
+
+
+class _Rationed:
+    """A file from which only an allowed number of bytes can be read."""
+
+    def __init__(self, file: IO[bytes]) -> None:
+        self._file = file
+        self.allowed = MAX_HEADER_BYTES
+
+    def read(self, size: int) -> bytes:
+        if self.allowed <= 0:
+            raise _hostile("a malformed header")
+        data = self._file.read(size)
+        self.allowed -= len(data)
+        return data
+
+
+def _entries(source: IO[bytes]) -> Iterator[tuple[tarfile.TarInfo, tarfile.TarFile]]:
+    rationed: Any = _Rationed(source)
+    records: dict[str, str] = {}
+    try:
+        with tarfile.open(None, "r|", rationed, READ_BYTES, pax_headers=records, encoding="utf-8") as archive:
+            while header := archive.next():
+                archive.members.clear()  # type: ignore[attr-defined]
+                if header.size < 0 or header.sparse is not None or records:
+                    raise _hostile("a malformed header")
+                rationed.allowed = header.size + MAX_HEADER_BYTES
+                yield header, archive
+            # tarfile takes a malformed header for the end, which is two blocks of zeros.
+            if archive.fileobj.read(BLOCK) != bytes(BLOCK):
+                raise _hostile("a malformed header")
+    except (tarfile.TarError, ValueError, RecursionError, Interrupted) as error:
+        if ERROR_RECORD in records:
+            raise ToolError(records[ERROR_RECORD], "ToolError") from None
+        if isinstance(error, Interrupted):
+            raise
+        raise _hostile("a malformed header") from error
+
+
+def unpack(source: IO[bytes], target: Path, max_bytes: int, max_entries: int) -> list[str]:
+    """Writes an archive into a folder, and returns the entries that it has skipped."""
     target.mkdir(parents=True, exist_ok=True)
     skipped: list[str] = []
-    folders = {b""}  # known to be no links. As bytes they are smallest: one wide character widens a whole str.
+    # The times of the folders, which are known not to be links; None for one that was skipped. As bytes the names are
+    # smallest: one wide character widens a whole str.
+    folders: dict[bytes, float | None] = {}
+    written: dict[object, int] = {}
     size = paths_length = 0
-    for count, header in enumerate(_headers(response), start=1):
+    for count, (header, archive) in enumerate(_entries(source), start=1):
         size += header.size + len(header.name)
         if size > max_bytes or count > max_entries:
-            raise SandboxError(f"the folder has more than {max_bytes} bytes or {max_entries} entries: give a larger max_bytes or max_entries", "TooLarge")
-        paths_length += 0 if header.type == tarfile.REGTYPE else len(os.fsencode(header.name))
+            message = f"the folder has more than {max_bytes} bytes or {max_entries} entries"
+            raise SandboxError(message + ": give a larger max_bytes or max_entries", "TooLarge")
+        name = header.name.encode(errors="surrogateescape")
+        parent = name.rpartition(b"/")[0]
+        _check(header, not parent or parent in folders)
+        created = (not parent or folders[parent] is not None) and _create(target, header, archive, written)
+        if header.isdir():
+            folders[name] = header.mtime if created else None
+        if not created:
+            skipped.append(header.name)
+        if not (created and header.isreg()):
+            paths_length += len(name)
         if paths_length > MAX_PATHS_LENGTH:
             raise _hostile("more than 32 MiB of paths")
-        name = header.name.rstrip("/")
-        parts = name.split("/")
-        parent = os.fsencode(name.rpartition("/")[0])
-        if any(part in ("", ".", "..") for part in parts) or NOT_IN_NAME.search(name) or parent not in folders:
-            raise _hostile(f"the path {header.name[:200]!r}")
-        path = target / name
-        if header.type == tarfile.REGTYPE:
-            save(path, _pieces(response, header.size), header.mode)
-        elif header.type == tarfile.DIRTYPE and not header.size:
-            if path.is_symlink():
-                raise SandboxError(f"{path} is a link here and a folder in the sandbox: remove it, or download elsewhere", "UnsafeArchive")
-            path.mkdir(exist_ok=True)
-            folders.add(os.fsencode(name))
-        elif header.type != tarfile.SYMTYPE or header.size:
-            raise _hostile(f"{header.name[:200]!r}, which is not a file, a folder or a link")
-        elif _stays_inside(header.linkname, len(parts) - 1):
-            with suppress(FileNotFoundError):
-                path.unlink()
-            path.symlink_to(header.linkname)
-        else:
-            skipped.append(header.name)
+    for name, modified in folders.items():  # Their content has changed their times.
+        _set_time(target / name.decode(errors="surrogateescape"), modified)
     return skipped
+
+
+def _check(header: tarfile.TarInfo, parent_is_known: bool) -> None:
+    if not parent_is_known or "\0" in header.name or any(part in ("", ".", "..") for part in header.name.split("/")):
+        raise _hostile(f"the path {header.name[:200]!r}")
+    if header.type != tarfile.REGTYPE and (header.size or not (header.isdir() or header.issym())):
+        raise _hostile(f"{header.name[:200]!r}, which is not a file, a folder or a link")
+
+
+def _create(target: Path, header: tarfile.TarInfo, archive: tarfile.TarFile, written: dict[object, int]) -> bool:
+    """Returns False for an entry that cannot be created here. written maps the files so far to their names' hashes."""
+    if WINDOWS and NOT_ON_WINDOWS.search(header.name.rpartition("/")[2]):
+        return False
+    if header.issym() and not _stays_inside(header.linkname, header.name.count("/")):
+        return False
+    path = target / header.name
+    try:
+        with suppress(FileNotFoundError):
+            if written.get(_identity(path), hash(header.name)) != hash(header.name):
+                return False  # The file system takes this name for an earlier one, as README for readme.
+        _write(path, header, archive)
+        written[_identity(path)] = hash(header.name)
+    except UnicodeEncodeError:
+        return False
+    except OSError as error:
+        if error.errno in (LINK_ERRORS if header.issym() else NAME_ERRORS):
+            return False
+        raise
+    return True
+
+
+def _identity(path: Path) -> object:
+    """Some file systems of Windows have no inode numbers."""
+    info = os.lstat(path)
+    return info.st_dev << 128 | info.st_ino if info.st_ino else str(path).casefold()
+
+
+def _write(path: Path, header: tarfile.TarInfo, archive: tarfile.TarFile) -> None:
+    if header.isdir():
+        if path.is_symlink():
+            message = f"{path} is a link here and a folder in the sandbox: remove it, or download elsewhere"
+            raise SandboxError(message, "UnsafeArchive")
+        path.mkdir(exist_ok=True)
+    elif header.issym():
+        staged = path.with_name(STAGED_PREFIX + uuid.uuid4().hex)
+        staged.symlink_to(header.linkname)
+        try:
+            staged.replace(path)
+        finally:
+            staged.unlink(missing_ok=True)
+    else:
+        content = archive.extractfile(header)
+        assert content
+        with replacing(path, header.mode, header.mtime) as file:
+            try:
+                shutil.copyfileobj(content, file)
+            except tarfile.ReadError:
+                raise _hostile(f"only a part of {header.name[:200]!r}") from None
 
 
 def _stays_inside(link: str, depth: int) -> bool:
     """A .. may stand only at the beginning. After another link, it would lead to the parent of that link's target."""
     parts = link.split("/")
     ups = next((i for i, part in enumerate(parts) if part != ".."), len(parts))
-    return bool(parts[0]) and ups <= depth and ".." not in parts[ups:] and not NOT_IN_NAME.search(link)
+    unsafe = "\0" in link or (WINDOWS and any(NOT_ON_WINDOWS.search(part) for part in parts[ups:] if part != "."))
+    return bool(parts[0]) and ups <= depth and ".." not in parts[ups:] and not unsafe
 
 
 def _hostile(what: str) -> SandboxError:
     return SandboxError(f"the sandbox's archive has {what}, so the download was stopped", "UnsafeArchive")
-
-
-def _pieces(response: Response, size: int) -> Iterator[bytes]:
-    for offset in range(0, size, PIECE_BYTES):
-        yield response.read_exactly(min(PIECE_BYTES, size - offset))
-    response.read_exactly(-size % BLOCK)
-
-
-def _headers(response: Response) -> Iterator[tarfile.TarInfo]:
-    extended: dict[bytes, bytes] | None = None
-    while (block := response.read_exactly(BLOCK)) != bytes(BLOCK):
-        try:
-            header = tarfile.TarInfo.frombuf(block, "utf-8", "surrogateescape")
-        except tarfile.HeaderError as error:
-            raise _hostile("a malformed header") from error
-        if header.type in (tarfile.XHDTYPE, tarfile.XGLTYPE):
-            if extended is not None or not 0 <= header.size <= MAX_HEADER_BYTES:
-                raise _hostile("a malformed header")
-            extended = _records(b"".join(_pieces(response, header.size)))
-            if b"SANDBOX.error" in extended:
-                raise ToolError(extended[b"SANDBOX.error"].decode(errors="replace"), "ToolError")
-            continue
-        fields, extended = extended or {}, None
-        header.name = os.fsdecode(fields.get(b"path", b"")) or header.name
-        header.linkname = os.fsdecode(fields.get(b"linkpath", b"")) or header.linkname
-        with reading():
-            header.size = int(fields.get(b"size", header.size))
-        if header.size < 0:
-            raise _hostile("a malformed header")
-        yield header
-
-
-def _records(data: bytes) -> dict[bytes, bytes]:
-    """Reads the records of an extended header. Each is its own length, a space, KEY=VALUE and a line break."""
-    records = {}
-    while data:
-        found = re.match(rb"([1-9]\d{0,5}) ([^=]+)=", data)
-        if not found or int(found[1]) <= found.end():
-            raise _hostile("a malformed header")
-        records[found[2]], data = data[found.end() : int(found[1]) - 1], data[int(found[1]) :]
-    return records

@@ -1,262 +1,173 @@
-"""Sandbox for asyncio. Each call runs in a thread of its own, and cancelling it closes its connections."""
+"""A sandbox and its lifetime, for asyncio. The blocking Sandbox is built on it."""
 
 from __future__ import annotations
 
 import asyncio
-import functools
-import inspect
-import socket
-import threading
-from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
-from concurrent.futures import Future
-from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
+import builtins
+import time
+import uuid
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _gateway
-from ._errors import SandboxError
-from ._process import CommandHandle, OnText
-from ._results import CommandResult
-from ._sandbox import Commands, Files, Sandbox
-from ._transfer import FileEvent, Watch
+from . import _code, _gateway, _info, _mcp
+from ._blocking import clean_up
+from ._client import Client
+from ._code import AsyncCodeContexts, Execution, Result
+from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands, AsyncPty
+from ._errors import Interrupted, NotReady, SandboxError
+from ._files import AsyncFiles
+from ._front import Front, retry
+from ._http import after
+from ._info import SandboxInfo
+from ._output import OnText
+from ._results import Disruption, parse_time
 
 if TYPE_CHECKING:
-    from typing_extensions import ParamSpec
+    from ._sandbox import Sandbox
 
-    P = ParamSpec("P")
-T = TypeVar("T")
-U = TypeVar("U")
-# How long a call that is cancelled waits for its thread.
-CLEANUP_SECONDS = 5
+Self = TypeVar("Self", bound="AsyncSandbox")
 
 
-class Cancellation:
-    """The connections of one call."""
-
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._sockets: list[socket.socket] = []
-        self._cancelled = False
-
-    def add(self, connection: socket.socket) -> None:
-        with self._lock:
-            self._sockets = [other for other in self._sockets if other.fileno() >= 0] + [connection]
-            if self._cancelled:
-                raise asyncio.CancelledError
-
-    def cancel(self) -> None:
-        with self._lock:
-            self._cancelled = True
-            for connection in self._sockets:
-                with suppress(OSError):
-                    connection.shutdown(socket.SHUT_RDWR)
-
-
-async def in_thread(action: Callable[[], T], cancellation: Cancellation | None = None) -> T:
-    """asyncio.to_thread has few threads, so some long commands would hold up all other calls."""
-    connections = cancellation or Cancellation()
-    outcome: Future[T] = Future()
-    outcome.set_running_or_notify_cancel()
-
-    def work() -> None:
-        _gateway.CANCELLATION.set(connections.add)
-        try:
-            outcome.set_result(action())
-        except BaseException as error:
-            outcome.set_exception(error)
-
-    threading.Thread(target=work, daemon=True).start()
-    try:
-        return await asyncio.wrap_future(outcome)
-    except asyncio.CancelledError:
-        connections.cancel()
-        ended = asyncio.wrap_future(outcome)  # The thread may still have to kill a command, or release a sandbox.
-        ended.add_done_callback(lambda done: done.cancelled() or done.exception())
-        await asyncio.wait([ended], timeout=CLEANUP_SECONDS)
-        raise
-
-
-def on_loop(callback: Callable[[Any], object], loop: asyncio.AbstractEventLoop) -> Callable[[Any], None]:
-    """Runs a callback in the event loop, and waits for it. It may be a coroutine function."""
-
-    async def call(value: object) -> None:
-        if inspect.isawaitable(result := callback(value)):
-            await result
-
-    return lambda value: asyncio.run_coroutine_threadsafe(call(value), loop).result()
-
-
-def awaitable(method: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
-    @functools.wraps(method)
-    async def call(*args: Any, **options: Any) -> T:
-        bound = inspect.signature(method).bind(*args, **options)
-        for name, value in bound.arguments.items():
-            if name.startswith("on_") and value:
-                bound.arguments[name] = on_loop(value, asyncio.get_running_loop())
-        return await in_thread(lambda: method(*bound.args, **bound.kwargs))
-
-    return call
-
-
-def wrapped(method: Callable[P, Awaitable[T]], wrap: Callable[[T], U]) -> Callable[P, Coroutine[Any, Any, U]]:
-    @functools.wraps(method)
-    async def call(*args: Any, **options: Any) -> U:
-        return wrap(await method(*args, **options))
-
-    return call
-
-
-class AsyncCommandHandle:
-    """CommandHandle for asyncio. Cancelling wait leaves the process running."""
-
-    def __init__(self, handle: CommandHandle) -> None:
-        self._handle = handle
-        self.pid = handle.pid
-        self.wait = awaitable(handle.wait)
-        self.send_stdin = awaitable(handle.send_stdin)
-        self.close_stdin = awaitable(handle.close_stdin)
-        self.resize = awaitable(handle.resize)
-        self.kill = awaitable(handle.kill)
-
-    @property
-    def missed_bytes(self) -> int:
-        return self._handle.missed_bytes
-
-
-class AsyncCommands:
-    """Commands for asyncio. Cancelling a run in the foreground kills its command."""
-
-    def __init__(self, commands: Commands) -> None:
-        self._run: Callable[..., Awaitable[CommandResult | CommandHandle]] = awaitable(commands.run)
-        self.connect = wrapped(awaitable(commands.connect), AsyncCommandHandle)
-        self.list = awaitable(commands.list)
-        self.kill = awaitable(commands.kill)
-
-    @overload
-    async def run(
-        self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ..., timeout: float | None = ...,
-        on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *, stdin: str | None = ..., background: Literal[False] = ...,
-    ) -> CommandResult: ...
-    @overload
-    async def run(
-        self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ..., timeout: float | None = ...,
-        on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *, stdin: str | bool | None = ..., background: Literal[True],
-    ) -> AsyncCommandHandle: ...
-    async def run(self, *args: Any, **options: Any) -> CommandResult | AsyncCommandHandle:
-        """See Commands.run."""
-        outcome = await self._run(*args, **options)
-        return AsyncCommandHandle(outcome) if isinstance(outcome, CommandHandle) else outcome
-
-
-class AsyncWatch:
-    """Watch for asyncio. Close it, or use it in an async with block."""
-
-    def __init__(self, watch: Watch, cancellation: Cancellation) -> None:
-        self._watch = watch
-        self._cancellation = cancellation
-
-    def __aiter__(self) -> AsyncWatch:
-        return self
-
-    async def __anext__(self) -> FileEvent:
-        if (event := await in_thread(lambda: next(self._watch, None), self._cancellation)) is None:
-            raise StopAsyncIteration
-        return event
-
-    async def close(self) -> None:
-        self._cancellation.cancel()
-        with suppress(ValueError):  # A thread still reads, and closes it when that fails.
-            self._watch.close()
-
-    async def __aenter__(self) -> AsyncWatch:
-        return self
-
-    async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
-        await self.close()
-
-
-class AsyncFiles:
-    """Files for asyncio. To read a file that does not fit into memory, use download."""
-
-    def __init__(self, files: Files) -> None:
-        self._files = files
-        self._read: Callable[..., Awaitable[str | bytes]] = awaitable(files.read)
-        self.write = awaitable(files.write)
-        self.upload = awaitable(files.upload)
-        self.download = awaitable(files.download)
-        self.list = awaitable(files.list)
-        self.exists = awaitable(files.exists)
-        self.get_info = awaitable(files.get_info)
-        self.make_dir = awaitable(files.make_dir)
-        self.rename = awaitable(files.rename)
-        self.remove = awaitable(files.remove)
-
-    @overload
-    async def read(self, path: str, format: Literal["text"] = ..., *, max_bytes: int = ..., timeout: float = ...) -> str: ...
-    @overload
-    async def read(self, path: str, format: Literal["bytes"], *, max_bytes: int = ..., timeout: float = ...) -> bytes: ...
-    async def read(self, path: str, format: str = "text", **limits: Any) -> str | bytes:
-        """See Files.read."""
-        if format == "stream":
-            raise SandboxError('format="stream" would block the event loop: use download', "BadRequest")
-        return await self._read(path, format, **limits)
-
-    async def watch_dir(self, path: str, recursive: bool = False, timeout: float | None = None) -> AsyncWatch:
-        """See Files.watch_dir."""
-        cancellation = Cancellation()
-        return AsyncWatch(await in_thread(lambda: self._files.watch_dir(path, recursive, timeout), cancellation), cancellation)
-
-
-class AsyncPty:
-    """Pty for asyncio."""
-
-    def __init__(self, sandbox: Sandbox) -> None:
-        self.create = wrapped(awaitable(sandbox.pty.create), AsyncCommandHandle)
-
-
-class AsyncCodeContexts:
-    """CodeContexts for asyncio."""
-
-    def __init__(self, sandbox: Sandbox) -> None:
-        self.create = awaitable(sandbox.code_contexts.create)
-        self.list = awaitable(sandbox.code_contexts.list)
-        self.restart = awaitable(sandbox.code_contexts.restart)
-        self.remove = awaitable(sandbox.code_contexts.remove)
-
-
-def _wrap(sandbox: Sandbox) -> AsyncSandbox:
-    return AsyncSandbox(sandbox)
+@dataclass(frozen=True)
+class _Acquired:
+    _front: Front
+    session: str
+    mcp_url: str
 
 
 class AsyncSandbox:
-    """Sandbox for asyncio, with the same methods and arguments. Callbacks run in the event loop, and may be coroutine functions.
+    """Sandbox for asyncio, with the same methods. Callbacks run in the event loop, and may be coroutine functions.
 
     async with await AsyncSandbox.create("my-agent") as sandbox:
         print((await sandbox.commands.run("uname -s")).stdout)
     """
 
-    create = staticmethod(wrapped(awaitable(Sandbox.create), _wrap))
-    connect = staticmethod(wrapped(awaitable(Sandbox.connect), _wrap))
-    list = staticmethod(awaitable(Sandbox.list))
+    def __init__(self, sandbox: Sandbox | _Acquired) -> None:
+        self._front: Front = sandbox._front
+        self.session: str = sandbox.session
+        self.mcp_url: str = sandbox.mcp_url
+        self.commands = AsyncCommands(self._front)
+        self.files = AsyncFiles(self._front)
+        self.pty = AsyncPty(self._front)
+        self.code_contexts = AsyncCodeContexts(self._front)
 
-    def __init__(self, sandbox: Sandbox) -> None:
-        self.session = sandbox.session
-        self.mcp_url = sandbox.mcp_url
-        self.mcp_headers = sandbox.mcp_headers
-        self.commands = AsyncCommands(sandbox.commands)
-        self.files = AsyncFiles(sandbox.files)
-        self.pty = AsyncPty(sandbox)
-        self.code_contexts = AsyncCodeContexts(sandbox)
-        self.run_code = awaitable(sandbox.run_code)
-        self.call = awaitable(sandbox.call)
-        self.last_disruption = awaitable(sandbox.last_disruption)
-        self.get_info = awaitable(sandbox.get_info)
-        self.get_url = awaitable(sandbox.get_url)
-        self.keep_for = awaitable(sandbox.keep_for)
-        self.end_after = awaitable(sandbox.end_after)
-        self.suspend = awaitable(sandbox.suspend)
-        self.kill = awaitable(sandbox.kill)
+    @classmethod
+    async def create(
+        cls: type[Self], runtime: str, session: str | None = None, sandbox: str | None = None,
+        namespace: str | None = None, *, timeout: float = 180, instance: str | None = None, port: str | None = None,
+        path: str | None = None, transport: str | None = None, mount_role: str | None = None,
+        mount_id: str | None = None, replaces_session: str | None = None, delegation: str | None = None,
+        envs: Mapping[str, str] | None = None, metadata: Mapping[str, str] | None = None,
+        keep_for: float | None = None, end_after: float | None = None, suspend_at_end: bool = False,
+        client: Client | None = None,
+    ) -> Self:
+        """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. See Sandbox.create."""
+        client = client or Client()
+        name = str(uuid.uuid4()) if session is None else session
+        url = client._sandbox_url(
+            runtime, name, sandbox, namespace, instance=instance, port=port, path=path, transport=transport,
+        )
+        front = Front(url, client)
+        mount = {
+            "Omnia-Mount-Role": mount_role, "Omnia-Mount-Id": mount_id, "Omnia-Replaces-Session": replaces_session,
+            "X-Omnia-Delegation": delegation,
+        }
+        headers = {header: value.strip() for header, value in mount.items() if value}
+        settings = {"variables": dict(envs or {}), "metadata": dict(metadata or {}), "suspendAtEnd": suspend_at_end}
+        body = None
+        if any(settings.values()) or keep_for is not None or end_after is not None:
+            body = {"settings": settings, "keepForSeconds": keep_for, "endAfterSeconds": end_after}
+        try:
+            await _acquire(front, timeout, headers, body)
+        except BaseException:
+            if session is None:  # Nobody else knows this session, so nobody else could release it.
+                await clean_up(_mcp.release(client, url))
+            raise
+        return cls(_Acquired(front, name, url))
 
-    async def __aenter__(self) -> AsyncSandbox:
+    @classmethod
+    async def connect(
+        cls: type[Self], runtime: str, session: str, sandbox: str | None = None, namespace: str | None = None, *,
+        timeout: float = 180, instance: str | None = None, port: str | None = None, path: str | None = None,
+        transport: str | None = None, client: Client | None = None,
+    ) -> Self:
+        """Gets the session's sandbox, and raises Ended if it has none."""
+        client = client or Client()
+        url = client._sandbox_url(
+            runtime, session, sandbox, namespace, instance=instance, port=port, path=path, transport=transport,
+        )
+        await _acquire(Front(_gateway.must_exist(url), client), timeout)
+        return cls(_Acquired(Front(url, client), session, _gateway.must_exist(url)))
+
+    @classmethod
+    async def list(
+        cls, runtime: str, namespace: str | None = None, *, metadata: Mapping[str, str] | None = None,
+        state: str | None = None, client: Client | None = None,
+    ) -> builtins.list[SandboxInfo]:
+        """Returns the runtime's sandboxes that have all of this metadata and this state, the newest first."""
+        client = client or Client()
+        front = Front(client._sandbox_url(runtime, "any", None, namespace), client)
+        return await retry(lambda: _info.search(front, metadata, state))
+
+    async def get_info(self) -> SandboxInfo:
+        """Describes the sandbox. It does not count as use."""
+        return _info.info_of(await self._api("info"))
+
+    async def get_url(self, port: int, expires_in: int = 3600) -> str:
+        """Returns a link that opens a port of the sandbox in a browser, for this many seconds and at most a day."""
+        return str((await self._api("link", port=port, expirationSeconds=expires_in))["url"])
+
+    async def keep_for(self, seconds: float) -> None:
+        """Keeps the sandbox from being idle for this long, for example while a background process runs."""
+        await self._api("lifetime", keepForSeconds=seconds)
+
+    async def end_after(self, seconds: float) -> None:
+        """Ends the sandbox after this long, even if it is in use. A later call replaces the time."""
+        await self._api("lifetime", endAfterSeconds=seconds)
+
+    async def suspend(self) -> None:
+        """Ends the sandbox's processes and keeps its workspace. The next command or file call resumes it."""
+        await self._api("suspend")
+        self._front.forget_token()
+
+    async def run_code(
+        self, code: str, *, context: str | None = None, language: str | None = None,
+        envs: Mapping[str, str] | None = None, timeout: float = 60, on_stdout: OnText | None = None,
+        on_stderr: OnText | None = None, on_result: Callable[[Result], object] | None = None,
+    ) -> Execution:
+        """Runs Python code, once. Its variables stay for later code. See Sandbox.run_code."""
+        return await _code.run(self._front, code, context, language, envs, timeout, on_stdout, on_stderr, on_result)
+
+    def mcp_headers(self) -> dict[str, str]:
+        """Returns the headers that an MCP client must send to mcp_url. They hold the current token, which expires."""
+        return self._front.client._headers()
+
+    async def call(
+        self, tool: str, arguments: Mapping[str, Any] | None = None, *,
+        timeout: float = MAX_COMMAND_SECONDS + SLACK_SECONDS,
+    ) -> dict[str, Any]:
+        """Calls any tool, once, and returns MCP's result. See Sandbox.call."""
+        return await _mcp.call(self._front.client, self._front.url, tool, arguments or {}, after(timeout))
+
+    async def last_disruption(self) -> Disruption | None:
+        """Returns the sandbox's most recent loss of processes or files, if it had one."""
+        url = _gateway.must_exist(self._front.url)
+        listed = await retry(lambda: _mcp.request(self._front.client, url, "tools/list", {}, after(SLACK_SECONDS)))
+        last = listed.get("_meta", {}).get("sandbox.omnia/disruption")
+        if not last:
+            return None
+        return Disruption(last["reason"], last["message"], tuple(last.get("kept", ())), parse_time(last["at"]))
+
+    async def kill(self, now: bool = False) -> None:
+        """Releases the sandbox, which is deleted after a grace period. With now, it ends for good."""
+        if now:
+            await self._api("end")
+        else:
+            await retry(lambda: _mcp.release(self._front.client, self._front.url))
+        self._front.forget_token()
+
+    async def __aenter__(self: Self) -> Self:
         return self
 
     async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
@@ -265,3 +176,33 @@ class AsyncSandbox:
         except SandboxError:
             if error is None:  # A failed release must not hide the block's own error.
                 raise
+
+    async def _api(self, action: str, **body: object) -> Any:
+        return await retry(lambda: self._front.api(action, body))
+
+
+async def _acquire(
+    front: Front, timeout: float, headers: Mapping[str, str] | None = None, body: Mapping[str, object] | None = None,
+) -> None:
+    """Waits for a sandbox. Only the API takes settings, and only MCP reports what the sandbox waits for."""
+    deadline = after(timeout)
+    delay = 0.2
+    status = "the gateway has not answered"
+
+    async def on_progress(_: str, text: str) -> None:
+        nonlocal status
+        status = text
+
+    while time.monotonic() < deadline:
+        try:
+            if body:
+                await front.api("acquire", body, headers, deadline)
+            else:
+                await _mcp.request(front.client, front.url, "tools/list", {}, deadline, headers, on_progress)
+            return
+        except (NotReady, Interrupted) as error:
+            if (remaining := deadline - time.monotonic()) > 0:
+                status = str(error)
+                await asyncio.sleep(min(error.retry_after or delay, remaining))
+                delay = min(delay * 2, 2)
+    raise NotReady(f"the sandbox is not ready after {timeout:g} seconds: {status}", "NotReady")

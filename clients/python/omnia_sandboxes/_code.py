@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import base64
+import builtins
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote
 
+from ._blocking import notify
+from ._commands import milliseconds
 from ._errors import SandboxError, interrupted
 from ._front import Front
-from ._process import OnText, Tail, milliseconds
+from ._http import reading
+from ._output import OnText, Tail
 
 # How many bytes the results of one execution may have together.
 MAX_RESULT_BYTES = 64 << 20
@@ -68,7 +72,7 @@ def _result(event: Mapping[str, Any]) -> Result:
     return Result(**forms)
 
 
-def run(
+async def run(
     front: Front, code: str, context: str | None, language: str | None, envs: Mapping[str, str] | None, timeout: float,
     on_stdout: OnText | None, on_stderr: OnText | None, on_result: Callable[[Result], object] | None,
 ) -> Execution:
@@ -77,52 +81,52 @@ def run(
     results: list[Result] = []
     error, size = None, 0
     notice = None
-    with front.open("POST", "/execute", body=json.dumps(request).encode()) as response:
-        for event in response.lines():
+    with await front.open("POST", "/execute", body=json.dumps(request).encode()) as response:
+        while line := await response.read_line():
+            with reading():
+                event = json.loads(line)
             kind = event["type"]
             if "notice" in event:
                 notice = event["notice"]
             elif kind in tails:
                 tails[kind].add(event["text"].encode())
-                if callback := callbacks[kind]:
-                    callback(event["text"])
+                await notify(callbacks[kind], event["text"])
             elif kind == "result":
                 result = _result(event)
                 size += sum(len(str(value)) for value in event.values()) + 512
                 if size <= MAX_RESULT_BYTES:
                     results.append(result)
-                if on_result:
-                    on_result(result)
+                await notify(on_result, result)
             elif kind == "error" and event["name"] in ("UnsupportedLanguage", "InterpreterUnavailable"):
                 raise SandboxError(event["value"], event["name"])
             elif kind == "error":
                 error = ExecutionError(event["name"], event["value"], event["traceback"])
             elif kind == "end_of_execution":
-                response.read()
+                await response.read()
                 truncated = size > MAX_RESULT_BYTES or any(tail.truncated for tail in tails.values())
                 return Execution(results, tails["stdout"].text(), tails["stderr"].text(), error, truncated, notice)
     raise interrupted("the response ended early")
 
 
-class CodeContexts:
-    """The contexts of a sandbox, by their IDs. Each is a Python process of its own. The one with the ID "default" always exists."""
+class AsyncCodeContexts:
+    """CodeContexts for asyncio."""
 
     def __init__(self, front: Front) -> None:
         self._front = front
 
-    def create(self, cwd: str | None = None) -> str:
-        return str(self._request("POST", "/contexts", json.dumps({"cwd": cwd}).encode())["id"])
+    async def create(self, cwd: str | None = None) -> str:
+        return str((await self._request("POST", "/contexts", json.dumps({"cwd": cwd}).encode()))["id"])
 
-    def list(self) -> list[str]:
-        return [context["id"] for context in self._request("GET", "/contexts")]
+    async def list(self) -> builtins.list[str]:
+        return [context["id"] for context in await self._request("GET", "/contexts")]
 
-    def restart(self, context: str = "default") -> None:
+    async def restart(self, context: str = "default") -> None:
         """Drops a context's variables, and ends the code that runs in it."""
-        self._request("POST", f"/contexts/{quote(context, safe='')}/restart")
+        await self._request("POST", f"/contexts/{quote(context, safe='')}/restart")
 
-    def remove(self, context: str) -> None:
-        self._request("DELETE", f"/contexts/{quote(context, safe='')}")
+    async def remove(self, context: str) -> None:
+        await self._request("DELETE", f"/contexts/{quote(context, safe='')}")
 
-    def _request(self, method: str, path: str, body: bytes | None = None) -> Any:
-        with self._front.open(method, path, body=body) as response:
-            return response.json()
+    async def _request(self, method: str, path: str, body: bytes | None = None) -> Any:
+        with await self._front.open(method, path, body=body) as response:
+            return await response.json()

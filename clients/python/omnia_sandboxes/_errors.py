@@ -33,7 +33,9 @@ class Interrupted(SandboxError):
 
 
 class ToolError(SandboxError):
-    """The tool itself reported an error, such as a missing file."""
+    """The tool itself reported an error, such as a missing file. code is the name of its errno, if it has one."""
+
+    code: str | None = None
 
 
 _REASONS = {

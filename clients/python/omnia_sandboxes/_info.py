@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from ._front import Front
+from ._results import parse_time
 
 
 @dataclass(frozen=True)
@@ -25,10 +26,6 @@ class SandboxInfo:
     end_at: datetime | None
 
 
-def parse_time(text: str) -> datetime:
-    return datetime.fromisoformat(text.replace("Z", "+00:00"))
-
-
 def info_of(item: Mapping[str, Any]) -> SandboxInfo:
     sandbox, instance = item["handle"].split("/")
     keep_until, end_at = (parse_time(item[name]) if name in item else None for name in ("keepUntil", "endAt"))
@@ -38,11 +35,11 @@ def info_of(item: Mapping[str, Any]) -> SandboxInfo:
     )
 
 
-def search(front: Front, metadata: Mapping[str, str] | None, state: str | None) -> list[SandboxInfo]:
+async def search(front: Front, metadata: Mapping[str, str] | None, state: str | None) -> list[SandboxInfo]:
     query: dict[str, object] = {"metadata": dict(metadata or {}), "states": [state.capitalize()] if state else None}
     found: list[SandboxInfo] = []
     while True:
-        page = front.api("search", query)
+        page = await front.api("search", query)
         found += map(info_of, page.get("items", []))
         if "continue" not in page:
             return found

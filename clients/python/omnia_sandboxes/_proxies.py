@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from http.client import HTTPResponse
+from aiohttp import ClientResponse
 
 CHART = "(Helm value gateway.ingress.controller)"
 REMEDIES: list[tuple[tuple[int, ...], str]] = [
@@ -11,12 +11,12 @@ REMEDIES: list[tuple[tuple[int, ...], str]] = [
     ((502, 503), f"check that the gateway is ready, and raise the proxy's timeouts {CHART}"),
     ((401, 403, 407), "have it pass requests on without a sign-in or a filter of its own"),
 ]
-OTHER_REMEDY = "check the scheme and the host in OMNIA_SANDBOX_GATEWAY, and the proxy's routes"
+OTHER_REMEDY = "check the scheme and the host in OMNIA_SANDBOX_GATEWAY or the Client's url, and the proxy's routes"
 
 
-def describe(response: HTTPResponse, text: str) -> str:
+def describe(response: ClientResponse, text: str) -> str:
     """Returns the message for an error that is not JSON. The gateway's own are plain text with nosniff."""
-    kind = response.headers.get_content_type()
+    kind = response.content_type
     if kind != "text/html" and response.headers.get("X-Content-Type-Options") == "nosniff":
         return f"HTTP {response.status}: {text}"
     said = response.reason if kind == "text/html" or not text else " ".join(text.split())[:200]

@@ -1,10 +1,12 @@
-"""What both MCP and the streams return."""
+"""What calls return."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal
+
+EntryType = Literal["file", "directory", "symlink", "other"]
 
 
 @dataclass(frozen=True)
@@ -31,8 +33,40 @@ class Entry:
     """
 
     path: str
-    type: Literal["file", "directory", "symlink", "other"]
+    type: EntryType
     size: int
     mode: str
     modified: datetime
     note: str | None = None
+
+
+@dataclass(frozen=True)
+class ProcessInfo:
+    """A process that runs in the background."""
+
+    pid: int
+    cmd: str
+    args: tuple[str, ...]
+    cwd: str | None
+
+
+@dataclass(frozen=True)
+class FileEvent:
+    """name is relative to the folder that is watched. type is create, write, remove, rename or chmod."""
+
+    name: str
+    type: str
+
+
+@dataclass(frozen=True)
+class Disruption:
+    """An event that ended all processes of a sandbox, and removed its files except in the folders that were kept."""
+
+    reason: str
+    message: str
+    kept: tuple[str, ...]
+    at: datetime
+
+
+def parse_time(text: str) -> datetime:
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
@@ -25,8 +26,11 @@ type program struct {
 func (n installed) startProgram(ctx context.Context, env []string, args ...string) (*program, error) {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Dir, cmd.Stderr = n.Root, os.Stderr
-	cmd.Env = append(append(os.Environ(), env...), "no_proxy=*", "PYTHONDONTWRITEBYTECODE=1", "PYTHONPATH="+filepath.Join(n.Root, "clients", "python"),
-		"OMNIA_SANDBOX_GATEWAY=http://"+n.gateway+":8080", "OMNIA_SANDBOX_TOKEN="+n.caller.Token, "OMNIA_SANDBOX_NAMESPACE="+n.namespace)
+	cmd.Env = slices.Concat(os.Environ(), []string{
+		"no_proxy=*", "PYTHONDONTWRITEBYTECODE=1", "PYTHONPATH=" + filepath.Join(n.Root, "bin", "python"),
+		"OMNIA_SANDBOX_GATEWAY=http://" + n.gateway + ":8080", "OMNIA_SANDBOX_TOKEN=" + n.caller.Token,
+		"OMNIA_SANDBOX_NAMESPACE=" + n.namespace,
+	}, env)
 	input, ofInput := cmd.StdinPipe()
 	output, ofOutput := cmd.StdoutPipe()
 	if err := errors.Join(ofInput, ofOutput, cmd.Start()); err != nil {
@@ -39,15 +43,21 @@ func (n installed) startProgram(ctx context.Context, env []string, args ...strin
 	return p, nil
 }
 
-func (p *program) do(words ...string) error {
+// ask sends a line, and returns the one that answers it.
+func (p *program) ask(words ...string) (answer string, _ error) {
 	_, err := fmt.Fprintln(p.input, strings.Join(words, " "))
 	if err == nil {
-		_, err = p.output.ReadString('\n')
+		answer, err = p.output.ReadString('\n')
 	}
 	if err != nil {
-		return fmt.Errorf("%s, at %s: %w", p.cmd.Args[1], words, err)
+		return "", fmt.Errorf("%s, at %s: %w", p.cmd.Args[1], words, err)
 	}
-	return nil
+	return strings.TrimSpace(answer), nil
+}
+
+func (p *program) do(words ...string) error {
+	_, err := p.ask(words...)
+	return err
 }
 
 func (p *program) timed(name string, words ...string) measure.Path {

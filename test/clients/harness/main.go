@@ -119,6 +119,13 @@ func install(ctx context.Context) (programs, error) {
 			return err
 		})
 	}
+	group.Go(func() error {
+		script := filepath.Join(p.Root, "hack/install-packages.sh")
+		if output, err := exec.CommandContext(ctx, script).CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", script, err, output)
+		}
+		return nil
+	})
 	group.Go(func() (err error) {
 		p.Kubectl, err = findKubectl(ctx, p.Root)
 		return err

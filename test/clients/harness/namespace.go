@@ -120,7 +120,7 @@ func (s *system) command(ctx context.Context, script string, args ...string) *ex
 		"PATH=" + s.bin("") + ":" + filepath.Dir(s.Kubectl) + ":" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"),
 		"ROOT=" + s.Root, "TMPDIR=" + tempDir, "LANG=C.UTF-8", "NEWEST_NODE=" + s.Node,
 		"KUBECONFIG=" + s.kubeconfig, "KUBECACHEDIR=" + filepath.Join(tempDir, "kubectl"), "KUBERC=off",
-		"PYTHONPATH=" + filepath.Join(s.Root, "clients/python"), "PYTHONDONTWRITEBYTECODE=1",
+		"PYTHONPATH=" + filepath.Join(s.Root, "bin/python"), "PYTHONDONTWRITEBYTECODE=1",
 		"OPENAI_AGENTS_DISABLE_TRACING=1", "DO_NOT_TRACK=1",
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

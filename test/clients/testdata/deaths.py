@@ -1,8 +1,9 @@
 """The sandbox's container dies, as it does when the kernel kills it for memory."""
 
 import unittest
+from contextlib import suppress
 
-from omnia_sandboxes import Sandbox, SandboxError
+from omnia_sandboxes import Interrupted, Sandbox, SandboxError
 
 # SIGQUIT ends the tool server at once, and with it the container.
 DIE = "kill -QUIT 1; sleep 600"
@@ -15,7 +16,12 @@ class Deaths(unittest.TestCase):
 
     def test_code_that_runs_and_the_code_after_it(self):
         self.sandbox.run_code("x = 1")
-        died = self.sandbox.run_code(f"import os; print('begun', flush=True); os.system('{DIE}')")
+
+        def die(_):
+            with suppress(Interrupted):
+                self.sandbox.commands.run(DIE)
+
+        died = self.sandbox.run_code("import time; print(end='begun', flush=True); time.sleep(600)", on_stdout=die)
         self.assertEqual(died.error.name, "ContextDied")
         self.assertRegex(died.error.value, RESTARTED)
 
@@ -39,3 +45,11 @@ class Deaths(unittest.TestCase):
 
         self.assertRegex(self.sandbox.commands.run("true", timeout=0).notice, RESTARTED)
         self.assertIsNone(self.sandbox.commands.run("true", timeout=0).notice)
+
+    def test_a_command_that_runs_and_the_command_after_it(self):
+        with self.assertRaisesRegex(Interrupted, RESTARTED):
+            self.sandbox.commands.run(DIE)
+        with self.assertRaisesRegex(FileNotFoundError, RESTARTED):
+            self.sandbox.files.read("missing")
+        self.assertRegex(self.sandbox.commands.run("true").notice, RESTARTED)
+        self.assertIsNone(self.sandbox.commands.run("true").notice)

@@ -1,0 +1,191 @@
+"""Starts commands and terminals."""
+
+from __future__ import annotations
+
+import asyncio
+import builtins
+import json
+import uuid
+from collections.abc import Mapping, Sequence
+from contextlib import closing, suppress
+from typing import Any, Literal, overload
+
+from . import _fallback
+from ._blocking import clean_up
+from ._errors import SandboxError, ToolError, interrupted
+from ._front import Front, Stream, basic_error, retry
+from ._http import after
+from ._output import KEPT_BYTES, OnText, Transcript
+from ._process import SERVICE, AsyncCommandHandle, Follower, Process
+from ._results import CommandResult, ProcessInfo
+
+# A call gets this long beyond its own work, for example to resume its sandbox.
+SLACK_SECONDS = 120
+# No class has a longer default timeout.
+MAX_COMMAND_SECONDS = 3600
+
+
+class AsyncCommands:
+    """Commands for asyncio. Cancelling a run in the foreground kills its command."""
+
+    def __init__(self, front: Front) -> None:
+        self._front = front
+
+    async def connect(self, pid: int) -> AsyncCommandHandle:
+        """Returns a handle for a background process, whoever has started it."""
+        process = Process(self._front, pid)
+
+        async def check() -> None:
+            with closing(await process.attach()) as stream:
+                process.transcript.notice = (await stream.next() or {}).get("notice")
+
+        await retry(check)
+        return AsyncCommandHandle(process)
+
+    async def list(self) -> builtins.list[ProcessInfo]:
+        """Returns the background processes that run."""
+        listed = await retry(lambda: self._front.call(SERVICE + "List", {}))
+        return [
+            ProcessInfo(p["pid"], p["config"]["cmd"], tuple(p["config"].get("args", ())), p["config"].get("cwd"))
+            for p in listed.get("processes", [])
+        ]
+
+    async def kill(self, pid: int) -> bool:
+        """Kills a background process with its descendants, and returns False if it has ended."""
+        return await AsyncCommandHandle(Process(self._front, pid)).kill()
+
+    @overload
+    async def run(
+        self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ...,
+        timeout: float | None = ..., on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *,
+        stdin: str | None = ..., background: Literal[False] = ...,
+    ) -> CommandResult: ...
+    @overload
+    async def run(
+        self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ...,
+        timeout: float | None = ..., on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *,
+        stdin: str | bool | None = ..., background: Literal[True],
+    ) -> AsyncCommandHandle: ...
+    async def run(
+        self, cmd: str | Sequence[str], cwd: str | None = None, envs: Mapping[str, str] | None = None,
+        timeout: float | None = None, on_stdout: OnText | None = None, on_stderr: OnText | None = None, *,
+        stdin: str | bool | None = None, background: bool = False,
+    ) -> CommandResult | AsyncCommandHandle:
+        """Runs a string with the class's shell, or a list without a shell, once. See Commands.run."""
+        if stdin is True and not background:
+            raise SandboxError("stdin=True needs background=True: otherwise give the input as a string", "BadRequest")
+        text = "" if stdin is True else stdin or ""
+        if not background and timeout != 0:
+            deadline = after((timeout or MAX_COMMAND_SECONDS) + SLACK_SECONDS)
+            with _fallback.unless_unsupported():
+                return await _run(self._front, cmd, cwd, envs, timeout, text, on_stdout, on_stderr, deadline)
+            return await _fallback.run(self._front, cmd, cwd, envs, timeout, text, on_stdout, on_stderr, deadline)
+        request = {**_request(cmd, cwd, envs, timeout), "stdin": bool(stdin)}
+        process, stream = await _start(self._front, request, on_stdout, on_stderr)
+        handle = AsyncCommandHandle(process)
+        try:
+            if not background:  # Without a time limit it may run for days, so it has to outlast a broken connection.
+                return await _wait_while_feeding(handle, Follower(process, stream=stream), text)
+            stream.close()  # A stream that nobody reads would stop the process, and so the writing of its input.
+            await _feed(handle, text)
+            return handle
+        except BaseException:
+            await clean_up(handle.kill())
+            raise
+
+
+class AsyncPty:
+    """Pty for asyncio."""
+
+    def __init__(self, front: Front) -> None:
+        self._front = front
+
+    async def create(
+        self, cmd: str | Sequence[str] | None = None, *, rows: int = 24, cols: int = 80, cwd: str | None = None,
+        envs: Mapping[str, str] | None = None, timeout: float | None = None,
+    ) -> AsyncCommandHandle:
+        """Starts a command in a new terminal, by default the class's shell. See Pty.create."""
+        request = _request(cmd or ["", "-i"], cwd, {"TERM": "xterm-256color", **(envs or {})}, timeout)
+        process, stream = await _start(self._front, {**request, "pty": {"size": {"rows": rows, "cols": cols}}})
+        stream.close()
+        return AsyncCommandHandle(process)
+
+
+def milliseconds(seconds: float | None) -> int | None:
+    if seconds is not None and seconds < 0:
+        raise SandboxError(f"timeout is {seconds}: give a number of seconds, or 0 for no limit", "BadRequest")
+    return max(round(seconds * 1000), 1) if seconds else None
+
+
+def _text(value: object) -> object:
+    """Programs also give numbers as arguments and variables."""
+    return json.dumps(value) if isinstance(value, (int, float)) else value
+
+
+def _request(
+    cmd: str | Sequence[str], cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
+) -> dict[str, Any]:
+    if not cmd:
+        raise SandboxError("cmd is empty: give a command line, or a program and its arguments", "BadRequest")
+    program, *args = ["", "-c", cmd] if isinstance(cmd, str) else map(_text, cmd)  # "" is the class's shell.
+    variables = {name: _text(value) for name, value in (envs or {}).items() if value is not None}
+    process = {"cmd": program, "args": args, "cwd": cwd, "envs": variables}
+    return {"process": process, "timeoutMs": milliseconds(timeout)}
+
+
+async def _run(
+    front: Front, cmd: str | Sequence[str], cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
+    stdin: str, on_stdout: OnText | None, on_stderr: OnText | None, deadline: float,
+) -> CommandResult:
+    """Runs a command that is killed if its stream closes."""
+    try:
+        request = _request(cmd, cwd, envs, timeout)
+    except SandboxError as error:  # Wrong arguments are a ToolError, whichever side finds them.
+        raise ToolError(str(error), "ToolError") from None
+    if not on_stdout and not on_stderr:
+        request["tailBytes"] = KEPT_BYTES
+    transcript = Transcript()
+    stream = await front.stream(SERVICE + "Run", request, stdin.encode(), deadline=deadline, read_error=basic_error)
+    with closing(stream):
+        message = await stream.next(basic_error)
+        while message:
+            if piece := transcript.take(message):
+                await transcript.pass_on(*piece, on_stdout, on_stderr)
+            message = await stream.next(lambda error: interrupted(error["message"]))
+    if transcript.end is None:
+        raise interrupted("the stream ended early")
+    return transcript.result()
+
+
+async def _start(
+    front: Front, request: Mapping[str, Any], on_stdout: OnText | None = None, on_stderr: OnText | None = None,
+) -> tuple[Process, Stream]:
+    tag = str(uuid.uuid4())
+    stream = await front.stream(SERVICE + "Start", {**request, "tag": tag})
+    first = await stream.next()
+    if first is None:
+        raise interrupted("the stream ended early")
+    process = Process(front, first["event"]["start"]["pid"], tag, on_stdout, on_stderr)
+    process.transcript.take(first)
+    return process, stream
+
+
+async def _feed(handle: AsyncCommandHandle, stdin: str) -> None:
+    if stdin:
+        with suppress(ToolError):  # The process need not read all of it.
+            await handle.send_stdin(stdin)
+            await handle.close_stdin()
+
+
+async def _wait_while_feeding(handle: AsyncCommandHandle, output: Follower, stdin: str) -> CommandResult:
+    """Fails if the input cannot be written, because the process would wait for it for ever."""
+    waiting = asyncio.create_task(output.drain())
+    feeding = asyncio.create_task(_feed(handle, stdin))
+    try:
+        await asyncio.wait([waiting, feeding], return_when=asyncio.FIRST_COMPLETED)
+        if feeding.done():
+            feeding.result()
+        return await waiting
+    finally:
+        waiting.cancel()
+        feeding.cancel()

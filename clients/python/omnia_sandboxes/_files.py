@@ -1,0 +1,272 @@
+"""Files of any size, folders, and their changes."""
+
+from __future__ import annotations
+
+import asyncio
+import builtins
+import math
+import os
+import stat
+import time
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from functools import partial
+from pathlib import Path
+from typing import IO, Any, Literal, overload
+
+from . import _archive, _fallback
+from ._errors import Interrupted, SandboxError, ToolError
+from ._front import Front, ReadError, Stream, basic_error, file_error, retry
+from ._http import PIECE_BYTES, Response, after
+from ._results import Entry, EntryType, FileEvent, parse_time
+
+SERVICE = "/filesystem.Filesystem/"
+TYPES: dict[str, EntryType] = {"FILE_TYPE_FILE": "file", "FILE_TYPE_DIRECTORY": "directory"}
+FILE_SECONDS = 600
+MAX_READ_BYTES = 256 << 20
+MAX_DOWNLOAD_BYTES = 4 << 30
+MAX_DOWNLOAD_ENTRIES = 200_000
+
+
+class Download:
+    """The content of a file, up to a limit."""
+
+    def __init__(self, response: Response, path: str, max_bytes: int) -> None:
+        self.close = response.close
+        self._response = response
+        self._path = path
+        self._max_bytes = max_bytes
+        self._size = 0
+
+    @classmethod
+    async def open(
+        cls, front: Front, path: str, max_bytes: int, deadline: float = math.inf, read_error: ReadError = file_error,
+    ) -> Download:
+        response = await front.open("GET", "/files", {"path": path}, deadline=deadline, read_error=read_error)
+        return cls(response, path, max_bytes)
+
+    async def read(self) -> bytes:
+        """Returns the next piece, and nothing at the end."""
+        piece = await self._response.read()
+        self._size += len(piece)
+        if max(self._size, self._response.content_length or 0) > self._max_bytes:
+            raise _fallback.too_large(self._path, self._max_bytes)
+        return piece
+
+
+class AsyncFiles:
+    """Files for asyncio. To read a file that does not fit into memory, use download."""
+
+    def __init__(self, front: Front) -> None:
+        self._front = front
+
+    @overload
+    async def read(
+        self, path: str, format: Literal["text"] = ..., *, max_bytes: int = ..., timeout: float = ...,
+    ) -> str: ...
+    @overload
+    async def read(
+        self, path: str, format: Literal["bytes"], *, max_bytes: int = ..., timeout: float = ...,
+    ) -> bytes: ...
+    async def read(
+        self, path: str, format: str = "text", *, max_bytes: int = MAX_READ_BYTES, timeout: float = FILE_SECONDS,
+    ) -> str | bytes:
+        """Reads a whole file of at most max_bytes within timeout seconds, as UTF-8 text or as bytes."""
+        if format == "stream":
+            raise SandboxError('format="stream" would block the event loop: use download', "BadRequest")
+        if format not in ("text", "bytes"):
+            raise SandboxError(f'format is {format!r}: give "text", "bytes" or "stream"', "BadRequest")
+        deadline = after(timeout)
+        data = await retry(lambda: self._read(path, max_bytes, deadline), deadline)
+        try:
+            return data if format == "bytes" else data.decode()
+        except UnicodeDecodeError:
+            raise SandboxError(f'{path} is not UTF-8 text: read it with format="bytes"', "NotText") from None
+
+    async def write(self, path: str, data: str | bytes | IO[bytes] | IO[str]) -> None:
+        """Replaces a file, and makes missing folders. A write that breaks off leaves the old file."""
+        if not isinstance(data, (str, bytes, bytearray, memoryview)):
+            return await self._post("/files", {"path": path}, _pieces(partial(data.read, PIECE_BYTES)))
+        content = data.encode() if isinstance(data, str) else bytes(data)
+        deadline = after(FILE_SECONDS)
+        with _fallback.unless_unsupported():
+            return await self._post("/files", {"path": path}, content, deadline, basic_error)
+        await _fallback.write(self._front, path, content, deadline)
+
+    async def upload(self, local: str | os.PathLike[str], path: str) -> None:
+        """Copies a local file to a path, or what is in a local folder into a folder. See Files.upload."""
+        if os.path.isdir(local):
+            archive = _archive.pack(Path(local))
+            return await self._post("/archive", {"path": path}, _pieces(partial(next, archive, b"")))
+        with await asyncio.to_thread(Path(local).open, "rb") as file:
+            info = os.fstat(file.fileno())
+            query = {"path": path, "mode": f"{stat.S_IMODE(info.st_mode) & 0o777:o}", "mtime": int(info.st_mtime)}
+            await self._post("/files", query, _pieces(partial(file.read, PIECE_BYTES)))
+
+    async def download(
+        self, path: str, local: str | os.PathLike[str], *, max_bytes: int = MAX_DOWNLOAD_BYTES,
+        max_entries: int = MAX_DOWNLOAD_ENTRIES,
+    ) -> builtins.list[str]:
+        """Copies a file to a local path, or what is in a folder into a local folder. See Files.download."""
+        entry = await self._entry("Stat", path=path)
+        if TYPES.get(entry.get("type", "")) == "directory":
+            with await self._front.open("GET", "/archive", {"path": path}, read_error=file_error) as response:
+                return await _unpack(response, Path(local), max_bytes, max_entries)
+        # Of a link, the entry describes the link itself.
+        mode = 0o644 if entry.get("isSymlink") else entry["mode"]
+        modified = None if entry.get("isSymlink") else _described(entry).modified.timestamp()
+        Path(local).parent.mkdir(parents=True, exist_ok=True)
+        with closing(await Download.open(self._front, path, max_bytes)) as content:
+            with _archive.replacing(Path(local), mode, modified) as file:
+                while piece := await content.read():
+                    await asyncio.to_thread(file.write, piece)
+        return []
+
+    async def get_info(self, path: str) -> Entry:
+        """Describes a file, a folder or a link, with its absolute path."""
+        return _described(await retry(lambda: self._entry("Stat", path=path)))
+
+    async def make_dir(self, path: str) -> bool:
+        """Makes a folder with its missing parents, and returns False if it exists."""
+        try:
+            await self._entry("MakeDir", path=path)
+        except ToolError as error:
+            if error.reason == "AlreadyExists":
+                return False
+            raise
+        return True
+
+    async def rename(self, old_path: str, new_path: str) -> Entry:
+        """Moves a file or a folder, also to another volume."""
+        return _described(await self._entry("Move", source=old_path, destination=new_path))
+
+    async def watch_dir(self, path: str, recursive: bool = False, timeout: float | None = None) -> AsyncWatch:
+        """Watches a folder from now on. After timeout seconds, the iteration raises TimeoutError."""
+        deadline = after(timeout or None)
+        with _timing_out(deadline):
+            request = {"path": path, "recursive": recursive}
+            stream = await self._front.stream(SERVICE + "WatchDir", request, deadline=deadline)
+            await stream.next(file_error)  # It says that the folder is watched.
+        return AsyncWatch(stream, deadline)
+
+    async def list(self, path: str = ".", depth: int = 1) -> builtins.list[Entry]:
+        """Lists a folder, up to 8 levels deep."""
+        result = await retry(lambda: self._call("List", "list_files", path=path, depth=depth))
+        if result["truncated"]:
+            message = f"{path} has too many entries for one list: give a smaller depth, or run find"
+            raise SandboxError(message, "TooManyEntries")
+        return [
+            Entry(e["path"], e["type"], e["size"], e["mode"], parse_time(e["modified"]), e.get("note"))
+            for e in result["entries"]
+        ]
+
+    async def exists(self, path: str) -> bool:
+        """Reports whether a file or folder exists. It follows symbolic links."""
+        try:
+            found = await retry(lambda: self._call("Stat", "list_files", path=path))
+        except (FileNotFoundError, NotADirectoryError):
+            return False
+        # A link has the type of its target, if that exists.
+        return bool(found.get("entry", {}).get("type") != "FILE_TYPE_SYMLINK")
+
+    async def remove(self, path: str, recursive: bool = False) -> None:
+        """Removes a file or an empty folder. With recursive, it removes a folder and its content."""
+        await self._call("Delete", "remove_file", path=path, recursive=recursive)
+
+    async def _call(self, method: str, fallback_tool: str, **message: object) -> Any:
+        deadline = after(FILE_SECONDS)
+        with _fallback.unless_unsupported():
+            return await self._front.call(SERVICE + method, message, deadline=deadline, read_error=basic_error)
+        return await _fallback.file_tool(self._front, fallback_tool, deadline, **message)
+
+    async def _entry(self, method: str, **message: str) -> Any:
+        return (await self._front.call(SERVICE + method, message, read_error=file_error))["entry"]
+
+    async def _read(self, path: str, max_bytes: int, deadline: float) -> bytes:
+        with _fallback.unless_unsupported():
+            pieces = []
+            with closing(await Download.open(self._front, path, max_bytes, deadline, basic_error)) as content:
+                while piece := await content.read():
+                    pieces.append(piece)
+            return b"".join(pieces)
+        return await _fallback.read(self._front, path, max_bytes, deadline)
+
+    async def _post(
+        self, route: str, query: Mapping[str, object], body: bytes | AsyncIterator[bytes], deadline: float = math.inf,
+        read_error: ReadError = file_error,
+    ) -> None:
+        kind = "application/octet-stream"
+        response = await self._front.open("POST", route, query, body, kind, deadline=deadline, read_error=read_error)
+        with response:
+            await response.json()
+
+
+class AsyncWatch:
+    """Watch for asyncio. Close it, or use it in an async with block."""
+
+    def __init__(self, stream: Stream, deadline: float) -> None:
+        self._stream = stream
+        self._deadline = deadline
+        self._closed = False
+
+    def __aiter__(self) -> AsyncWatch:
+        return self
+
+    async def __anext__(self) -> FileEvent:
+        try:
+            with _timing_out(self._deadline):
+                while not self._closed and (message := await self._stream.next()):
+                    if event := message.get("filesystem"):
+                        return FileEvent(event["name"], event["type"].removeprefix("EVENT_TYPE_").lower())
+        except Interrupted:
+            if not self._closed:
+                raise
+        await self.close()
+        raise StopAsyncIteration
+
+    async def close(self) -> None:
+        self._closed = True
+        self._stream.close()
+
+    async def __aenter__(self) -> AsyncWatch:
+        return self
+
+    async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
+        await self.close()
+
+
+@contextmanager
+def _timing_out(deadline: float) -> Iterator[None]:
+    try:
+        yield
+    except Interrupted:
+        if time.monotonic() < deadline:
+            raise
+        raise TimeoutError("the wait has timed out") from None
+
+
+def _described(entry: Mapping[str, Any]) -> Entry:
+    kind: EntryType = "symlink" if entry.get("isSymlink") else TYPES.get(entry.get("type", ""), "other")
+    modified = parse_time(entry["modifiedTime"][:19] + "Z")
+    return Entry(entry["path"], kind, int(entry["size"]), f"{entry['mode']:04o}", modified)
+
+
+async def _pieces(read: Callable[[], str | bytes]) -> AsyncIterator[bytes]:
+    while piece := await asyncio.to_thread(read):
+        yield piece.encode() if isinstance(piece, str) else piece
+
+
+async def _unpack(response: Response, target: Path, max_bytes: int, max_entries: int) -> list[str]:
+    """tarfile blocks for the whole download, so it gets a thread, and leaves those of the loop's executor free."""
+    loop = asyncio.get_running_loop()
+    source = _archive.Pieces(lambda: asyncio.run_coroutine_threadsafe(response.read(), loop).result())
+    executor = ThreadPoolExecutor(1)
+    unpacking = loop.run_in_executor(executor, _archive.unpack, source, target, max_bytes, max_entries)
+    executor.shutdown(wait=False)
+    try:
+        return await asyncio.shield(unpacking)
+    except asyncio.CancelledError:
+        response.close()
+        await asyncio.gather(unpacking, return_exceptions=True)  # It removes the file that it was writing.
+        raise
