@@ -54,6 +54,8 @@ func All() []Scenario {
 			full: true, play: whenInstalled(part{play: installed.furtherCommands})},
 		{ID: "streams", About: "large files, folders, endless output and a key press through the gateway, on the default installation", own: true, realNode: true,
 			full: true, play: whenInstalled(part{streamsFlags, installed.streams})},
+		{ID: "python", About: "one command and 400 at once from Python, beside the package of an earlier release", own: true,
+			realNode: true, full: true, play: whenInstalled(part{play: installed.python})},
 		{ID: "e2b", About: "a create, a command and code by E2B's SDKs, on the default installation", own: true, realNode: true, full: true,
 			play: whenInstalled(part{[]string{fmt.Sprint("--pool=", poolSize)}, installed.e2b})},
 		{ID: "ui", About: "the first view of kubectl sandbox ui with 5,000 claims beside kubectl get, and how soon a change shows", own: true, play: playUI},
