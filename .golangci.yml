@@ -76,6 +76,35 @@ linters:
               desc: the controller acts on what the registry stored; they meet in the store alone
             - pkg: github.com/altairalabs/omnia-sandboxes/pkg/apiserver
               desc: the server starts the controller, not the other way round
+        gateway-adapters:
+          list-mode: lax
+          files:
+            - "**/pkg/gateway/core/**"
+            - "**/pkg/gateway/edge/**"
+            - "**/pkg/gateway/e2b/**"
+            - "**/pkg/gateway/mcpapi/**"
+            - "**/pkg/gateway/native/**"
+            - "**/pkg/gateway/streams/**"
+          deny:
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/gateway/e2b
+              desc: only pkg/gateway imports an adapter; what adapters share goes into core or edge
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/gateway/mcpapi
+              desc: only pkg/gateway imports an adapter; what adapters share goes into core or edge
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/gateway/native
+              desc: only pkg/gateway imports an adapter; what adapters share goes into core or edge
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/gateway/streams
+              desc: only pkg/gateway imports an adapter; what adapters share goes into core or edge
+        gateway-core:
+          list-mode: lax
+          files:
+            - "**/pkg/gateway/core/**"
+          deny:
+            - pkg: github.com/modelcontextprotocol
+              desc: the core knows no format that clients speak
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge
+              desc: the core knows no format that clients speak
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream
+              desc: the core knows no format that clients speak
         product:
           list-mode: lax
           files:

@@ -15,7 +15,10 @@ import (
 
 // routeFolders has the packages that serve HTTP to programs, by the name under which their routes are recorded.
 var routeFolders = map[string][]string{
-	"gateway":     {"pkg/gateway", "pkg/gateway/e2b", "pkg/gateway/preview"},
+	"gateway": {
+		"pkg/gateway", "pkg/gateway/e2b", "pkg/gateway/edge", "pkg/gateway/mcpapi", "pkg/gateway/native",
+		"pkg/gateway/preview", "pkg/gateway/streams",
+	},
 	"tool server": {"pkg/toolserver", "pkg/toolserver/front"},
 }
 

@@ -1,23 +1,23 @@
-// Package gateway gives a client a sandbox: it acquires one for a tool call or a stream, and passes that on. The API server decides who may have
-// which sandbox, and for how long its answer may be reused. A request that a sandbox may have begun is never sent again.
+// Package gateway gives a client a sandbox: it acquires one for a tool call or a stream, and passes that on. This
+// package puts the parts together. core finds, holds and ends sandboxes. The adapters mcpapi, native, e2b and streams
+// each translate one protocol into its operations, and share edge.
 package gateway
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/clock"
+	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/e2b"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/mcpapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/native"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/streams"
 )
 
 const (
@@ -27,95 +27,87 @@ const (
 	DefaultMaxCalls = 1000
 )
 
-// Config is what a Gateway needs.
-type Config struct {
-	// API is called with the context of the caller's request.
-	API sandboxv1alpha1.SandboxV1alpha1Interface
-	// Reach returns what leads to a port of a sandbox, whatever host a URL names. Its requests have the context of the caller's.
-	Reach func(sandbox *sandboxclient.Sandbox, port string) http.RoundTripper
-	// Wait is how long a call waits for its sandbox.
-	Wait  time.Duration
-	Clock clock.WithDelayedExecution
-	// Previews is where previews are served, if they are.
-	Previews preview.Domain
-	// Dialer reaches the pods of public previews. Without it, all previews are private.
-	Dialer sandboxclient.Dialer
-	// OwnSeal is set if API has a person's rights, and passes on no caller's token. The gateway then issues and verifies the tokens of
-	// sandboxes itself, and Authenticate verifies keys.
-	OwnSeal *keys.Seal
-}
+// The packages core and mcpapi describe these names.
+type (
+	Config       = core.Config
+	Route        = core.Route
+	Authenticate = core.Authenticate
+)
 
-// Gateway passes tool calls on to sandboxes.
+const (
+	ReasonNotReady         = core.ReasonNotReady
+	ReasonUnreachable      = core.ReasonUnreachable
+	ReasonNoMCPServer      = core.ReasonNoMCPServer
+	ReasonInterrupted      = core.ReasonInterrupted
+	ReasonPreviewsDisabled = core.ReasonPreviewsDisabled
+	NewSandbox             = core.NewSandbox
+	MetaReason             = mcpapi.MetaReason
+	MetaNotice             = mcpapi.MetaNotice
+	MetaDisruption         = mcpapi.MetaDisruption
+	MetaInstructions       = mcpapi.MetaInstructions
+)
+
+var (
+	Directly        = core.Directly
+	ByProxy         = core.ByProxy
+	PassCallerToken = core.PassCallerToken
+)
+
+// Gateway passes tool calls and streams on to sandboxes.
 type Gateway struct {
-	Config
-	sessions   *sessions
-	answers    *answers
-	transports *transports
-	holds      holds
+	*core.Gateway
+	mcp *mcpapi.Server
 }
 
 // New returns a Gateway, which must be closed.
 func New(config Config) *Gateway {
-	return &Gateway{Config: config, sessions: newSessions(config.Clock), answers: newAnswers(config.API, config.Clock), transports: newTransports()}
+	g := core.New(config)
+	return &Gateway{Gateway: g, mcp: mcpapi.New(g)}
 }
 
 // Close reports the last calls, and ends the MCP sessions with sandboxes. The sandboxes stay.
 func (g *Gateway) Close() {
-	g.answers.flush(context.Background(), func(Route) bool { return true })
-	g.sessions.close()
-	g.transports.close()
+	g.Gateway.Close()
+	g.mcp.Close()
 }
 
-// Serve serves one client on one route, until the client or ctx ends.
+// Serve serves one MCP client on one route, until the client or ctx ends.
 func (g *Gateway) Serve(ctx context.Context, transport mcp.Transport, route Route) error {
-	only := &request{ctx: ctx, route: route, room: func(int) error { return nil }}
-	return g.server(func(context.Context) *request { return only }).Run(ctx, transport)
+	return g.mcp.Serve(ctx, transport, route)
 }
 
-// Release releases the route's sandbox, or all of its session if it names neither a sandbox nor an instance.
-func (g *Gateway) Release(ctx context.Context, route Route) error {
-	return g.release(ctx, route, v1alpha1.SandboxReleaseSpec{})
-}
-
-func (g *Gateway) release(ctx context.Context, route Route, spec v1alpha1.SandboxReleaseSpec) error {
-	g.answers.flush(ctx, route.sameSession) // so the order of this replica's calls and releases depends on no clock
-	spec.AgentRuntime, spec.SessionID = route.Runtime, route.Session
-	if route.Sandbox != "" || route.Instance != "" {
-		spec.Handle = route.handle()
-	}
-	return g.retry(ctx, func() error {
-		_, err := g.API.SandboxClaims(route.Namespace).Release(ctx, v1alpha1.AnyClaim,
-			&v1alpha1.SandboxRelease{Spec: spec}, metav1.CreateOptions{})
-		return err
+// Handler serves MCP, the API of our packages, E2B's routes, the streams of sandboxes, and previews. There may be
+// maxCalls calls in flight, and as many streams. One caller gets half of each at most.
+func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler {
+	callers := edge.NewCallers(g.Gateway, authenticate, maxCalls)
+	streaming := streams.New(g.Gateway, callers.Reviews, maxCalls)
+	mux := http.NewServeMux()
+	g.mcp.Register(mux, callers)
+	native.Register(mux, g.Gateway, callers)
+	e2b.Register(mux, e2b.ConfigOf(g.Gateway, callers), edge.Counted)
+	streaming.Register(mux)
+	mux.HandleFunc("GET /{$}", serveRoot)
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "write the URL as /mcp/NAMESPACE/RUNTIME/SESSION/SANDBOX", http.StatusNotFound)
 	})
-}
-
-// request is what a call knows of the way it came.
-type request struct {
-	ctx   context.Context // ends when the caller has gone
-	route Route
-	room  upstream.Room
-}
-
-// server answers all but tools/list and tools/call by itself, so that a client that merely connects costs no sandbox.
-func (g *Gateway) server(requestOf func(context.Context) *request) *mcp.Server {
-	server := mcp.NewServer(&mcp.Implementation{Name: "sandbox-gateway", Version: version.Version},
-		&mcp.ServerOptions{Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}}})
-	server.AddReceivingMiddleware(func(next mcp.MethodHandler) mcp.MethodHandler {
-		return func(ctx context.Context, method string, asked mcp.Request) (mcp.Result, error) {
-			c := &call{Gateway: g, request: requestOf(ctx)}
-			switch asked := asked.(type) {
-			case *mcp.ListToolsRequest:
-				return c.listTools(ctx, asked)
-			case *mcp.CallToolRequest:
-				return c.callTool(ctx, asked)
-			}
-			result, err := next(ctx, method, asked)
-			if err != nil {
-				return nil, err
-			}
-			return c.withInstructions(ctx, result)
+	api := http.NewCrossOriginProtection().Handler(mux)
+	previews := edge.Counted(streaming.ServePreview)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, isPreview := g.Previews.TargetOf(r.Host); isPreview {
+			previews.ServeHTTP(w, r)
+		} else {
+			w.Header().Set("Cache-Control", "no-store") // a shared cache does not know that our headers are credentials
+			api.ServeHTTP(w, r)
 		}
 	})
-	return server
+}
+
+// serveRoot answers the health checks of load balancers, which by default want 200 at / of the port that they use.
+func serveRoot(w http.ResponseWriter, _ *http.Request) {
+	fmt.Fprintln(w, "This is the gateway of Omnia Sandboxes. Its MCP URLs are /mcp/NAMESPACE/RUNTIME/SESSION/SANDBOX.")
+}
+
+// Metrics are those of all gateways of this process.
+func Metrics() []prometheus.Collector {
+	return []prometheus.Collector{core.Calls, core.CallDuration, edge.Requests, edge.InFlight, mcpapi.OpenSessions}
 }

@@ -1,18 +1,14 @@
 package gateway
 
 import (
-	"cmp"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
@@ -40,13 +36,13 @@ func TestRefusalsBeforeMCP_SayWhatToDo_AndCostNoSandbox(t *testing.T) {
 		`^400 .*must begin with /`:                  w.post("?path=mcp", toolsList),
 		`^400 .*an id and no role`:                  w.post("?mountId=wiki", toolsList),
 		`^400 .*one message in each request`:        w.post("", " ["+toolsList+"]"),
-		`^413 .*4 MiB.*in pieces`:                   w.post("", withArguments(maxBody)),
+		`^413 .*4 MiB.*in pieces`:                   w.post("", withArguments(mcp.DefaultMaxRequestBodyBytes)),
 		`^413 .*64 KiB, not counting the arguments`: w.post("", strings.Replace(withArguments(1<<17), "arguments", "_meta", 1)),
 	} {
 		assert.Regexp(t, want, said)
 	}
 	assert.Empty(t, w.heard())
-	assert.Contains(t, w.post("", withArguments(maxBody-200)), `"Calls":1`)
+	assert.Contains(t, w.post("", withArguments(mcp.DefaultMaxRequestBodyBytes-200)), `"Calls":1`)
 }
 
 func TestRoutes_BecomeAcquiresAndReleases(t *testing.T) {
@@ -79,20 +75,4 @@ func TestOneCaller_GetsHalfOfTheCalls(t *testing.T) {
 	}
 	assert.Regexp(t, `^429 .*Retry-After:\[1\].*call again`, w.post("", toolsList))
 	assert.Regexp(t, `^200`, w.post("", toolsList, "Authorization", "Bearer "+goodToken+"-too"))
-}
-
-func TestOneCaller_GetsHalfOfTheMemory(t *testing.T) {
-	pieces := fairshare.New[string](8)
-	first, second, other := &share{of: pieces, holder: "a"}, &share{of: pieces, holder: "a"}, &share{of: pieces, holder: "b"}
-	read := func(s *share) error {
-		_, err := readBody(httptest.NewRequest(http.MethodPost, "/", strings.NewReader(withArguments(upstream.SmallMessage))), s.grow)
-		return err
-	}
-	require.NoError(t, first.grow(4*upstream.SmallMessage))
-	assert.ErrorIs(t, read(second), errBusy)
-	assert.NoError(t, read(other))
-	small, err := memoryFor([]byte(`{"params":{"_meta":{"a":[` + strings.Repeat("{},", 1000) + `{}]}}}`))
-	assert.ErrorIs(t, cmp.Or(err, second.grow(small)), errBusy, "what is decoded counts many times")
-	first.giveBack()
-	assert.NoError(t, read(second))
 }

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"strings"
@@ -89,51 +88,14 @@ func TestDisruption_ThatInterruptsACall_IsItsCause(t *testing.T) {
 	assert.Contains(t, w.post("", toolCall("count")), evicted, "a client may have retried without showing the refusal")
 }
 
-func TestTakesNotice_OnlyIfAnyTextIsValid(t *testing.T) {
-	for schema, want := range map[string]bool{
-		`{"type":"object","properties":{"sandbox_notice":{"type":"string"}},"additionalProperties":false}`: true,
-		`{"type":"object","properties":{"sandbox_notice":{"type":"string","maxLength":5}}}`:                false,
-		`{"type":"object","properties":{"sandbox_notice":{"type":"integer"}}}`:                             false,
-		`{"type":"object","properties":{"sandbox_notice":{"type":"string"}},"maxProperties":1}`:            false,
-		`{"type":"object"}`: false, `[]`: false, ``: false,
-	} {
-		assert.Equal(t, want, takesNotice(json.RawMessage(schema)), schema)
-	}
-}
-
-func TestWithNotice(t *testing.T) {
-	for given, want := range map[string]string{
-		`{ }`:                                   `{ "sandbox_notice":"new"}`,
-		`{"n":12345678901234567890}`:            `{"n":12345678901234567890,"sandbox_notice":"new"}`,
-		`{"sandbox_notice" : "own" , "a": [1]}`: `{"sandbox_notice" : "new own" , "a": [1]}`,
-		`{"a":{"sandbox_notice":1}}`:            `{"a":{"sandbox_notice":1},"sandbox_notice":"new"}`,
-		`[1]`:                                   `[1]`,
-	} {
-		assert.Equal(t, want, string(withNotice(json.RawMessage(given), "new")))
-	}
-}
-
 func TestSilentTool_TheCallerGetsProgress(t *testing.T) {
 	w := newWorld(t, stateful)
 	hangs := w.begin("", toolCall("hang"))
 	waittest.Receive(t, w.running)
-	require.Eventually(t, func() bool { w.clock.Step(silenceCheck); return strings.Count(w.heard(), "touch ") > 5 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { w.clock.Step(10 * time.Second); return strings.Count(w.heard(), "touch ") > 5 }, patience, time.Millisecond)
 	w.sandbox.CloseClientConnections()
 	assert.Contains(t, waittest.Receive(t, hangs),
 		`"method":"notifications/progress","params":{"progressToken":"p","progress":1}`)
-}
-
-func TestProgress_OfGatewayAndTool_AlwaysGrows(t *testing.T) {
-	var figures []float64
-	p := &progress{send: func(params *mcp.ProgressNotificationParams) { figures = append(figures, params.Progress) }}
-	p.waiting("Pending")
-	p.breakSilence()
-	p.passOn(json.RawMessage(`{"progress":0}`))
-	p.breakSilence() // the tool was heard
-	p.breakSilence()
-	p.passOn(json.RawMessage(`{"progress":0.5}`))
-	assert.Len(t, figures, 5)
-	assert.IsIncreasing(t, figures)
 }
 
 func TestPodThatIsLost_BeforeItsClaimSaysSo_TheCallWaitsForTheNext(t *testing.T) {

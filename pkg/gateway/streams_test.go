@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
@@ -23,6 +25,13 @@ var sandboxToken = strings.Replace(
 		UID: "1", ToolPort: "mcp"}.Token(keys.Seal{}, callertoken.Holder{}),
 	"."+keys.Seal{}.ID()+".", "."+goodToken+".", 1)
 
+const connectStream, codeStream = "application/connect+json", "application/x-ndjson"
+
+// envelope returns a message of a Connect stream.
+func envelope(message string) string {
+	return string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))) + message
+}
+
 func streamsWorld(t *testing.T, serve http.HandlerFunc) *world {
 	return newWorld(t, func(*mcp.Server) http.Handler { return serve })
 }
@@ -30,7 +39,7 @@ func streamsWorld(t *testing.T, serve http.HandlerFunc) *world {
 func TestStream_ASandboxCannotSpeakForTheGateway(t *testing.T) {
 	w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
 		out.Header().Set("Set-Cookie", "forged=1")
-		out.Header().Set(reasonHeader, "forged")
+		out.Header().Set(edge.ReasonHeader, "forged")
 		if r.URL.Query().Has("redirect") {
 			http.Redirect(out, r, "/forged", http.StatusTemporaryRedirect)
 		}
@@ -76,7 +85,7 @@ func TestStream_WithAQueryThatCannotBeRead_IsRefused(t *testing.T) {
 }
 
 func TestStream_WhoseSandboxDies_EndsWithTheNotice_IfItIsBetweenMessages(t *testing.T) {
-	message := string(frame(0, []byte(`{"event": {}}`)))
+	message := envelope(`{"event": {}}`)
 	for _, tt := range []struct {
 		kind, sent string
 		told       bool

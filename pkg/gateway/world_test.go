@@ -50,8 +50,7 @@ type world struct {
 	claims       int // how many were created
 	exists       bool
 	pending      bool
-	reusableFor  int32         // in seconds
-	clockAhead   time.Duration // of the API server
+	reusableFor  int32 // in seconds
 	wokenAt      *metav1.MicroTime
 	disruption   *v1alpha1.Disruption
 	afterAcquire func()
@@ -137,7 +136,10 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		if w.afterRefusal != nil {
 			w.afterRefusal()
 		}
-	} else if action == "search" || action == "release" {
+	} else if action == "search" {
+		found := []v1alpha1.SandboxInfo{{ClaimName: "claim", SessionID: "s", Handle: "shell/default"}}
+		answer = v1alpha1.SandboxSearch{Status: v1alpha1.SandboxSearchStatus{Items: found}}
+	} else if action == "release" {
 		answer = struct{}{}
 	} else if action == "acquire" {
 		answer = v1alpha1.SandboxAcquire{Status: w.acquired()}
@@ -152,7 +154,7 @@ func (w *world) acquired() v1alpha1.SandboxAcquireStatus {
 	s := v1alpha1.SandboxAcquireStatus{ClaimName: "claim", Created: !w.exists, Phase: v1alpha1.PhaseBound, Addresses: map[string]string{"mcp": "192.0.2.1:1", "web": "192.0.2.1:2"}}
 	s.LastDisruption, s.RenewalToken = w.disruption, w.renewalToken
 	if w.reusableFor > 0 && !w.disruption.Unreported() {
-		s.ReusableForSeconds, s.AnsweredAt = w.reusableFor, &metav1.MicroTime{Time: w.clock.Now().Add(w.clockAhead)}
+		s.ReusableForSeconds, s.AnsweredAt = w.reusableFor, &metav1.MicroTime{Time: w.clock.Now()}
 	}
 	if s.WokenAt = w.wokenAt; !w.exists {
 		w.exists, w.claims = true, w.claims+1

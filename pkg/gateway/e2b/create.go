@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -15,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 )
 
 const (
@@ -136,14 +137,14 @@ func (x exchange) create() error {
 		x.cleanUp(spec, err)
 		return err
 	}
-	writeJSON(x.w, http.StatusCreated, x.accessTo(status))
+	edge.WriteJSON(x.w, http.StatusCreated, x.accessTo(status))
 	return nil
 }
 
 // cleanUp ends what a create that failed may have left, because its caller has no ID by which to kill it.
 func (x exchange) cleanUp(spec v1alpha1.SandboxAcquireSpec, cause error) {
-	if v1alpha1.IsDeclarationMismatch(cause) || refusalOf(cause).Code == http.StatusBadRequest { // the sandbox, if any, is an earlier request's
-		return
+	if v1alpha1.IsDeclarationMismatch(cause) || edge.E2B.Explain(cause).Status == http.StatusBadRequest {
+		return // the sandbox, if any, is an earlier request's
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), cleanupTimeout)
 	defer cancel()
@@ -179,7 +180,7 @@ func (x exchange) acquire(spec v1alpha1.SandboxAcquireSpec, timeout time.Duratio
 			giveUp(refuse(http.StatusTooManyRequests, "%s", waiting.Message))
 		}
 	})
-	if full, ok := errors.AsType[*refusal](context.Cause(ctx)); ok {
+	if full := context.Cause(ctx); core.IsRefusal(full) {
 		return status, full
 	}
 	return status, err

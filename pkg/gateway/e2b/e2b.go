@@ -1,24 +1,22 @@
-// Package e2b translates the REST routes that E2B's SDKs call into the native API. It stores nothing, and never pretends: what has no
-// counterpart is refused with what to use instead.
+// Package e2b translates the REST routes that E2B's SDKs call into the core's operations. It stores nothing, and
+// never pretends: what has no counterpart is refused with what to use instead.
 package e2b
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 )
 
-// Runtime is the native API for the sandboxes of one AgentRuntime. Its calls have the credential of their context.
+// Runtime is what the routes use of core.Runtime. Its calls have the credential of their context.
 type Runtime interface {
 	// Acquire waits until a sandbox is Bound, and tells waiting every few seconds what for.
 	Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, waiting func(v1alpha1.SandboxAcquireStatus)) (v1alpha1.SandboxAcquireStatus, error)
@@ -39,6 +37,19 @@ type Config struct {
 	Wait time.Duration
 	// PreviewHost is the domain of previews; empty if there is none.
 	PreviewHost string
+}
+
+// ConfigOf returns the Config of a gateway.
+func ConfigOf(g *core.Gateway, callers *edge.Callers) Config {
+	admit := func(r *http.Request) (*http.Request, Runtime, func(), error) {
+		key, isKey := callertoken.ReadKey(edge.CredentialOf(r))
+		if !isKey {
+			return nil, nil, nil, core.ErrInvalidKey
+		}
+		r, _, done, err := callers.Admit(r, key.Namespace, key.Runtime)
+		return r, core.Runtime{Gateway: g, Route: core.Route{Namespace: key.Namespace, Runtime: key.Runtime}}, done, err
+	}
+	return Config{Admit: admit, Decode: edge.DecodeBody, Clock: g.Clock, Wait: g.Wait, PreviewHost: g.Previews.Host}
 }
 
 // exchange is one request with a valid key.
@@ -85,61 +96,28 @@ func Register(mux *http.ServeMux, config Config, wrap func(http.HandlerFunc) htt
 				err = serve(exchange{config, runtime, w, r})
 			}
 			if err != nil {
-				refused := refusalOf(err)
-				writeJSON(w, refused.Code, refused)
+				writeError(w, err)
 			}
 		}))
 	}
 }
 
-func writeJSON(w http.ResponseWriter, status int, body any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the caller has gone
+// refuse returns an error that only these routes have, so it needs no reason.
+func refuse(status int, format string, args ...any) error {
+	return &core.Refusal{Status: status, Message: fmt.Sprintf(format, args...)}
 }
 
-// refusal is an error as E2B's SDKs read it.
-type refusal struct {
-	Code    int    `json:"code"`
-	Message string `json:"message"`
-}
-
-func (r *refusal) Error() string { return r.Message }
-
-func refuse(code int, format string, args ...any) error {
-	return &refusal{code, fmt.Sprintf(format, args...)}
-}
-
-// codes are for the reasons whose status would mean something else to an SDK.
-var codes = map[metav1.StatusReason]int{
-	v1alpha1.StatusReasonMaxPerSession: http.StatusTooManyRequests, v1alpha1.StatusReasonMaxInstances: http.StatusTooManyRequests,
-	v1alpha1.StatusReasonSandboxEnded: http.StatusNotFound, v1alpha1.StatusReasonUnknownSandbox: http.StatusNotFound,
-	v1alpha1.StatusReasonSandboxFailed: http.StatusInternalServerError,
-	v1alpha1.StatusReasonNoWorkspace:   http.StatusBadRequest, v1alpha1.StatusReasonNotBound: http.StatusBadRequest,
-}
-
-func refusalOf(err error) *refusal {
-	if known, ok := errors.AsType[*refusal](err); ok {
-		return known
+// writeError answers as E2B's SDKs read an error.
+func writeError(w http.ResponseWriter, err error) {
+	refused := edge.E2B.Explain(err)
+	switch refused.Status {
+	case http.StatusUnauthorized:
+		refused.Message = core.ErrInvalidKey.Error()
+	case http.StatusGatewayTimeout: // it says how long the create has waited
+		refused.Message = err.Error()
 	}
-	if waited, ok := errors.AsType[*sandboxclient.NotReadyError](err); ok {
-		return &refusal{http.StatusGatewayTimeout, waited.Error()}
-	}
-	ofServer, ok := errors.AsType[*apierrors.StatusError](err)
-	switch {
-	case !ok:
-		return &refusal{http.StatusServiceUnavailable, "the Kubernetes API is not responding: call again"}
-	case apierrors.IsUnauthorized(err):
-		return &refusal{http.StatusUnauthorized, "the key is wrong, has expired or was revoked: get one with kubectl sandbox key create"}
-	case codes[ofServer.ErrStatus.Reason] != 0:
-		return &refusal{codes[ofServer.ErrStatus.Reason], err.Error()}
-	case ofServer.ErrStatus.Code == http.StatusUnprocessableEntity:
-		return &refusal{http.StatusBadRequest, err.Error()}
-	}
-	return &refusal{int(ofServer.ErrStatus.Code), err.Error()}
+	edge.WriteJSON(w, refused.Status, map[string]any{"code": refused.Status, "message": refused.Message})
 }
 
-// TimeAfter returns the time after a duration, rounded up to the whole seconds in which a claim stores it.
-func TimeAfter(now time.Time, duration time.Duration) *metav1.Time {
-	return &metav1.Time{Time: now.Add(duration + time.Second - 1).Truncate(time.Second)}
-}
+// TimeAfter is core.TimeAfter.
+var TimeAfter = core.TimeAfter

@@ -150,7 +150,10 @@ func (f *fixture) sendWith(ctx context.Context, route, body string, headers ...s
 // assertRefused checks the status, and the body from which the SDKs read it.
 func assertRefused(t *testing.T, response *httptest.ResponseRecorder, code int, message string) {
 	t.Helper()
-	var body refusal
+	var body struct {
+		Code    int
+		Message string
+	}
 	require.NoError(t, json.Unmarshal(response.Body.Bytes(), &body), response.Body.String())
 	assert.Equal(t, code, response.Code, body.Message)
 	assert.Equal(t, code, body.Code)

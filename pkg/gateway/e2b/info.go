@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 )
 
 const (
@@ -94,7 +95,7 @@ func valueOf(limit *resource.Quantity) int64 {
 func (x exchange) get() error {
 	info, err := x.find()
 	if err == nil {
-		writeJSON(x.w, http.StatusOK, x.describe(info))
+		edge.WriteJSON(x.w, http.StatusOK, x.describe(info))
 	}
 	return err
 }
@@ -128,7 +129,7 @@ func (x exchange) list() error {
 	if page.Continue != "" {
 		x.w.Header().Set("X-Next-Token", page.Continue)
 	}
-	writeJSON(x.w, http.StatusOK, items)
+	edge.WriteJSON(x.w, http.StatusOK, items)
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 )
 
 // explicitMemory is the first version of the JavaScript SDK that is known to ask for a pause with memory only if the program does.
@@ -84,7 +85,7 @@ func (x exchange) connect() error {
 	if err != nil {
 		return err
 	}
-	writeJSON(x.w, http.StatusOK, x.accessTo(status))
+	edge.WriteJSON(x.w, http.StatusOK, x.accessTo(status))
 	return nil
 }
 
@@ -93,7 +94,7 @@ func (x exchange) resume(info *v1alpha1.SandboxInfo, spec v1alpha1.SandboxAcquir
 	status, err := x.start(spec, timeout)
 	acquired := status.Info != nil
 	if acquired && x.r.Context().Err() == nil { // If its timeout could not be corrected, it counts from the request.
-		writeJSON(x.w, http.StatusCreated, x.accessTo(status))
+		edge.WriteJSON(x.w, http.StatusCreated, x.accessTo(status))
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), cleanupTimeout)

@@ -23,6 +23,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"k8s.io/utils/lru"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
@@ -83,9 +84,7 @@ type Call struct {
 }
 
 // NotSentError says that the server cannot have begun the call.
-type NotSentError struct{ Err error }
-
-func (e NotSentError) Error() string { return e.Err.Error() }
+type NotSentError = core.NotSentError
 
 // Open begins a session, which outlives ctx.
 func Open(ctx context.Context, endpoint Endpoint, room Room) (*Session, error) {
@@ -298,7 +297,7 @@ func (s *Session) post(ctx context.Context, m *message) (*http.Response, error) 
 	answer, err := s.roundTrip(ctx, http.MethodPost, header, bytes.NewReader(body))
 	if err == nil && answer.StatusCode == http.StatusNotFound && s.id != "" { // The server was started again, or has let the session expire.
 		s.end(nil)
-		return nil, NotSentError{errors.Join(statusOf(answer), answer.Body.Close())}
+		return nil, NotSentError{Err: errors.Join(statusOf(answer), answer.Body.Close())}
 	}
 	if err == nil && answer.StatusCode == http.StatusBadRequest && s.id != "" { // Many servers say it so, but this may mean more.
 		s.end(nil)
@@ -326,7 +325,7 @@ func (s *Session) roundTrip(ctx context.Context, method string, header http.Head
 	}
 	answer, err := s.endpoint.Transport.RoundTrip(request)
 	if err != nil && !connected.Load() {
-		return nil, NotSentError{err}
+		return nil, NotSentError{Err: err}
 	}
 	return answer, err
 }

@@ -1,0 +1,223 @@
+package core
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/klog/v2"
+	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+)
+
+// reportBackoff is the delay between tries to report calls. It outlasts a restart of the API server. Step changes it, so each report uses a copy.
+var reportBackoff = wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8}
+
+// lateRenewalWait is how long a call waits for a renewal that has not come back in time.
+const lateRenewalWait = 2 * time.Second
+
+// answer is the result of an acquire that further calls reuse.
+type answer struct {
+	sandbox *sandboxclient.Sandbox
+	route   Route
+	claims  sandboxv1alpha1.SandboxClaimInterface
+	clock   clock.Clock
+	// renewalToken is that of the acquire, if it had one.
+	renewalToken string
+
+	used      chan struct{} // has an element once a call has reused the answer
+	discarded chan struct{}
+	ended     chan struct{} // closed when nothing more is reported
+
+	mu             sync.Mutex
+	renewAt, until time.Time
+	// renewed is closed when the last renewal has ended; nil before the first.
+	renewed chan struct{}
+	// offset is how far the server's clock is ahead.
+	offset time.Duration
+	// unreported is when the last call began that the server does not know of, by the server's clock; zero if there is none.
+	unreported time.Time
+}
+
+func newAnswer(claims sandboxv1alpha1.SandboxClaimInterface, clock clock.Clock, route Route, sandbox *sandboxclient.Sandbox) *answer {
+	return &answer{
+		sandbox: sandbox, route: route, claims: claims, clock: clock,
+		used: make(chan struct{}, 1), discarded: make(chan struct{}), ended: make(chan struct{}),
+	}
+}
+
+// use notes a call, unless the answer is no longer valid.
+func (a *answer) use() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := a.clock.Now()
+	if a.isDiscarded() || !now.Before(a.until) {
+		return false
+	}
+	a.unreported = now.Add(a.offset)
+	select {
+	case a.used <- struct{}{}:
+	default:
+	}
+	return true
+}
+
+// discard keeps further calls from reusing the answer, which may be nil. Earlier calls are reported at once.
+func (a *answer) discard() {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.isDiscarded() {
+		close(a.discarded)
+	}
+}
+
+func (a *answer) isDiscarded() bool {
+	select {
+	case <-a.discarded:
+		return true
+	default:
+		return false
+	}
+}
+
+// extend makes the answer valid for as long as the server has just allowed. That counts from when the request was sent, because the server may have
+// authorized it right then.
+func (a *answer) extend(status v1alpha1.SandboxAcquireStatus, sent time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	validity := time.Duration(status.ReusableForSeconds) * time.Second
+	a.renewAt = sent.Add(validity * 3 / 4)
+	a.until = sent.Add(validity)
+	if at := status.AnsweredAt; at != nil {
+		a.offset = clockOffset(sent, at.Time, a.clock.Now())
+	}
+}
+
+// clockOffset returns the smallest correction of this clock by which the server answered between a request and its response. Synchronized clocks
+// need none, however slow the request was.
+func clockOffset(sent, answered, received time.Time) time.Duration {
+	return min(max(0, answered.Sub(received)), answered.Sub(sent))
+}
+
+// maintain renews the answer for as long as calls reuse it, by one request at a time.
+func (a *answer) maintain(ctx context.Context) {
+	defer close(a.ended)
+	for goesOn := true; goesOn; {
+		goesOn = a.awaitRenewal(ctx) && a.renew(ctx)
+	}
+	a.discard()
+	for delay := reportBackoff; ; {
+		_, err := a.report(ctx)
+		if err == nil {
+			return
+		}
+		if !sandboxclient.IsTransient(err) || delay.Steps == 0 {
+			klog.FromContext(ctx).V(2).Info("Calls could not be reported", "claim", klog.KRef(a.sandbox.Namespace, a.sandbox.Name), "err", err)
+			return
+		}
+		<-a.clock.After(delay.Step())
+	}
+}
+
+// renew reports the calls so far, and returns whether the server has extended the answer.
+func (a *answer) renew(ctx context.Context) bool {
+	renewed := make(chan struct{})
+	defer close(renewed)
+	a.mu.Lock()
+	a.renewed = renewed
+	a.mu.Unlock()
+	sent := a.clock.Now()
+	status, err := a.report(ctx)
+	if err != nil || !a.isConfirmedBy(status) {
+		return false
+	}
+	a.extend(status, sent)
+	return true
+}
+
+// awaitLateRenewal waits for a renewal that is under way, so that a slow API server does not get a second request for the same answer.
+// It returns false if that has not ended soon.
+func (a *answer) awaitLateRenewal(ctx context.Context) bool {
+	a.mu.Lock()
+	renewed := a.renewed
+	a.mu.Unlock()
+	return renewed != nil && a.await(ctx, a.clock.Now().Add(lateRenewalWait), renewed)
+}
+
+// awaitRenewal returns true when a renewal is due and a call has reused the answer, and false when the answer has expired or was discarded.
+func (a *answer) awaitRenewal(ctx context.Context) bool {
+	a.mu.Lock()
+	renewAt, until := a.renewAt, a.until
+	a.mu.Unlock()
+	a.await(ctx, renewAt, nil)
+	return !a.isDiscarded() && a.await(ctx, until, a.used)
+}
+
+// await waits until a time, until the answer is discarded, or for an event. It reports whether the event came.
+func (a *answer) await(ctx context.Context, until time.Time, event <-chan struct{}) bool {
+	timer := a.clock.NewTimer(until.Sub(a.clock.Now()))
+	defer timer.Stop()
+	select {
+	case <-event:
+		return true
+	case <-timer.C():
+	case <-a.discarded:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// report tells the server of the last call. If that is reported already, it sends nothing and returns the zero status.
+func (a *answer) report(ctx context.Context) (v1alpha1.SandboxAcquireStatus, error) {
+	usedAt := a.lastUnreported()
+	if usedAt.IsZero() {
+		return v1alpha1.SandboxAcquireStatus{}, nil
+	}
+	spec := a.route.AcquireSpec()
+	spec.MustExist = true
+	spec.UsedAt = &metav1.MicroTime{Time: usedAt}
+	ctx, cancel := context.WithTimeout(ctx, renewTimeout)
+	defer cancel()
+	answered, err := a.claims.Acquire(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxAcquire{Spec: spec}, metav1.CreateOptions{})
+	if err == nil || !sandboxclient.IsTransient(err) {
+		a.markReported(usedAt)
+	}
+	if err != nil {
+		return v1alpha1.SandboxAcquireStatus{}, err
+	}
+	return answered.Status, nil
+}
+
+// lastUnreported also takes the signal of the calls so far, so that only a later call causes another renewal.
+func (a *answer) lastUnreported() time.Time {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	select {
+	case <-a.used:
+	default:
+	}
+	return a.unreported
+}
+
+func (a *answer) markReported(usedAt time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.unreported.Equal(usedAt) {
+		a.unreported = time.Time{}
+	}
+}
+
+// isConfirmedBy reports whether a later answer may be reused too, and is about the same sandbox, which has lost nothing meanwhile.
+func (a *answer) isConfirmedBy(status v1alpha1.SandboxAcquireStatus) bool {
+	earlier := a.sandbox.LastDisruption
+	return status.ReusableForSeconds > 0 && status.ClaimUID == a.sandbox.UID &&
+		status.LastDisruption.Same(earlier) && status.LastDisruption.Unreported() == earlier.Unreported()
+}

@@ -1,0 +1,18 @@
+package mcpapi
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"k8s.io/utils/clock"
+)
+
+func TestResponse_AStream_TellsNginxNotToBuffer(t *testing.T) {
+	recorder := httptest.NewRecorder()
+	out := newResponse(recorder, clock.RealClock{})
+	out.Header().Set("Content-Type", "text/event-stream")
+	out.WriteHeader(http.StatusOK)
+	assert.Equal(t, "no", recorder.Result().Header.Get("X-Accel-Buffering"))
+}

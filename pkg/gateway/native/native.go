@@ -1,0 +1,185 @@
+// Package native serves /api, at which our packages create, find, change and end sandboxes.
+package native
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"net/http"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
+)
+
+// An action serves POST /api/ACTION/NAMESPACE/RUNTIME/SESSION[/SANDBOX], and returns the body of its answer.
+type action func(core.Runtime, *http.Request) (any, error)
+
+var actions = map[string]action{
+	"acquire":  onSandbox(acquire),
+	"info":     onSandbox(info),
+	"lifetime": onSandbox(setLifetime),
+	"suspend":  onSandbox(suspend),
+	"link":     onSandbox(link),
+	"end":      onSandbox(end),
+}
+
+// Register adds the routes to a mux.
+func Register(mux *http.ServeMux, g *core.Gateway, callers *edge.Callers) {
+	handle := func(pattern string, serve action) {
+		mux.Handle(pattern, edge.Counted(func(w http.ResponseWriter, r *http.Request) {
+			route := core.Route{Namespace: r.PathValue("namespace"), Runtime: r.PathValue("runtime")}
+			r, _, done, err := callers.Admit(r, route.Namespace, route.Runtime)
+			var answer any
+			if err == nil {
+				defer done()
+				answer, err = serve(core.Runtime{Gateway: g, Route: route}, r)
+			}
+			if err != nil {
+				refused := edge.Native.Explain(err)
+				edge.WriteRefusal(w, refused.Status, refused)
+				return
+			}
+			edge.WriteJSON(w, http.StatusOK, answer)
+		}))
+	}
+	for name, serve := range actions {
+		handle("POST /api/"+name+"/{namespace}/{runtime}/{session}", serve)
+		handle("POST /api/"+name+"/{namespace}/{runtime}/{session}/{sandbox}", serve)
+	}
+	handle("POST /api/search/{namespace}/{runtime}", search)
+}
+
+// onSandbox reads the route and the request of an action.
+func onSandbox[Request any](serve func(context.Context, core.Runtime, Request) (any, error)) action {
+	return func(runtime core.Runtime, r *http.Request) (_ any, err error) {
+		if runtime.Route, err = edge.RouteOf(r); err != nil {
+			return nil, err
+		}
+		var request Request
+		if err := edge.DecodeBody(r, &request); err != nil {
+			return nil, err
+		}
+		return serve(r.Context(), runtime, request)
+	}
+}
+
+func search(runtime core.Runtime, r *http.Request) (any, error) {
+	if err := core.CheckNamespace(runtime.Route.Namespace); err != nil {
+		return nil, apierrors.NewBadRequest(err.Error())
+	}
+	var spec v1alpha1.SandboxSearchSpec
+	if err := edge.DecodeBody(r, &spec); err != nil {
+		return nil, err
+	}
+	return runtime.Search(r.Context(), spec)
+}
+
+// ignored has the fields that each of the first six actions accepts, whether it reads them or not. Embedded in
+// emptyRequest, they are deeper than a request's own fields, so encoding/json prefers those. Later actions need neither.
+type ignored struct {
+	Settings          json.RawMessage `json:"settings"`
+	IssueToken        json.RawMessage `json:"issueToken"`
+	KeepForSeconds    json.RawMessage `json:"keepForSeconds"`
+	EndAfterSeconds   json.RawMessage `json:"endAfterSeconds"`
+	Port              json.RawMessage `json:"port"`
+	ExpirationSeconds json.RawMessage `json:"expirationSeconds"`
+}
+
+type emptyRequest struct{ ignored }
+
+// lifetime has durations, so that the caller's clock does not matter.
+type lifetime struct {
+	KeepForSeconds  *float64 `json:"keepForSeconds"`
+	EndAfterSeconds *float64 `json:"endAfterSeconds"`
+}
+
+func (l lifetime) from(now time.Time) (keepUntil, endAt *metav1.Time, _ error) {
+	var times [2]*metav1.Time
+	for i, seconds := range []*float64{l.KeepForSeconds, l.EndAfterSeconds} {
+		if seconds == nil {
+			continue
+		}
+		if *seconds < 0 || *seconds > math.MaxInt32 {
+			return nil, nil, apierrors.NewBadRequest("keepForSeconds and endAfterSeconds must be between 0 and 2147483647")
+		}
+		times[i] = core.TimeAfter(now, time.Duration(*seconds*float64(time.Second)))
+	}
+	return times[0], times[1], nil
+}
+
+type acquireRequest struct {
+	Settings   *v1alpha1.SandboxSettings `json:"settings"`
+	IssueToken bool                      `json:"issueToken"`
+	lifetime
+	emptyRequest
+}
+
+func acquire(ctx context.Context, runtime core.Runtime, request acquireRequest) (_ any, err error) {
+	spec := runtime.Route.AcquireSpec()
+	spec.Settings = request.Settings
+	spec.IssueToken = request.IssueToken
+	if spec.KeepUntil, spec.EndAt, err = request.from(runtime.Clock.Now()); err != nil {
+		return nil, err
+	}
+	status, err := runtime.Acquire(ctx, spec, nil)
+	return map[string]any{"token": status.Token, "info": status.Info}, err
+}
+
+func info(ctx context.Context, runtime core.Runtime, _ emptyRequest) (any, error) {
+	return runtime.Find(ctx)
+}
+
+type lifetimeRequest struct {
+	lifetime
+	emptyRequest
+}
+
+func setLifetime(ctx context.Context, runtime core.Runtime, request lifetimeRequest) (_ any, err error) {
+	var spec v1alpha1.SandboxTouchSpec
+	if spec.KeepUntil, spec.EndAt, err = request.from(runtime.Clock.Now()); err == nil {
+		_, err = touch(ctx, runtime, spec)
+	}
+	return struct{}{}, err
+}
+
+func suspend(ctx context.Context, runtime core.Runtime, _ emptyRequest) (any, error) {
+	_, err := touch(ctx, runtime, v1alpha1.SandboxTouchSpec{Suspend: true})
+	return struct{}{}, err
+}
+
+type linkRequest struct {
+	v1alpha1.PreviewLinkRequest
+	emptyRequest
+}
+
+func link(ctx context.Context, runtime core.Runtime, request linkRequest) (any, error) {
+	if !runtime.Previews.Enabled() {
+		return nil, core.Refuse(core.ReasonPreviewsDisabled, "previews are not enabled on this gateway: "+
+			"ask its operator to set gateway.previews.domain, or use kubectl sandbox mcp --listen")
+	}
+	status, err := touch(ctx, runtime, v1alpha1.SandboxTouchSpec{KeepRelease: true, Link: &request.PreviewLinkRequest})
+	return status.Link, err
+}
+
+func end(ctx context.Context, runtime core.Runtime, _ emptyRequest) (any, error) {
+	return struct{}{}, runtime.End(ctx, runtime.Route.Session, runtime.Route.Handle())
+}
+
+// touch touches the sandbox of the route.
+func touch(ctx context.Context, runtime core.Runtime,
+	spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
+	found, err := runtime.Find(ctx)
+	if err != nil {
+		return v1alpha1.SandboxTouchStatus{}, err
+	}
+	if found.State == v1alpha1.StateSuspended && !spec.Suspend {
+		return v1alpha1.SandboxTouchStatus{}, core.Refuse(v1alpha1.StatusReasonSuspended,
+			"sandbox %s is suspended: connect to it first, which resumes it", found.ClaimName)
+	}
+	return runtime.Touch(ctx, found, spec)
+}

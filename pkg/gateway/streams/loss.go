@@ -1,0 +1,161 @@
+package streams
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+)
+
+// A tool server that has been restarted does not know what the earlier one had, and one that dies cannot say why. So
+// the gateway puts the notice of a loss into the streams, in forms that E2B's SDKs understand too.
+
+const (
+	// noticeHeader is sent by a client that reads the field notice of a process's first message.
+	noticeHeader = "Omnia-Accept-Notice"
+
+	// The content types of the streams of processes and watches, and of code.
+	connectStream, codeStream = "application/connect+json", "application/x-ndjson"
+	// A message of Connect RPC begins with a byte of flags, and its length in four bytes.
+	frameHeader, endOfStream = 5, 2
+	// maxAmended is the size of the largest message that gets a notice.
+	maxAmended = 64 << 10
+)
+
+// reportLoss puts an unreported loss into the beginning of an answer, if that has a place for it. Only the result
+// of code or of a process counts as reporting it, because clients ignore some errors.
+func reportLoss(ctx context.Context, c *core.Call, r *http.Request, answer *http.Response) {
+	notice := c.Loss.Notice()
+	if notice == "" {
+		return
+	}
+	var start []byte
+	var reported bool
+	switch kind, path := answer.Header.Get("Content-Type"), r.URL.Path; {
+	case kind == codeStream:
+		now := c.Clock.Now().UnixNano()
+		start = jsonLine(map[string]any{"type": "stderr", "text": notice + "\n", "notice": notice, "timestamp": now})
+		reported = true
+	case strings.HasPrefix(path, "/file"), path == "/archive":
+		return
+	case kind == connectStream:
+		start, reported = amendFrame(answer.Body, notice, r.Header.Get(noticeHeader) != "")
+	case answer.StatusCode == http.StatusNotFound: // a process or a context
+		start, _ = io.ReadAll(io.LimitReader(answer.Body, maxAmended)) // the copy meets an error again
+		start = amend(start, func(failure map[string]any) { addToError(failure, notice) })
+	default:
+		return
+	}
+	answer.Header.Del("Content-Length")
+	answer.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(start), answer.Body), answer.Body}
+	if reported {
+		c.MarkReported(ctx)
+		c.ForgetAnswers(ctx) // a kept answer still has it as unreported
+	}
+}
+
+// amendFrame reads the first message of a Connect stream. It adds the notice to an error, and to an event if the client
+// accepts that.
+func amendFrame(stream io.Reader, notice string, accepted bool) (_ []byte, inEvent bool) {
+	header, _ := io.ReadAll(io.LimitReader(stream, frameHeader)) // the copy meets an error again
+	if len(header) < frameHeader {
+		return header, false
+	}
+	size := int64(binary.BigEndian.Uint32(header[1:]))
+	data, _ := io.ReadAll(io.LimitReader(stream, min(size, maxAmended)))
+	if int64(len(data)) < size {
+		return slices.Concat(header, data), false
+	}
+	data = amend(data, func(message map[string]any) {
+		if failure, failed := message["error"].(map[string]any); failed {
+			addToError(failure, notice)
+		} else if accepted && message["event"] != nil {
+			message["notice"] = notice
+			inEvent = true
+		}
+	})
+	return frame(header[0], data), inEvent
+}
+
+// amend changes a JSON object. It returns anything else as it is.
+func amend(data []byte, change func(map[string]any)) []byte {
+	var object map[string]any
+	if json.Unmarshal(data, &object) != nil || object == nil {
+		return data
+	}
+	change(object)
+	return jsonLine(object)
+}
+
+func addToError(failure map[string]any, notice string) {
+	message, _ := failure["message"].(string)
+	failure["message"] = message + " (" + notice + ")"
+}
+
+func jsonLine(message map[string]any) []byte {
+	line, _ := json.Marshal(message) // it has only strings, numbers, and what came from JSON
+	return append(line, '\n')
+}
+
+func frame(flags byte, data []byte) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{flags}, uint32(len(data))), data...)
+}
+
+// explainBreak returns the notice of the loss that has broken a stream's connection; empty if there is none.
+func explainBreak(ctx context.Context, c *core.Call) string {
+	if !c.AwaitCause(ctx) {
+		return ""
+	}
+	return c.Loss.Notice()
+}
+
+// streamEnd follows the messages of an answer, so that a last one can be added if the sandbox dies between two.
+type streamEnd struct {
+	kind   string // the answer's content type
+	header []byte // of a Connect message, as far as it has come
+	left   int64  // of a Connect message's content
+	inLine bool   // of code
+}
+
+func (s *streamEnd) follow(data []byte) {
+	if s.kind == codeStream && len(data) > 0 {
+		s.inLine = data[len(data)-1] != '\n'
+	}
+	for s.kind == connectStream && len(data) > 0 {
+		if s.left > 0 {
+			n := min(s.left, int64(len(data)))
+			s.left -= n
+			data = data[n:]
+			continue
+		}
+		s.header = append(s.header, data[0])
+		data = data[1:]
+		if len(s.header) == frameHeader {
+			s.left = int64(binary.BigEndian.Uint32(s.header[1:]))
+			s.header = s.header[:0]
+		}
+	}
+}
+
+// isOpen reports whether another message can follow.
+func (s *streamEnd) isOpen() bool {
+	return s.kind == codeStream && !s.inLine || s.kind == connectStream && s.left == 0 && len(s.header) == 0
+}
+
+// failure returns the messages that end the stream with a notice.
+func (s *streamEnd) failure(notice string) []byte {
+	if s.kind == codeStream {
+		died := map[string]any{"type": "error", "name": "ContextDied", "value": notice, "traceback": "ContextDied: " + notice}
+		return slices.Concat(jsonLine(died), jsonLine(map[string]any{"type": "end_of_execution"}))
+	}
+	return frame(endOfStream, jsonLine(map[string]any{"error": map[string]string{"code": "not_found", "message": notice}}))
+}

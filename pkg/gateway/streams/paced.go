@@ -1,0 +1,91 @@
+package streams
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
+)
+
+// A stream may last for any time, but its caller must keep sending, and keep reading. These two types set the deadlines for that.
+
+// silenceTimeout ends an upload of which nothing arrives. Streams of input send a keep-alive more often.
+const silenceTimeout = 2 * time.Minute
+
+// pacedWriter gives each write edge.WriteTimeout.
+type pacedWriter struct{ http.ResponseWriter }
+
+func (w pacedWriter) Write(data []byte) (int, error) {
+	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(edge.WriteTimeout))
+	return w.ResponseWriter.Write(data)
+}
+
+// Unwrap lets an http.ResponseController flush and hijack.
+func (w pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// pacedBody is the body of a request that is being passed on. A transport may still read it after the handler has returned, and after its end,
+// when a deadline would cancel the request. So it reaches the connection only until then.
+type pacedBody struct {
+	body       io.Reader
+	connection *http.ResponseController
+
+	mu    sync.Mutex
+	ended error
+}
+
+// paceBody prepares a request's body for being passed on, also by a second attempt if the first got no connection. Call done before the handler returns.
+func paceBody(w http.ResponseWriter, r *http.Request) (done func(), _ error) {
+	if r.ContentLength == 0 {
+		r.Body = http.NoBody
+		return func() {}, nil
+	}
+	if r.ContentLength > 0 && r.ContentLength <= 64<<10 { // This one can also be sent again if an idle connection has just closed.
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return nil, apierrors.NewBadRequest("the body is incomplete: send it again")
+		}
+		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
+		r.Body, _ = r.GetBody()
+		return func() {}, nil
+	}
+	paced := &pacedBody{body: r.Body, connection: http.NewResponseController(w)}
+	_ = paced.connection.EnableFullDuplex() // a refusal may come before the end of the body
+	w.Header().Set("Connection", "close")   // and what is left of it must not be read as the next request
+	r.Body = io.NopCloser(paced)
+	return paced.abandon, nil
+}
+
+func (b *pacedBody) Read(into []byte) (int, error) {
+	b.mu.Lock()
+	ended := b.ended
+	if ended == nil {
+		_ = b.connection.SetReadDeadline(time.Now().Add(silenceTimeout))
+	}
+	b.mu.Unlock()
+	if ended != nil {
+		return 0, ended
+	}
+	n, err := b.body.Read(into)
+	if errors.Is(err, io.EOF) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.ended = io.EOF
+	}
+	return n, err
+}
+
+// abandon interrupts a read that is waiting.
+func (b *pacedBody) abandon() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.ended == nil {
+		b.ended = http.ErrBodyReadAfterClose
+		_ = b.connection.SetReadDeadline(time.Now())
+	}
+}
