@@ -19,10 +19,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
+var sandboxGrant = callertoken.Grant{
+	Namespace: "team", Runtime: "agent", Session: "s", Handle: "shell/default", Claim: "claim", UID: "1", ToolPort: "mcp",
+}
+
 // sandboxToken passes for genuine with the played API server.
-var sandboxToken = strings.Replace(
-	callertoken.Grant{Namespace: "team", Runtime: "agent", Session: "s", Handle: "shell/default", Claim: "claim",
-		UID: "1", ToolPort: "mcp"}.Token(keys.Seal{}, callertoken.Holder{}),
+var sandboxToken = strings.Replace(sandboxGrant.Token(keys.Seal{}, callertoken.Holder{}),
 	"."+keys.Seal{}.ID()+".", "."+goodToken+".", 1)
 
 const connectStream, codeStream = "application/connect+json", "application/x-ndjson"

@@ -61,6 +61,7 @@ type world struct {
 	asked        []string                          // each a subresource, its delegation token and its body
 
 	refusesGateway bool // whatever its caller's token is
+	anyToken       bool // the gateway has a person's rights
 
 	running, cancelled chan struct{} // of the tool hang
 }
@@ -114,7 +115,9 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	if w.refusesGateway || r.Method == http.MethodGet { // discovery
 		return
 	}
-	assert.Contains(w.t, r.Header.Get(v1alpha1.CallerTokenHeader), goodToken)
+	if !w.anyToken {
+		assert.Contains(w.t, r.Header.Get(v1alpha1.CallerTokenHeader), goodToken)
+	}
 	body, _ := io.ReadAll(r.Body)
 	action := path.Base(r.URL.Path)
 	if r.URL.Query().Has("dryRun") {

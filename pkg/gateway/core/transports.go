@@ -123,7 +123,10 @@ func (g *Gateway) SendPublic(ctx context.Context, target preview.Target, r *http
 // roundTrip sends a request with nothing of its own context but ctx. Its error is a NotSentError if no connection came about.
 func roundTrip(ctx context.Context, transport http.RoundTripper, r *http.Request) (*http.Response, error) {
 	var connected atomic.Bool
-	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { connected.Store(false) }, // The transport asks again only if it is safe to repeat.
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	})
 	r = r.WithContext(traced)
 	if r.GetBody != nil { // an earlier attempt may have sent it to the API server's proxy
 		r.Body, _ = r.GetBody()

@@ -17,7 +17,8 @@ import (
 // the gateway puts the notice of a loss into the streams, in forms that E2B's SDKs understand too.
 
 const (
-	// noticeHeader is sent by a client that reads the field notice of a process's first message.
+	// noticeHeader is sent by a client that reads the field notice of a process's first message, and wants the notice
+	// in the error for a missing file.
 	noticeHeader = "Omnia-Accept-Notice"
 
 	// The content types of the streams of processes and watches, and of code.
@@ -37,16 +38,16 @@ func reportLoss(ctx context.Context, c *core.Call, r *http.Request, answer *http
 	}
 	var start []byte
 	var reported bool
-	switch kind, path := answer.Header.Get("Content-Type"), r.URL.Path; {
+	accepted := r.Header.Get(noticeHeader) != ""
+	aboutFiles := strings.HasPrefix(r.URL.Path, "/file") || r.URL.Path == "/archive"
+	switch kind := answer.Header.Get("Content-Type"); {
 	case kind == codeStream:
 		now := c.Clock.Now().UnixNano()
 		start = jsonLine(map[string]any{"type": "stderr", "text": notice + "\n", "notice": notice, "timestamp": now})
 		reported = true
-	case strings.HasPrefix(path, "/file"), path == "/archive":
-		return
-	case kind == connectStream:
-		start, reported = amendFrame(answer.Body, notice, r.Header.Get(noticeHeader) != "")
-	case answer.StatusCode == http.StatusNotFound: // a process or a context
+	case kind == connectStream && !aboutFiles:
+		start, reported = amendFrame(answer.Body, notice, accepted)
+	case answer.StatusCode == http.StatusNotFound && (accepted || !aboutFiles): // a process, a context or a file
 		start, _ = io.ReadAll(io.LimitReader(answer.Body, maxAmended)) // the copy meets an error again
 		start = amend(start, func(failure map[string]any) { addToError(failure, notice) })
 	default:

@@ -15,8 +15,14 @@ import (
 
 // A stream may last for any time, but its caller must keep sending, and keep reading. These two types set the deadlines for that.
 
-// silenceTimeout ends an upload of which nothing arrives. Streams of input send a keep-alive more often.
-const silenceTimeout = 2 * time.Minute
+const (
+	// silenceTimeout ends an upload of which nothing arrives. Streams of input send a keep-alive more often.
+	silenceTimeout = 2 * time.Minute
+	// A body of up to maxBuffered bytes is kept in memory, so that it can be sent again. A local gateway has only one
+	// user, and keeps as much as a tool call may have: the API server's proxy takes a body before it finds out that the
+	// sandbox does not listen.
+	maxBuffered, maxBufferedLocally = 64 << 10, 4 << 20
+)
 
 // pacedWriter gives each write edge.WriteTimeout.
 type pacedWriter struct{ http.ResponseWriter }
@@ -39,13 +45,15 @@ type pacedBody struct {
 	ended error
 }
 
-// paceBody prepares a request's body for being passed on, also by a second attempt if the first got no connection. Call done before the handler returns.
-func paceBody(w http.ResponseWriter, r *http.Request) (done func(), _ error) {
+// paceBody prepares a request's body for being passed on, also by a second attempt if the first got no connection.
+// Call done before the handler returns.
+func (h *Handler) paceBody(w http.ResponseWriter, r *http.Request) (done func(), _ error) {
 	if r.ContentLength == 0 {
 		r.Body = http.NoBody
 		return func() {}, nil
 	}
-	if r.ContentLength > 0 && r.ContentLength <= 64<<10 { // This one can also be sent again if an idle connection has just closed.
+	isLocal := h.OwnSeal != nil
+	if size := r.ContentLength; size > 0 && (size <= maxBuffered || isLocal && size <= maxBufferedLocally) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			return nil, apierrors.NewBadRequest("the body is incomplete: send it again")

@@ -174,7 +174,7 @@ func (h *Handler) admitStream(w http.ResponseWriter, r *http.Request, by *edge.R
 	if !h.open.Take(caller) {
 		return nil, errTooManyStreams
 	}
-	bodyDone, err := paceBody(w, r)
+	bodyDone, err := h.paceBody(w, r)
 	if err != nil {
 		h.open.Return(caller)
 		return nil, err
