@@ -41,6 +41,9 @@ import (
 const (
 	// drainTimeout is how long running calls may go on when the gateway ends.
 	drainTimeout = 30 * time.Second
+	// closeNotice is the first part of that time. It is above the two seconds for which our packages keep an idle
+	// connection.
+	closeNotice = 2500 * time.Millisecond
 	// idleTimeout is above the 600 seconds for which Google's load balancers keep a connection. If the gateway closed
 	// one first, a request that was just sent on it would fail.
 	idleTimeout = 11 * time.Minute
@@ -183,7 +186,22 @@ func (o *Options) serve(ctx context.Context, addr string, secure *tls.Config, ha
 		listener = tls.NewListener(listener, secure)
 	}
 	klog.FromContext(ctx).Info("Serving", "address", listener.Addr().String(), "tls", secure != nil, "version", version.Version)
-	return graceful.Serve(ctx, newWebServer(handler), listener, drainTimeout)
+	return serveAndDrain(ctx, handler, listener)
+}
+
+// serveAndDrain goes on serving for closeNotice after ctx has ended, and has clients close their connections. A
+// shutdown closes idle ones, and a client that has just sent a command on one could not know whether it has run.
+func serveAndDrain(ctx context.Context, handler http.Handler, listener net.Listener) error {
+	serving, shutDown := context.WithCancel(context.WithoutCancel(ctx))
+	defer shutDown()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(closeNotice, shutDown) })()
+	web := newWebServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if ctx.Err() != nil && r.Header.Get("Upgrade") == "" {
+			w.Header().Set("Connection", "close")
+		}
+		handler.ServeHTTP(w, r)
+	}))
+	return graceful.Serve(serving, web, listener, drainTimeout-closeNotice)
 }
 
 func newWebServer(handler http.Handler) *http.Server {

@@ -2,11 +2,13 @@ package server
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -116,5 +118,41 @@ func TestIdleConnection_OutlastsThatOfALoadBalancer(t *testing.T) {
 			require.NoError(t, err)
 			time.Sleep(620 * time.Second) // on the bubble's clock; Google's load balancers keep a connection for 600
 		}
+	})
+}
+
+func TestShutdown_ServesAKeptConnectionOnceMore_AndLetsAStreamFinish(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // time.Sleep moves the bubble's clock
+		listener := bufconn.Listen(1 << 10)
+		handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/stream" {
+				assert.NoError(t, http.NewResponseController(w).Flush())
+				time.Sleep(drainTimeout - time.Second)
+				fmt.Fprint(w, "finished: ", r.Context().Err())
+			}
+		})
+		ctx, terminate := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- serveAndDrain(ctx, handler, listener) }()
+		get := func(conn net.Conn, path string) *http.Response {
+			fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: a\r\n\r\n", path)
+			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			require.NoError(t, err)
+			return response
+		}
+		kept, err := listener.Dial()
+		require.NoError(t, err)
+		streaming, err := listener.Dial()
+		require.NoError(t, err)
+		stream := get(streaming, "/stream")
+		assert.False(t, get(kept, "/").Close)
+
+		terminate()
+		time.Sleep(2 * time.Second)
+		assert.True(t, get(kept, "/").Close)
+		body, err := io.ReadAll(stream.Body)
+		require.NoError(t, err)
+		assert.Equal(t, "finished: <nil>", string(body))
+		assert.NoError(t, <-ended)
 	})
 }
