@@ -129,7 +129,9 @@ func (c *call) send(ctx context.Context, sandbox *sandboxclient.Sandbox, asked u
 		return nil, err
 	}
 	defer done()
-	defer c.progress.keepAlive(c.Clock)()
+	if c.progress != nil {
+		defer every(c.Clock, silenceCheck, c.progress.breakSilence)()
+	}
 	data, err := session.Call(ctx, asked)
 	var result *sandboxResult
 	if err == nil {

@@ -62,7 +62,7 @@ func (s *Server) Register(mux *http.ServeMux, callers *edge.Callers) {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	out := newResponse(w, h.core.Clock)
+	out := newResponse(w)
 	defer out.end()
 	err := h.serve(out, r)
 	if err == nil {
@@ -109,7 +109,7 @@ func (h *handler) serve(w *response, r *http.Request) error {
 	r, done := h.requests.Begin(w, r, body)
 	defer done()
 	asked := &request{ctx: r.Context(), route: route, room: func(answer int) error { return memory.grow(size + answer) }}
-	w.keepOpen()
+	defer every(h.core.Clock, heartbeat, w.beat)()
 	h.mcp.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, asked)))
 	return nil
 }

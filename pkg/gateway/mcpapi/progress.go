@@ -60,19 +60,16 @@ func (p *progress) passOn(params json.RawMessage) {
 	p.send(&mcp.ProgressNotificationParams{Meta: mcp.Meta(told.Meta), Message: told.Message, Progress: p.own + told.Progress, Total: told.Total})
 }
 
-// keepAlive sends progress while the tool is silent. Nothing is sent once stop has returned.
-func (p *progress) keepAlive(clock clock.Clock) (stop func()) {
-	if p == nil {
-		return func() {}
-	}
-	timer, stopped := clock.NewTimer(silenceCheck), make(chan struct{})
+// every calls do at an interval. It is not called once stop has returned.
+func every(clock clock.Clock, interval time.Duration, do func()) (stop func()) {
+	timer, stopped := clock.NewTimer(interval), make(chan struct{})
 	go func() {
 		defer timer.Stop()
 		for {
 			select {
 			case <-timer.C():
-				timer.Reset(silenceCheck)
-				p.breakSilence()
+				timer.Reset(interval)
+				do()
 			case <-stopped:
 				return
 			}

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"k8s.io/utils/clock"
-
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 )
 
@@ -20,16 +18,15 @@ const heartbeat = 30 * time.Second
 // response is the answer to one request, which the SDK and the heartbeat both write.
 type response struct {
 	http.ResponseWriter
-	clock  clock.Clock
 	header http.Header // the SDK's, which it changes without the lock
-	ended  chan struct{}
 
-	mu   sync.Mutex
-	code int // 0 until the header is written
+	mu    sync.Mutex
+	code  int // 0 until the header is written
+	ended bool
 }
 
-func newResponse(w http.ResponseWriter, clock clock.Clock) *response {
-	return &response{ResponseWriter: w, clock: clock, header: http.Header{}, ended: make(chan struct{})}
+func newResponse(w http.ResponseWriter) *response {
+	return &response{ResponseWriter: w, header: http.Header{}}
 }
 
 func (r *response) Header() http.Header { return r.header }
@@ -56,10 +53,8 @@ func (r *response) Write(data []byte) (int, error) { return r.write(r.header, da
 func (r *response) write(header http.Header, data []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	select {
-	case <-r.ended:
+	if r.ended {
 		return 0, net.ErrClosed
-	default:
 	}
 	r.begin(http.StatusOK, header)
 	connection := http.NewResponseController(r.ResponseWriter)
@@ -82,26 +77,14 @@ func (r *response) write(header http.Header, data []byte) (int, error) {
 
 func isStream(header http.Header) bool { return header.Get("Content-Type") == "text/event-stream" }
 
-// keepOpen starts the heartbeat.
-func (r *response) keepOpen() {
-	timer := r.clock.NewTimer(heartbeat)
-	go func() {
-		defer timer.Stop()
-		for {
-			select {
-			case <-timer.C():
-				timer.Reset(heartbeat)
-				_, _ = r.write(http.Header{"Content-Type": {"text/event-stream"}}, []byte(":\n\n")) // If it fails, the request ends.
-			case <-r.ended:
-				return
-			}
-		}
-	}()
+// beat sends a heartbeat. If that fails, the request ends.
+func (r *response) beat() {
+	_, _ = r.write(http.Header{"Content-Type": {"text/event-stream"}}, []byte(":\n\n"))
 }
 
 func (r *response) end() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.begin(http.StatusOK, r.header)
-	close(r.ended)
+	r.ended = true
 }

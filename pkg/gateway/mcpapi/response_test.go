@@ -6,12 +6,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"k8s.io/utils/clock"
 )
 
 func TestResponse_AStream_TellsNginxNotToBuffer(t *testing.T) {
 	recorder := httptest.NewRecorder()
-	out := newResponse(recorder, clock.RealClock{})
+	out := newResponse(recorder)
 	out.Header().Set("Content-Type", "text/event-stream")
 	out.WriteHeader(http.StatusOK)
 	assert.Equal(t, "no", recorder.Result().Header.Get("X-Accel-Buffering"))

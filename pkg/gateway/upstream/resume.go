@@ -2,12 +2,12 @@ package upstream
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
 const (
@@ -32,7 +32,7 @@ func (r *resumable) message(ctx context.Context) (*message, error) {
 		if r.events.lastID != before {
 			resumes = 0
 		}
-		if err == nil || !hasEnded(err) || r.events.lastID == "" || resumes == maxResumes || ctx.Err() != nil {
+		if err == nil || !core.IsBroken(err) || r.events.lastID == "" || resumes == maxResumes || ctx.Err() != nil {
 			return m, err
 		}
 		if failed := r.resume(ctx); failed != nil {
@@ -40,11 +40,6 @@ func (r *resumable) message(ctx context.Context) (*message, error) {
 			return nil, fmt.Errorf("%w, and the stream cannot be resumed: %s", err, failed.Error())
 		}
 	}
-}
-
-func hasEnded(err error) bool {
-	_, broken := errors.AsType[*net.OpError](err)
-	return broken || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 func (r *resumable) resume(ctx context.Context) error {
