@@ -30,9 +30,9 @@ export type Result = {
     svg?: string | undefined;
     latex?: string | undefined;
     json?: unknown;
-    png?: Uint8Array<ArrayBufferLike> | undefined;
-    jpeg?: Uint8Array<ArrayBufferLike> | undefined;
-    pdf?: Uint8Array<ArrayBufferLike> | undefined;
+    png?: Uint8Array | undefined;
+    jpeg?: Uint8Array | undefined;
+    pdf?: Uint8Array | undefined;
 };
 export type Execution = {
     results: Result[];

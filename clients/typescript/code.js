@@ -16,9 +16,9 @@ const maxResultBytes = 64 << 20;
  * @property {string} [svg]
  * @property {string} [latex]
  * @property {unknown} [json]
- * @property {Uint8Array} [png]
- * @property {Uint8Array} [jpeg]
- * @property {Uint8Array} [pdf]
+ * @property {Uint8Array | undefined} [png]
+ * @property {Uint8Array | undefined} [jpeg]
+ * @property {Uint8Array | undefined} [pdf]
  */
 /**
  * @typedef {object} Execution

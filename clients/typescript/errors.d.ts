@@ -31,4 +31,6 @@ export class Interrupted extends SandboxError {
 }
 /** The tool itself reported an error, such as a missing file. */
 export class ToolError extends SandboxError {
+    /** The system's name for the cause, such as "ENOENT", if it has one. @type {string | undefined} */
+    code: string | undefined;
 }

@@ -26,4 +26,7 @@ export class Forbidden extends SandboxError {}
 /** No result arrived. The call may have run in part or in full. */
 export class Interrupted extends SandboxError {}
 /** The tool itself reported an error, such as a missing file. */
-export class ToolError extends SandboxError {}
+export class ToolError extends SandboxError {
+  /** The system's name for the cause, such as "ENOENT", if it has one. @type {string | undefined} */
+  code;
+}

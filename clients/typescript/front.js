@@ -1,27 +1,31 @@
 // The gateway's routes beside MCP: its API for one sandbox, and the streams that the sandbox's own token opens.
-import http from "node:http";
-import https from "node:https";
-import { Readable } from "node:stream";
-import { setTimeout as sleep } from "node:timers/promises";
-import { Interrupted, NotReady, SandboxError, ToolError } from "./errors.js";
-import {
-  authHeaders, connectError, errorFor, errorText, interrupted, mustExist, optional, statusError,
-} from "./gateway.js";
+import { Interrupted, SandboxError, ToolError } from "./errors.js";
+import { errorFor, errorText, interrupted, mustExist, optional, statusError } from "./gateway.js";
+import { isWhole, transportOf } from "./transport.js";
 
 // A sandbox is not trusted, so nothing that it sends as one message may be larger.
 const maxMessageBytes = 32 << 20;
-const connectMs = 10_000;
-const silenceMs = 120_000;
-// A connection is reused only for this long, so that no proxy closes it just as a request is sent.
-const agentOptions = { keepAlive: true, timeout: 2000, maxFreeSockets: 4 };
-const agents = { http: new http.Agent(agentOptions), https: new https.Agent(agentOptions) };
 // The gateway gives these reasons before it has passed a request on. A new token may cure them.
 const staleToken = ["Unauthorized", "Suspended", "SandboxEnded"];
+// After refusing a larger request, the gateway may reset the connection before its answer has been read.
+const maxRefusedBytes = 128 << 10;
 /** @type {Record<string, string>} */
 const toolReasons = { 404: "NotFound", not_found: "NotFound", 409: "Conflict", already_exists: "AlreadyExists" };
+// A tool server of an earlier release sends no errno.
+/** @type {Record<string, string>} */
+const fileCodes = { 404: "ENOENT", not_found: "ENOENT", 403: "EACCES", permission_denied: "EACCES" };
 
-/** @typedef {Uint8Array | string | AsyncIterable<Uint8Array | string>} Body */
-/** @typedef {{query?: Record<string, string>, body?: Body, type?: string, signal?: AbortSignal}} Request */
+/** @typedef {import("node:http").IncomingMessage} IncomingMessage */
+/** @typedef {{code: string | number, message: string, errno?: unknown}} Failure An error of the tool server. */
+/**
+ * @typedef {object} CallOptions
+ * @property {AbortSignal} [signal]
+ * @property {boolean} [idempotent] A GET always is.
+ * @property {boolean} [oneReason] Every error of the tool server is a ToolError with the reason "ToolError", as it
+ *   is when the same call is made by MCP.
+ */
+/** @typedef {import("./transport.js").Body} Body */
+/** @typedef {CallOptions & {query?: Record<string, string>, body?: Body, type?: string}} Request */
 
 /** The body of a successful response. Close it unless it is read to its end. */
 export class Response {
@@ -30,12 +34,19 @@ export class Response {
   #signal;
   /** @type {Buffer} */
   #pending = Buffer.alloc(0);
+  /** How many bytes have been read. */
+  position = 0;
 
-  /** @param {http.IncomingMessage} message @param {AbortSignal} [signal] */
+  /** @param {IncomingMessage} message @param {AbortSignal} [signal] */
   constructor(message, signal) {
     this.#message = message;
     this.#chunks = message[Symbol.asyncIterator]();
     this.#signal = signal;
+  }
+
+  /** The size of the body if it was announced, or else 0. */
+  get announcedSize() {
+    return Number(this.#message.headers["content-length"] ?? 0);
   }
 
   /** Returns what has arrived, at most size bytes, and undefined at the end. @returns {Promise<Buffer | undefined>} */
@@ -49,6 +60,7 @@ export class Response {
     }
     const piece = this.#pending.subarray(0, size);
     this.#pending = this.#pending.subarray(piece.length);
+    this.position += piece.length;
     return piece;
   }
 
@@ -60,6 +72,11 @@ export class Response {
       left -= piece.length;
       yield piece;
     }
+  }
+
+  /** @param {number} size */
+  async skip(size) {
+    for await (const _ of this.pieces(size));
   }
 
   /** @param {number} size */
@@ -111,19 +128,27 @@ function parse(data) {
   }
 }
 
-/** @param {{code: string | number, message: string}} error */
-function toolError({ code, message }) {
-  if (code === 429 || code === "resource_exhausted") return errorFor("TooManyRequests", message);
-  return code === "data_loss" ? new Interrupted(message, "Interrupted") : new ToolError(message, toolReasons[code] ?? "ToolError");
+/** @param {Failure} failure @param {string} path The route that has failed. @param {CallOptions} options */
+function toolError({ code, message, errno }, path, { oneReason }) {
+  if (!oneReason && (code === 429 || code === "resource_exhausted")) return errorFor("TooManyRequests", message);
+  if (!oneReason && code === "data_loss") return new Interrupted(message, "Interrupted");
+  const error = new ToolError(message, (!oneReason && toolReasons[code]) || "ToolError");
+  if (typeof errno === "string") error.code = errno;
+  else if (/^\/(file|archive)/.test(path)) error.code = fileCodes[code];
+  return error;
 }
 
-/** Reads an error. Only the gateway's own have the header Omnia-Reason. @param {http.IncomingMessage} message */
-async function refusal(message) {
+/**
+ * Reads an error. Only the gateway's own have the header Omnia-Reason.
+ * @param {IncomingMessage} message @param {string} path @param {CallOptions} options
+ */
+async function refusal(message, path, options) {
   const text = await errorText(message);
   const body = optional(() => JSON.parse(text));
   const reason = message.headers["omnia-reason"];
   if (typeof body?.message === "string" && (reason || body.code !== undefined)) {
-    return reason ? errorFor(String(reason), body.message, { retryAfter: Number(message.headers["retry-after"]) || undefined }) : toolError(body);
+    if (!reason) return toolError(body, path, options);
+    return errorFor(String(reason), body.message, { retryAfter: Number(message.headers["retry-after"]) || undefined });
   }
   if (message.statusCode !== 404) {
     const fromSandbox = message.headers["content-security-policy"] === "sandbox";
@@ -132,82 +157,37 @@ async function refusal(message) {
   return new SandboxError("the gateway or this sandbox's tool server is too old for this call: upgrade, and create a new sandbox", "Unsupported");
 }
 
-/** @param {Body | undefined} body @returns {body is Uint8Array | string | undefined} */
-const isWhole = (body) => body === undefined || typeof body === "string" || body instanceof Uint8Array;
-
-/**
- * @param {string} method @param {string} url @param {Record<string, string>} headers @param {Request} request
- * @returns {Promise<Response>}
- */
-function exchange(method, url, headers, { body, signal }) {
-  return new Promise((resolve, reject) => {
-    const secure = url.startsWith("https:");
-    const outgoing = (secure ? https : http).request(url, { method, headers, agent: secure ? agents.https : agents.http, timeout: connectMs, signal });
-    let connected = false;
-    const onConnect = () => {
-      connected = true;
-      outgoing.setTimeout(silenceMs);
-    };
-    outgoing.on("socket", (socket) => (outgoing.reusedSocket ? onConnect() : socket.once(secure ? "secureConnect" : "connect", onConnect)));
-    outgoing.on("timeout", () => outgoing.destroy(new Error("timed out")));
-    outgoing.on("error", (cause) => reject(signal?.aborted ? signal.reason : connected ? interrupted(cause) : connectError(url, cause)));
-    outgoing.on("response", (message) => {
-      if (Number(message.statusCode) < 300) return resolve(new Response(message, signal));
-      refusal(message).then(reject).finally(() => outgoing.writableEnded || outgoing.destroy());
-    });
-    if (isWhole(body)) return void outgoing.end(body);
-    const source = Readable.from(body, { objectMode: false });
-    outgoing.on("close", () => source.destroy());
-    source.on("error", (error) => {
-      reject(error); // It is the caller's own, and must not pass for a broken connection.
-      outgoing.destroy();
-    });
-    source.pipe(outgoing);
-  });
-}
-
 /** One sandbox at the gateway. */
 export class Front {
-  #url;
   #base;
   #route;
   /** @type {string | undefined} */
   #token;
 
   /** @param {string} url The sandbox's URL for MCP. */
-  constructor(url) {
+  constructor(url, transport = transportOf()) {
     const { origin, pathname, search } = new URL(url);
     const at = pathname.indexOf("/mcp/");
-    this.#url = url;
+    this.url = url;
+    this.transport = transport;
     this.#base = origin + pathname.slice(0, at);
     this.#route = pathname.slice(at + "/mcp/".length) + search;
   }
 
   /**
-   * Calls the gateway's API with the caller's own token.
-   * @param {string} action @param {object} body @param {{headers?: Record<string, string>, signal?: AbortSignal}} [options]
+   * Calls the gateway's API with the caller's own token. All its actions are idempotent.
+   * @param {string} action @param {object} body
+   * @param {{headers?: Record<string, string>, signal?: AbortSignal}} [options]
    */
   async api(action, body, { headers, signal } = {}) {
     const route = action === "search" ? this.#route.split("/").slice(0, 2).join("/") : this.#route;
-    const response = await exchange("POST", `${this.#base}/api/${action}/${route}`, { ...headers, ...authHeaders() }, { body: JSON.stringify(body), signal });
+    const response = await this.#send("POST", `/api/${action}/${route}`, {
+      headers: { ...headers, ...this.transport.settings.authHeaders() },
+      body: JSON.stringify(body),
+      signal,
+      idempotent: true,
+    });
     return response.json();
-  }
-
-  /** Creates the sandbox with settings, and waits for it. @param {object} body @param {Record<string, string>} headers @param {number} timeout */
-  async acquire(body, headers, timeout) {
-    const signal = AbortSignal.timeout(Math.min(Math.ceil(timeout * 1000), 2 ** 31 - 1));
-    let status = "the gateway has not answered";
-    while (!signal.aborted) {
-      try {
-        return void (await this.api("acquire", body, { headers, signal }));
-      } catch (error) {
-        if (signal.aborted) break;
-        if (!(error instanceof NotReady || error instanceof Interrupted)) throw error;
-        status = error.message;
-        await sleep(500, undefined, { signal }).catch(() => {});
-      }
-    }
-    throw new NotReady(`the sandbox is not ready after ${timeout} seconds: ${status}`, "NotReady");
   }
 
   forgetToken() {
@@ -216,19 +196,22 @@ export class Front {
 
   /** Also resumes a suspended sandbox. It never creates one. @param {AbortSignal} [signal] */
   async #renewToken(signal) {
-    const { token } = await new Front(mustExist(this.#url)).api("acquire", { issueToken: true }, { signal });
+    const existing = new Front(mustExist(this.url), this.transport);
+    const { token } = await existing.api("acquire", { issueToken: true }, { signal });
     return (this.#token = String(token));
   }
 
   /**
-   * Sends a request to the sandbox, once. A body that cannot be sent again gets a new token first.
+   * Sends a request to the sandbox, once. A large body, or one that cannot be sent again, gets a new token first.
    * @param {string} method @param {string} path @param {Request} [request]
    */
-  async open(method, path, request = {}) {
-    const url = `${this.#base}${path}?${new URLSearchParams(request.query)}`;
-    const headers = { "Content-Type": request.type ?? "application/json", "Omnia-Accept-Notice": "true" };
-    const send = (/** @type {string} */ token) => exchange(method, url, { ...headers, "X-Access-Token": token }, request);
-    if (this.#token && isWhole(request.body)) {
+  async open(method, path, { query, type = "application/json", ...request } = {}) {
+    const send = (/** @type {string} */ token) => {
+      const headers = { "Content-Type": type, "Omnia-Accept-Notice": "true", "X-Access-Token": token };
+      const idempotent = request.idempotent || method === "GET";
+      return this.#send(method, `${path}?${new URLSearchParams(query)}`, { ...request, headers, idempotent });
+    };
+    if (this.#token && isWhole(request.body) && Buffer.byteLength(request.body ?? "") <= maxRefusedBytes) {
       try {
         return await send(this.#token);
       } catch (error) {
@@ -238,30 +221,43 @@ export class Front {
     return send(await this.#renewToken(request.signal));
   }
 
-  /** Makes a unary call of Connect RPC. @param {string} procedure @param {object} message */
-  async call(procedure, message) {
-    return (await this.open("POST", procedure, { body: JSON.stringify(message) })).json();
+  /**
+   * Makes a unary call of Connect RPC.
+   * @param {string} procedure @param {object} message @param {CallOptions} [options]
+   */
+  async call(procedure, message, options) {
+    return (await this.open("POST", procedure, { ...options, body: JSON.stringify(message) })).json();
   }
 
   /**
-   * Yields the messages of a stream of Connect RPC.
-   * @param {string} procedure @param {object} message @param {AbortSignal} [signal]
+   * Yields the messages of a stream of Connect RPC. The input follows the request's message as it is.
+   * @param {string} procedure @param {object} message @param {CallOptions & {input?: string}} [options]
    * @returns {AsyncGenerator<any, void>}
    */
-  async *stream(procedure, message, signal) {
-    const body = Buffer.concat([Buffer.alloc(5), Buffer.from(JSON.stringify(message))]);
-    body.writeUInt32BE(body.length - 5, 1);
-    const response = await this.open("POST", procedure, { body, type: "application/connect+json", signal });
+  async *stream(procedure, message, { input, ...options } = {}) {
+    const json = Buffer.from(JSON.stringify(message));
+    const body = Buffer.concat([Buffer.alloc(5), json, Buffer.from(input || "")]);
+    body.writeUInt32BE(json.length, 1);
+    const response = await this.open("POST", procedure, { ...options, body, type: "application/connect+json" });
     try {
       for (;;) {
         const header = await response.readExactly(5);
         const received = parse(await response.readExactly(header.readUInt32BE(1)));
-        if (header[0] && received.error) throw toolError(received.error);
-        if (header[0]) return;
+        if (header[0] && received.error) throw toolError(received.error, procedure, options);
+        if (header[0]) break;
         yield received;
       }
+      // Only a response that was read to its end leaves its connection for the next request.
+      await response.read().catch(() => {});
     } finally {
       response.close();
     }
+  }
+
+  /** @param {string} method @param {string} path @param {import("./transport.js").Request & CallOptions} request */
+  async #send(method, path, request) {
+    const message = await this.transport.send(method, this.#base + path, request);
+    if (Number(message.statusCode) >= 300) throw await refusal(message, path, request);
+    return new Response(message, request.signal);
   }
 }

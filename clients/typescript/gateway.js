@@ -1,17 +1,9 @@
-// Settings and MCP over HTTP. Unlike fetch, node:http says whether a connection was made, and can bypass the process's proxy.
-import { readFileSync } from "node:fs";
-import http from "node:http";
-import https from "node:https";
+// MCP over HTTP, and the errors that the gateway's answers stand for.
 import { text } from "node:stream/consumers";
 import { Ended, Forbidden, Interrupted, Limit, NotReady, SandboxError, ToolError } from "./errors.js";
 import { describe } from "./proxies.js";
 
-const defaultGateway = "http://sandbox-gateway.sandbox-system:8080";
-const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace";
 const protocolVersion = "2026-07-28";
-const connectMs = 10_000;
-// The gateway sends a comment every 30 seconds, so a connection that is silent for this long is dead.
-const silenceMs = 120_000;
 const maxErrorLength = 64 << 10;
 
 /** @type {Record<number, string>} */
@@ -54,64 +46,25 @@ export function optional(action) {
 /** @param {Record<string, string | undefined>} values */
 export const withoutEmpty = (values) => Object.fromEntries(Object.entries(values).flatMap(([name, value]) => (value ? [[name, value.trim()]] : [])));
 
-/** Reads the token anew, because projected tokens rotate. */
-function token() {
-  const file = process.env.OMNIA_SANDBOX_TOKEN_FILE;
-  let value;
-  try {
-    value = (file ? readFileSync(file, "utf8") : (process.env.OMNIA_SANDBOX_TOKEN ?? "")).trim();
-  } catch (cause) {
-    throw errorFor("Configuration", `reading OMNIA_SANDBOX_TOKEN_FILE: ${cause}`, { cause });
-  }
-  if (/^\S+$/.test(value)) return value;
-  throw errorFor("Configuration", "give a token for the audience sandbox-gateway: set OMNIA_SANDBOX_TOKEN_FILE or OMNIA_SANDBOX_TOKEN");
-}
-
-export const authHeaders = () => ({ Authorization: `Bearer ${token()}` });
-
-function defaultNamespace() {
-  const namespace = process.env.OMNIA_SANDBOX_NAMESPACE || optional(() => readFileSync(namespaceFile, "utf8").trim());
-  if (namespace) return namespace;
-  const claims = token().split(".")[1];
-  const subject = String(optional(() => JSON.parse(Buffer.from(claims, "base64url").toString()).sub));
-  if (subject.startsWith("system:serviceaccount:")) return subject.split(":")[2];
-  throw errorFor("Configuration", "the namespace is not known: give namespace, or set OMNIA_SANDBOX_NAMESPACE");
-}
-
-/**
- * @param {string} runtime
- * @param {string} session
- * @param {{sandbox?: string, namespace?: string, instance?: string, port?: string, path?: string, transport?: string}} options
- */
-export function sandboxUrl(runtime, session, { sandbox, namespace, instance, port, path, transport }) {
-  const gateway = process.env.OMNIA_SANDBOX_GATEWAY || defaultGateway;
-  if (!/^https?:\/\//.test(gateway)) throw errorFor("Configuration", `OMNIA_SANDBOX_GATEWAY is "${gateway}": give a URL like ${defaultGateway}`);
-  const names = [namespace || defaultNamespace(), runtime, session, ...(sandbox ? [sandbox] : [])];
-  // A name like ".." would address another session.
-  if (!names.every((name) => name && /^[a-z0-9]/i.test(name))) {
-    throw errorFor("Configuration", `namespace, runtime, session and sandbox must begin with a letter or digit: got ${JSON.stringify(names)}`);
-  }
-  const url = new URL(`${gateway.replace(/\/+$/, "")}/mcp/${names.map(encodeURIComponent).join("/")}`);
-  url.search = new URLSearchParams(withoutEmpty({ instance, port, path, transport })).toString();
-  return url.href;
-}
-
 /** @param {string} url */
 export const mustExist = (url) => `${url}${url.includes("?") ? "&" : "?"}mustExist=true`;
+
+/** @typedef {import("./transport.js").Transport} Transport */
+/** @typedef {import("node:http").IncomingMessage} IncomingMessage */
 
 /**
  * @typedef {object} RequestOptions
  * @property {Record<string, string | undefined>} [headers]
  * @property {(stream: string | undefined, text: string) => unknown} [onProgress]
  * @property {AbortSignal} [signal]
- * @property {number} [deadline] By performance.now().
  */
 
 /**
  * Sends one MCP request, once, and returns its result.
- * @param {string} url @param {string} method @param {object} params @param {RequestOptions} options
+ * @param {Transport} transport @param {string} url @param {string} method @param {object} params
+ * @param {RequestOptions} options
  */
-export async function request(url, method, params, { headers, onProgress, signal, deadline = Infinity }) {
+export async function request(transport, url, method, params, { headers, onProgress, signal }) {
   const _meta = {
     "io.modelcontextprotocol/protocolVersion": protocolVersion,
     "io.modelcontextprotocol/clientCapabilities": {},
@@ -123,64 +76,62 @@ export async function request(url, method, params, { headers, onProgress, signal
     "MCP-Protocol-Version": protocolVersion, "Mcp-Method": method, ...headers,
   });
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params: { ...params, _meta } });
-  if (performance.now() >= deadline) throw interrupted("timed out");
-  const ending = new AbortController();
-  const end = () => ending.abort();
-  const timer = setTimeout(end, Math.min(Math.ceil(deadline - performance.now()), 2 ** 31 - 1));
-  signal?.addEventListener("abort", end);
+  let result;
   try {
-    signal?.throwIfAborted();
-    for await (const message of messages(await send("POST", url, allHeaders, ending.signal, body))) {
+    // The response is read to its end, so that its connection can be used again.
+    for await (const message of messages(await send(transport, "POST", url, { headers: allHeaders, body, signal }))) {
       if (message.error) throw rpcError(message.error);
-      if (message.result) return message.result;
+      result ??= message.result;
       if (message.method === "notifications/progress") await onProgress?.(message.params._meta?.stream, message.params.message ?? "");
+      signal?.throwIfAborted();
     }
-    throw interrupted("the response ended early");
   } catch (error) {
-    if (signal?.aborted) throw signal.reason;
-    throw ending.signal.aborted ? interrupted("timed out") : error;
-  } finally {
-    clearTimeout(timer);
-    signal?.removeEventListener("abort", end);
+    if (!result) throw error;
   }
-}
-
-/** Always names the instance, because a URL with neither sandbox nor instance would release the whole session. @param {string} url */
-export async function release(url) {
-  const target = new URL(url);
-  if (!target.searchParams.has("instance")) target.searchParams.set("instance", "default");
-  (await send("DELETE", target.href, {}, AbortSignal.timeout(30_000))).destroy();
+  if (!result) throw interrupted("the response ended early");
+  return result;
 }
 
 /**
- * Returns a successful response. Each request has a new connection: a stale one would leave open whether the request arrived.
- * @param {string} method @param {string} url @param {Record<string, string>} headers @param {AbortSignal} [signal] @param {string} [body]
- * @returns {Promise<http.IncomingMessage>}
+ * Calls a tool with mustExist, so that a program never continues in a new, empty sandbox.
+ * @param {import("./front.js").Front} front @param {string} name @param {object} args @param {RequestOptions} options
+ * @returns {Promise<import("./index.js").ToolResult>}
  */
-function send(method, url, headers, signal, body) {
-  return new Promise((resolve, reject) => {
-    const secure = url.startsWith("https:");
-    const { request, Agent } = secure ? https : http;
-    const outgoing = request(url, { method, headers: { ...headers, ...authHeaders() }, agent: new Agent(), timeout: connectMs, signal });
-    let connected = false;
-    outgoing.on("socket", (socket) => socket.once(secure ? "secureConnect" : "connect", () => {
-      connected = true;
-      socket.setTimeout(silenceMs);
-    }));
-    outgoing.on("timeout", () => outgoing.destroy(new Error("timed out")));
-    outgoing.on("error", (cause) => reject(connected ? interrupted(cause) : connectError(url, cause)));
-    outgoing.on("response", (response) => (Number(response.statusCode) < 300 ? resolve(response) : httpError(response).then(reject)));
-    outgoing.end(body);
+export async function call({ transport, url }, name, args, options) {
+  const named = { ...options, headers: { "Mcp-Name": name } };
+  const result = await request(transport, mustExist(url), "tools/call", { name, arguments: args }, named);
+  if (!result.isError) return result;
+  const message = result.content?.flatMap((/** @type {{text?: string}} */ part) => part.text ?? []).join("\n");
+  throw errorFor(result._meta?.["sandbox.omnia/reason"] ?? "ToolError", message);
+}
+
+/**
+ * Always names the instance, because a URL with neither sandbox nor instance would release the whole session.
+ * @param {import("./front.js").Front} front
+ */
+export async function release({ transport, url }) {
+  const target = new URL(url);
+  if (!target.searchParams.has("instance")) target.searchParams.set("instance", "default");
+  const signal = AbortSignal.timeout(30_000);
+  const response = await send(transport, "DELETE", target.href, { signal, idempotent: true }).catch((error) => {
+    throw signal.aborted ? interrupted("timed out") : error;
   });
+  response.resume();
 }
 
-/** @param {string} url @param {NodeJS.ErrnoException} cause */
-export function connectError(url, cause) {
-  const reason = /ENOTFOUND|CERT|UNABLE_TO_VERIFY/.test(cause.code ?? "") ? "Configuration" : "Unreachable";
-  return errorFor(reason, `connecting to the gateway at ${new URL(url).host}: ${cause.message || cause.code}; check OMNIA_SANDBOX_GATEWAY`, { cause });
+/**
+ * Returns a successful response.
+ * @param {Transport} transport @param {string} method @param {string} url
+ * @param {import("./transport.js").Request} request
+ */
+async function send(transport, method, url, request) {
+  const headers = { ...request.headers, ...transport.settings.authHeaders() };
+  const response = await transport.send(method, url, { ...request, headers });
+  if (Number(response.statusCode) >= 300) throw await httpError(response);
+  return response;
 }
 
-/** @param {http.IncomingMessage} response */
+/** @param {IncomingMessage} response */
 async function httpError(response) {
   const body = await errorText(response);
   const json = optional(() => JSON.parse(body));
@@ -190,7 +141,7 @@ async function httpError(response) {
 
 /**
  * Returns the beginning of an error's body, which may be endless, or may break off.
- * @param {http.IncomingMessage} response
+ * @param {IncomingMessage} response
  */
 export async function errorText(response) {
   let body = "";
@@ -207,7 +158,7 @@ export async function errorText(response) {
 
 /**
  * Returns the error for a response that names no reason.
- * @param {http.IncomingMessage} response @param {string} body
+ * @param {IncomingMessage} response @param {string} body
  */
 export function statusError(response, body) {
   const status = Number(response.statusCode);
@@ -219,7 +170,7 @@ export function statusError(response, body) {
   return errorFor(statusReasons[status] ?? "ProtocolError", message, { retryAfter: Number(retryAfter) || undefined });
 }
 
-/** Yields the messages of a response, and closes it when the caller stops. @param {http.IncomingMessage} response */
+/** Yields the messages of a response, and closes it when the caller stops. @param {IncomingMessage} response */
 async function* messages(response) {
   try {
     if (response.headers["content-type"]?.startsWith("application/json")) {

@@ -1,8 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export * from "./errors.js";
+export { Client } from "./client.js";
 export { CodeContexts } from "./code.js";
 /**
  * @typedef {object} ConnectOptions
+ * @property {import("./client.js").Client} [client] The gateway and the credential. The default is the environment's.
  * @property {string} [sandbox] One of the runtime's sandboxes. The default is its only one.
  * @property {string} [namespace]
  * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180.
@@ -39,7 +41,7 @@ export { CodeContexts } from "./code.js";
  * @property {string} [cwd]
  * @property {Record<string, string>} [envs]
  * @property {string} [stdin]
- * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's, the maximum 3600.
+ * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
  * @property {AbortSignal} [signal] Cancels the call, which kills the command.
@@ -81,15 +83,18 @@ export class Sandbox {
     static connect(runtime: string, session: string, options?: ConnectOptions): Promise<Sandbox>;
     /**
      * Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count as use.
-     * @param {string} runtime @param {{namespace?: string, metadata?: Record<string, string>, state?: SandboxInfo["state"]}} [options]
+     * @param {string} runtime
+     * @param {{client?: import("./client.js").Client, namespace?: string, metadata?: Record<string, string>,
+     *   state?: SandboxInfo["state"]}} [options]
      * @returns {Promise<SandboxInfo[]>}
      */
     static list(runtime: string, options?: {
+        client?: import("./client.js").Client;
         namespace?: string;
         metadata?: Record<string, string>;
         state?: SandboxInfo["state"];
     }): Promise<SandboxInfo[]>;
-    /** @private @param {string} url @param {string} session @param {string} mcpUrl */
+    /** @private @param {Front} front @param {string} session @param {string} mcpUrl */
     private constructor();
     /** @readonly */
     readonly session: string;
@@ -132,7 +137,7 @@ export class Sandbox {
     call(tool: string, args?: Record<string, unknown>, options?: {
         signal?: AbortSignal;
         timeout?: number;
-    }): Promise<ToolResult>;
+    }): Promise<import("./index.js").ToolResult>;
     /**
      * Returns the sandbox's most recent loss of processes or files, if it had one.
      * @returns {Promise<Disruption | undefined>}
@@ -214,7 +219,8 @@ export class Files {
      */
     write(path: string, data: string | Uint8Array | AsyncIterable<Uint8Array | string>): Promise<void>;
     /**
-     * Copies a local file to a path, or what is in a local folder into a folder. Modes and symbolic links are kept.
+     * Copies a local file to a path, or what is in a local folder into a folder.
+     * Modes, modification times and symbolic links are kept.
      * @param {string} local @param {string} path @param {{signal?: AbortSignal}} [options]
      */
     upload(local: string, path: string, options?: {
@@ -223,7 +229,7 @@ export class Files {
     /**
      * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
      * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal}} [options]
-     * @returns {Promise<string[]>} The links that it left out because they lead outside.
+     * @returns {Promise<string[]>} What it left out: links that lead outside, and entries that this system cannot create.
      */
     download(path: string, local: string, options?: {
         maxBytes?: number;
@@ -262,11 +268,16 @@ export class Files {
     }): Promise<void>;
     #private;
 }
+export type ClientOptions = import("./client.js").ClientOptions;
 export type CodeOptions = import("./code.js").CodeOptions;
 export type Execution = import("./code.js").Execution;
 export type Result = import("./code.js").Result;
 export type ProcessInfo = import("./process.js").ProcessInfo;
 export type ConnectOptions = {
+    /**
+     * The gateway and the credential. The default is the environment's.
+     */
+    client?: import("./client.js").Client | undefined;
     /**
      * One of the runtime's sandboxes. The default is its only one.
      */
@@ -352,7 +363,7 @@ export type RunOptions = {
     envs?: Record<string, string> | undefined;
     stdin?: string | undefined;
     /**
-     * After how many seconds the command is killed. 0 means never. The default is the class's, the maximum 3600.
+     * After how many seconds the command is killed. 0 means never. The default is the class's.
      */
     timeout?: number | undefined;
     onStdout?: ((text: string) => unknown) | undefined;

@@ -2,36 +2,37 @@
 // Run commands and work with files in Omnia sandboxes. `npm run types` generates the .d.ts files from the comments.
 import { isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
+import { callSeconds, retry, slackSeconds, untilReady, within } from "./attempts.js";
 import { CodeContexts, runCode } from "./code.js";
-import { Interrupted, NotReady, SandboxError, ToolError } from "./errors.js";
+import { SandboxError } from "./errors.js";
+import * as files from "./files.js";
 import { Front } from "./front.js";
 import * as gateway from "./gateway.js";
-import { checked } from "./options.js";
+import { checked, tolerated } from "./options.js";
 import * as processes from "./process.js";
+import { run } from "./run.js";
 import * as transfer from "./transfer.js";
+import { transportOf } from "./transport.js";
 
 export * from "./errors.js";
+export { Client } from "./client.js";
 export { CodeContexts } from "./code.js";
 export { CommandHandle, Pty } from "./process.js";
 
+/** @typedef {import("./client.js").ClientOptions} ClientOptions */
 /** @typedef {import("./code.js").CodeOptions} CodeOptions */
 /** @typedef {import("./code.js").Execution} Execution */
 /** @typedef {import("./code.js").Result} Result */
 /** @typedef {import("./process.js").ProcessInfo} ProcessInfo */
 
-const pieceBytes = 1 << 20;
-const retryDelays = [0.2, 1];
-const maxTimerMs = 2 ** 31 - 1;
 const maxReadBytes = 256 << 20;
-// A call gets this long beyond its own work, for example to wake its sandbox.
-const slackSeconds = 120;
-const maxCommandSeconds = 3600;
-const fileSeconds = 600;
-const connectOptions = "sandbox namespace timeout instance port path transport";
+const connectOptions = "client sandbox namespace timeout instance port path transport";
+const createOptions = "session mountRole mountId replacesSession delegation";
+const runOptions = "cwd envs stdin timeout onStdout onStderr signal background";
 
 /**
  * @typedef {object} ConnectOptions
+ * @property {import("./client.js").Client} [client] The gateway and the credential. The default is the environment's.
  * @property {string} [sandbox] One of the runtime's sandboxes. The default is its only one.
  * @property {string} [namespace]
  * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180.
@@ -74,7 +75,7 @@ const connectOptions = "sandbox namespace timeout instance port path transport";
  * @property {string} [cwd]
  * @property {Record<string, string>} [envs]
  * @property {string} [stdin]
- * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's, the maximum 3600.
+ * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
  * @property {AbortSignal} [signal] Cancels the call, which kills the command.
@@ -110,21 +111,19 @@ const connectOptions = "sandbox namespace timeout instance port path transport";
 
 /** One sandbox, from create or connect. `await using` releases it. */
 export class Sandbox {
-  #url;
   #front;
 
-  /** @private @param {string} url @param {string} session @param {string} mcpUrl */
-  constructor(url, session, mcpUrl) {
-    this.#url = url;
-    this.#front = new Front(url);
+  /** @private @param {Front} front @param {string} session @param {string} mcpUrl */
+  constructor(front, session, mcpUrl) {
+    this.#front = front;
     /** @readonly */
     this.session = session;
     /** The URL for a framework's own MCP client. @readonly */
     this.mcpUrl = mcpUrl;
     /** @readonly */
-    this.commands = new Commands(url, this.#front);
+    this.commands = new Commands(front.url, this.#front);
     /** @readonly */
-    this.files = new Files(url, this.#front);
+    this.files = new Files(front.url, this.#front);
     /** @readonly */
     this.pty = new processes.Pty(this.#front);
     /** @readonly @type {import("./code.js").CodeContexts} */
@@ -136,11 +135,11 @@ export class Sandbox {
    * @param {string} runtime @param {CreateOptions} [options]
    */
   static async create(runtime, options = {}) {
-    const { envs, metadata, keepFor, endAfter, suspendAtEnd } = checked(
-      options, `${connectOptions} session mountRole mountId replacesSession delegation envs metadata keepFor endAfter suspendAtEnd`,
+    const { envs, metadata, keepFor, endAfter, suspendAtEnd } = tolerated(
+      "Sandbox.create", options, `${connectOptions} ${createOptions} envs metadata keepFor endAfter suspendAtEnd`,
     );
     const session = options.session ?? randomUUID();
-    const url = gateway.sandboxUrl(runtime, session, options);
+    const front = frontOf(runtime, session, options);
     const mount = {
       "Omnia-Mount-Role": options.mountRole, "Omnia-Mount-Id": options.mountId,
       "Omnia-Replaces-Session": options.replacesSession, "X-Omnia-Delegation": options.delegation,
@@ -148,16 +147,17 @@ export class Sandbox {
     try {
       if ([envs, metadata, keepFor, endAfter, suspendAtEnd].some((setting) => setting !== undefined)) {
         const body = { settings: { variables: envs, metadata, suspendAtEnd }, keepForSeconds: keepFor, endAfterSeconds: endAfter };
-        await new Front(url).acquire(body, gateway.withoutEmpty(mount), options.timeout ?? 180);
+        const headers = gateway.withoutEmpty(mount);
+        await untilReady((signal) => front.api("acquire", body, { headers, signal }), options.timeout ?? 180);
       } else {
-        await acquire(url, mount, options.timeout);
+        await acquire(front.transport, front.url, mount, options.timeout);
       }
     } catch (error) {
       // Nobody else knows a random session, so nobody else could release it.
-      if (session !== options.session) await gateway.release(url).catch(() => {});
+      if (session !== options.session) await gateway.release(front).catch(() => {});
       throw error;
     }
-    return new Sandbox(url, session, url);
+    return new Sandbox(front, session, front.url);
   }
 
   /**
@@ -165,19 +165,21 @@ export class Sandbox {
    * @param {string} runtime @param {string} session @param {ConnectOptions} [options]
    */
   static async connect(runtime, session, options = {}) {
-    const url = gateway.sandboxUrl(runtime, session, checked(options, connectOptions));
-    await acquire(gateway.mustExist(url), {}, options.timeout);
-    return new Sandbox(url, session, gateway.mustExist(url));
+    const front = frontOf(runtime, session, tolerated("Sandbox.connect", options, connectOptions));
+    await acquire(front.transport, gateway.mustExist(front.url), {}, options.timeout);
+    return new Sandbox(front, session, gateway.mustExist(front.url));
   }
 
   /**
    * Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count as use.
-   * @param {string} runtime @param {{namespace?: string, metadata?: Record<string, string>, state?: SandboxInfo["state"]}} [options]
+   * @param {string} runtime
+   * @param {{client?: import("./client.js").Client, namespace?: string, metadata?: Record<string, string>,
+   *   state?: SandboxInfo["state"]}} [options]
    * @returns {Promise<SandboxInfo[]>}
    */
   static async list(runtime, options = {}) {
-    const { namespace, metadata, state } = checked(options, "namespace metadata state");
-    const front = new Front(gateway.sandboxUrl(runtime, "any", { namespace }));
+    const { client, namespace, metadata, state } = checked(options, "client namespace metadata state");
+    const front = frontOf(runtime, "any", { client, namespace });
     const query = { metadata, states: state && [state[0].toUpperCase() + state.slice(1)], continue: undefined };
     const found = [];
     do {
@@ -226,7 +228,7 @@ export class Sandbox {
 
   /** Returns the headers that an MCP client must send to mcpUrl. They hold the current token, which expires. */
   mcpHeaders() {
-    return gateway.authHeaders();
+    return this.#front.transport.settings.authHeaders();
   }
 
   /**
@@ -234,8 +236,8 @@ export class Sandbox {
    * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal, timeout?: number}} [options]
    */
   async call(tool, args = {}, options = {}) {
-    const { signal, timeout = maxCommandSeconds + slackSeconds } = checked(options, "signal timeout");
-    return call(this.#url, tool, args, { signal, deadline: after(timeout) });
+    const { signal, timeout = callSeconds } = tolerated("sandbox.call", options, "signal timeout");
+    return within(timeout, (signal) => gateway.call(this.#front, tool, args, { signal }), signal);
   }
 
   /**
@@ -243,7 +245,10 @@ export class Sandbox {
    * @returns {Promise<Disruption | undefined>}
    */
   async lastDisruption() {
-    const listed = await retry(() => gateway.request(gateway.mustExist(this.#url), "tools/list", {}, { deadline: after(slackSeconds) }));
+    const { transport, url } = this.#front;
+    const listed = await retry(() => within(slackSeconds, (signal) => {
+      return gateway.request(transport, gateway.mustExist(url), "tools/list", {}, { signal });
+    }));
     const last = listed._meta?.["sandbox.omnia/disruption"];
     return last && { reason: last.reason, message: last.message, kept: last.kept ?? [], at: new Date(last.at) };
   }
@@ -253,8 +258,8 @@ export class Sandbox {
    * @param {{now?: boolean}} [options]
    */
   async kill(options = {}) {
-    const { now } = checked(options, "now");
-    await retry(() => (now ? this.#front.api("end", {}) : gateway.release(this.#url)));
+    const { now } = tolerated("sandbox.kill", options, "now");
+    await retry(() => (now ? this.#front.api("end", {}) : gateway.release(this.#front)));
     this.#front.forgetToken();
   }
 
@@ -265,13 +270,11 @@ export class Sandbox {
 
 /** The commands of a sandbox. */
 export class Commands {
-  #url;
   /** @type {Front} */
   #front;
 
   /** @param {string} url @param {any} [front] The sandbox's own, so that all its parts share one token. */
   constructor(url, front = new Front(url)) {
-    this.#url = url;
     this.#front = front;
   }
 
@@ -305,20 +308,10 @@ export class Commands {
    * @returns {Promise<CommandResult | processes.CommandHandle>}
    */
   async run(cmd, options = {}) {
-    const { cwd, envs, stdin, timeout, onStdout, onStderr, signal } = checked(options, "cwd envs stdin timeout onStdout onStderr signal background");
-    if (stdin === true && !options.background) throw new TypeError("stdin: true needs background: true: otherwise give the input as a string");
-    if (options.background || timeout === 0) return processes.run(this.#front, cmd, options);
-    const args = { [typeof cmd === "string" ? "command" : "args"]: cmd, cwd, env: envs, stdin, timeout_seconds: timeout };
-    const callbacks = new Map([["stdout", onStdout], ["stderr", onStderr]]);
-    /** @type {gateway.RequestOptions["onProgress"]} */
-    const onProgress = onStdout || onStderr ? (stream, text) => callbacks.get(stream ?? "")?.(text) : undefined;
-    const deadline = after((timeout || maxCommandSeconds) + slackSeconds);
-    const { structuredContent: result, _meta } = await call(this.#url, "run_command", args, { onProgress, signal, deadline });
-    const notice = result.sandbox_notice ?? _meta?.["sandbox.omnia/notice"];
-    return {
-      stdout: result.stdout, stderr: result.stderr, exitCode: result.exit_code, timedOut: result.timed_out, truncated: result.truncated,
-      ...(result.out_of_memory && { outOfMemory: true }), ...(notice && { notice }),
-    };
+    const { background, stdin, ...rest } = tolerated("commands.run", options, runOptions);
+    if (background) return processes.run(this.#front, cmd, { ...rest, stdin });
+    if (stdin === true) throw new TypeError("stdin: true needs background: true: otherwise give the input as a string");
+    return run(this.#front, cmd, { ...rest, stdin: stdin || undefined });
   }
 }
 
@@ -330,13 +323,11 @@ export class Commands {
 
 /** The files of a sandbox. Relative paths start in its working folder. */
 export class Files {
-  #url;
   /** @type {Front} */
   #front;
 
   /** @param {string} url @param {any} [front] The sandbox's own, so that all its parts share one token. */
   constructor(url, front = new Front(url)) {
-    this.#url = url;
     this.#front = front;
   }
 
@@ -360,29 +351,11 @@ export class Files {
    * @returns {Promise<string | Uint8Array | AsyncIterable<Uint8Array>>}
    */
   async read(path, options = {}) {
-    const { format = "text", maxBytes = maxReadBytes, timeout = fileSeconds } = checked(options, "format maxBytes timeout");
+    const given = tolerated("files.read", options, "format maxBytes timeout");
+    const { format = "text", maxBytes = maxReadBytes, timeout } = given;
     if (format === "stream") return transfer.read(this.#front, path, maxBytes);
     if (format !== "text" && format !== "bytes") throw new TypeError(`format is "${format}": give "text", "bytes" or "stream"`);
-    /** @type {Uint8Array[]} */
-    let pieces = [];
-    const deadline = after(timeout);
-    for (let offset = 0; ; ) {
-      const { content, encoding, eof, size } = await this.#query("read_file", { path, offset, length: pieceBytes }, deadline);
-      const piece = Buffer.from(content, encoding);
-      pieces.push(piece);
-      offset += piece.length;
-      if (offset > maxBytes || size > maxBytes) {
-        throw new SandboxError(`${path} has more than ${maxBytes} bytes: give a larger maxBytes, or read a part with a command`, "TooLarge");
-      }
-      if (eof || !piece.length) break;
-      // The rest of a large file comes much faster without MCP.
-      const all = pieces.length === 1 && (await unlessUnsupported(retry(() => this.#readStream(path, maxBytes, deadline), deadline)));
-      if (all) {
-        pieces = all;
-        break;
-      }
-    }
-    const data = Buffer.concat(pieces);
+    const data = await files.read(this.#front, path, maxBytes, timeout);
     if (format === "bytes") return data;
     if (!isUtf8(data)) throw new SandboxError(`${path} is not UTF-8 text: read it with { format: "bytes" }`, "NotText");
     return data.toString();
@@ -393,17 +366,13 @@ export class Files {
    * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data
    */
   async write(path, data) {
-    if (typeof data === "object" && Symbol.asyncIterator in data) return transfer.write(this.#front, path, data);
-    const bytes = Buffer.from(data);
-    if (bytes.length > pieceBytes && (await unlessUnsupported(transfer.write(this.#front, path, bytes).then(() => true)))) return;
-    for (let offset = 0; offset < Math.max(bytes.length, 1); offset += pieceBytes) {
-      const content = bytes.toString("base64", offset, offset + pieceBytes);
-      await call(this.#url, "write_file", { path, content, encoding: "base64", append: offset > 0 });
-    }
+    if (typeof data === "object" && Symbol.asyncIterator in data) return transfer.write(this.#front, { path }, data);
+    await files.write(this.#front, path, Buffer.from(data));
   }
 
   /**
-   * Copies a local file to a path, or what is in a local folder into a folder. Modes and symbolic links are kept.
+   * Copies a local file to a path, or what is in a local folder into a folder.
+   * Modes, modification times and symbolic links are kept.
    * @param {string} local @param {string} path @param {{signal?: AbortSignal}} [options]
    */
   async upload(local, path, options = {}) {
@@ -413,7 +382,7 @@ export class Files {
   /**
    * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
    * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal}} [options]
-   * @returns {Promise<string[]>} The links that it left out because they lead outside.
+   * @returns {Promise<string[]>} What it left out: links that lead outside, and entries that this system cannot create.
    */
   async download(path, local, options = {}) {
     const { maxBytes = 4 * 2 ** 30, maxEntries = 200_000, signal } = checked(options, "maxBytes maxEntries signal");
@@ -449,22 +418,13 @@ export class Files {
    * @returns {Promise<Entry[]>}
    */
   async list(path = ".", options = {}) {
-    const { depth } = checked(options, "depth");
-    const { entries, truncated } = await this.#query("list_files", { path, depth });
-    if (truncated) throw new SandboxError(`${path} has too many entries for one list: give a smaller depth, or run find`, "TooManyEntries");
-    return entries.map((/** @type {{modified: string}} */ entry) => ({ ...entry, modified: new Date(entry.modified) }));
+    const { depth } = tolerated("files.list", options, "depth");
+    return files.list(this.#front, { path, depth });
   }
 
   /** Says whether a file or folder exists. It follows symbolic links. @param {string} path */
   async exists(path) {
-    try {
-      await this.#query("list_files", { path });
-      return true;
-    } catch (error) {
-      // The tool server's errors have no codes.
-      if (error instanceof ToolError && error.message.endsWith("list_files shows what exists")) return false;
-      throw error;
-    }
+    return files.exists(this.#front, path);
   }
 
   /**
@@ -472,25 +432,8 @@ export class Files {
    * @param {string} path @param {{recursive?: boolean}} [options]
    */
   async remove(path, options = {}) {
-    const { recursive } = checked(options, "recursive");
-    await call(this.#url, "remove_file", { path, recursive });
-  }
-
-  /** @param {string} path @param {number} maxBytes @param {number} deadline */
-  async #readStream(path, maxBytes, deadline) {
-    const signal = AbortSignal.timeout(Math.min(Math.max(Math.ceil(deadline - performance.now()), 0), maxTimerMs));
-    const pieces = [];
-    try {
-      for await (const piece of transfer.read(this.#front, path, maxBytes, signal)) pieces.push(piece);
-    } catch (error) {
-      throw signal.aborted ? gateway.interrupted("timed out") : error;
-    }
-    return pieces;
-  }
-
-  /** @param {string} tool @param {object} args */
-  async #query(tool, args, deadline = after(fileSeconds)) {
-    return (await retry(() => call(this.#url, tool, args, { deadline }), deadline)).structuredContent;
+    const { recursive } = tolerated("files.remove", options, "recursive");
+    await files.remove(this.#front, { path, recursive });
   }
 }
 
@@ -503,61 +446,19 @@ function infoOf(item) {
   };
 }
 
-/** Gives undefined if the gateway or the sandbox has no streams, so that the caller can use MCP. @template T @param {Promise<T>} outcome */
-function unlessUnsupported(outcome) {
-  return outcome.catch((error) => {
-    if (!(error instanceof SandboxError && ["Unsupported", "NoToolServer"].includes(error.reason))) throw error;
-    return undefined;
-  });
-}
-
-/** @param {number} seconds */
-const after = (seconds) => performance.now() + seconds * 1000;
-
-/** @param {string} url @param {Record<string, string | undefined>} headers */
-async function acquire(url, headers, timeout = 180) {
-  const signal = AbortSignal.timeout(Math.min(Math.ceil(timeout * 1000), maxTimerMs));
-  let status = "the gateway has not answered";
-  for (let delay = 0.2; !signal.aborted; delay = Math.min(delay * 2, 2)) {
-    try {
-      await gateway.request(url, "tools/list", {}, { headers, signal, onProgress: (_, text) => (status = text) });
-      return;
-    } catch (error) {
-      if (signal.aborted) break;
-      if (!(error instanceof NotReady || error instanceof Interrupted)) throw error;
-      status = error.message;
-      await sleep((error.retryAfter ?? delay) * 1000, undefined, { signal }).catch(() => {});
-    }
-  }
-  throw new NotReady(`the sandbox is not ready after ${timeout} seconds: ${status}`, "NotReady");
+/** @param {string} runtime @param {string} session @param {ConnectOptions} options */
+function frontOf(runtime, session, options) {
+  const transport = transportOf(options.client);
+  return new Front(transport.settings.sandboxUrl(runtime, session, options), transport);
 }
 
 /**
- * Calls a tool with mustExist, so that a program never continues in a new, empty sandbox.
- * @param {string} url @param {string} name @param {object} args @param {gateway.RequestOptions} [options]
- * @returns {Promise<ToolResult>}
+ * @param {gateway.Transport} transport @param {string} url @param {Record<string, string | undefined>} headers
+ * @param {number} [timeout]
  */
-async function call(url, name, args, options = { deadline: after(fileSeconds) }) {
-  /** @type {ToolResult & {isError?: boolean}} */
-  const result = await gateway.request(gateway.mustExist(url), "tools/call", { name, arguments: args }, { ...options, headers: { "Mcp-Name": name } });
-  if (!result.isError) return result;
-  throw gateway.errorFor(result._meta?.["sandbox.omnia/reason"] ?? "ToolError", result.content?.flatMap((part) => part.text ?? []).join("\n"));
-}
-
-/**
- * Repeats an action after a temporary error, until the deadline. The action must be safe to run twice.
- * @template T
- * @param {() => Promise<T>} action
- */
-async function retry(action, deadline = Infinity) {
-  for (const delay of retryDelays) {
-    try {
-      return await action();
-    } catch (error) {
-      if (!(error instanceof SandboxError && ["NotReady", "Unreachable", "Interrupted", "TooManyRequests"].includes(error.reason))) throw error;
-      if (performance.now() >= deadline) throw error;
-      await sleep(Math.min(error.retryAfter ?? delay, 10) * 1000);
-    }
-  }
-  return action();
+function acquire(transport, url, headers, timeout) {
+  return untilReady((signal, report) => {
+    const onProgress = (/** @type {unknown} */ _, /** @type {string} */ text) => report(text);
+    return gateway.request(transport, url, "tools/list", {}, { headers, signal, onProgress });
+  }, timeout);
 }

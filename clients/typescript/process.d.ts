@@ -1,27 +1,26 @@
 /**
- * Starts a process. Its output is followed from the start if follow is set or there is a callback.
+ * Starts a process. Its output is followed from the start if there is a callback.
  * @param {any} front @param {string | readonly string[]} cmd
- * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object, follow?: boolean, signal?: AbortSignal}} options
+ * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object,
+ *   signal?: AbortSignal}} options
  * @param {OutputCallbacks} callbacks
  */
-export function start(front: any, cmd: string | readonly string[], { cwd, envs, timeout, stdin, pty, follow, signal }: {
+export function start(front: any, cmd: string | readonly string[], { cwd, envs, timeout, stdin, pty, signal }: {
     cwd?: string;
     envs?: Record<string, string>;
     timeout?: number;
     stdin?: boolean;
     pty?: object;
-    follow?: boolean;
     signal?: AbortSignal;
 }, callbacks: OutputCallbacks): Promise<CommandHandle>;
 /**
- * Runs a command as a process. In the foreground it waits for it, and kills it if the wait ends otherwise.
+ * Starts a command in the background, and sends it its input. It kills the command if that fails.
  * @param {any} front @param {string | readonly string[]} cmd
- * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | boolean, background?: boolean}} options
+ * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | boolean}} options
  */
-export function run(front: any, cmd: string | readonly string[], { background, stdin, onStdout, onStderr, ...options }: Omit<import("./index.js").RunOptions, "stdin"> & {
+export function run(front: any, cmd: string | readonly string[], { cwd, envs, stdin, timeout, onStdout, onStderr, signal }: Omit<import("./index.js").RunOptions, "stdin"> & {
     stdin?: string | boolean;
-    background?: boolean;
-}): Promise<CommandHandle | import("./index.js").CommandResult>;
+}): Promise<CommandHandle>;
 /** Fails at once if the sandbox does not know the process. @param {any} front @param {number} pid */
 export function connect(front: any, pid: number): Promise<CommandHandle>;
 /** @param {any} front @returns {Promise<ProcessInfo[]>} */

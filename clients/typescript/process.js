@@ -1,11 +1,10 @@
 // Processes that outlive a call, and terminals.
 import { randomUUID } from "node:crypto";
-import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Interrupted, NotReady, ToolError } from "./errors.js";
 import { errorFor, interrupted } from "./gateway.js";
-import { checked, milliseconds } from "./options.js";
-import { Tail } from "./tail.js";
+import { checked, milliseconds, processConfig } from "./options.js";
+import { Output } from "./output.js";
 
 const service = "/process.Process/";
 const inputPieceBytes = 1 << 20;
@@ -25,12 +24,11 @@ const reattachDelays = [0, 0.2, 0.5, 1, 2, 4, 8];
 export class CommandHandle {
   #front;
   #selector;
-  #offset = 0;
   #notice;
-  #streams = { stdout: { tail: new Tail(), decoder: new StringDecoder() }, stderr: { tail: new Tail(), decoder: new StringDecoder() } };
+  #output = new Output();
   /** @type {OutputCallbacks} */
   #callbacks = {};
-  /** @type {{exitCode: number, timedOut?: boolean, outOfMemory?: boolean} | undefined} */
+  /** @type {import("./output.js").End | undefined} */
   #end;
   /** @type {{done: Promise<void>, abort: AbortController} | undefined} */
   #following;
@@ -70,12 +68,8 @@ export class CommandHandle {
       signal?.removeEventListener("abort", onAbort);
       if (this.#following?.done === done) this.#following = undefined;
     }
-    const { stdout, stderr } = this.#streams;
-    return {
-      stdout: stdout.tail.text(), stderr: stderr.tail.text(), exitCode: Number(this.#end?.exitCode), timedOut: this.#end?.timedOut ?? false,
-      truncated: stdout.tail.truncated || stderr.tail.truncated || this.missedBytes > 0, ...(this.#end?.outOfMemory && { outOfMemory: true }),
-      ...(this.#notice && { notice: this.#notice }),
-    };
+    const end = /** @type {import("./output.js").End} */ (this.#end);
+    return this.#output.result({ ...end, truncated: this.missedBytes > 0 }, this.#notice);
   }
 
   /** Stops following the output. The process goes on, and a later wait continues where this one stopped. */
@@ -134,7 +128,8 @@ export class CommandHandle {
         if (broke && (await this.#front.api("info", {}, { signal })).state === "Suspended") { // Attaching would resume it.
           throw errorFor("Suspended", "the sandbox was suspended, which has ended its processes");
         }
-        for await (const { event, notice } of stream ?? this.#front.stream(`${service}Connect`, { process: this.#selector, offset: this.#offset }, signal)) {
+        const request = { process: this.#selector, offset: this.#output.offset };
+        for await (const { event, notice } of stream ?? this.#front.stream(`${service}Connect`, request, { signal })) {
           signal.throwIfAborted();
           this.#notice = notice ?? this.#notice;
           if (!event.start) failures = 0;
@@ -153,58 +148,53 @@ export class CommandHandle {
   /** @param {any} event */
   async #take({ start, data, end }) {
     if (start) {
-      this.#offset = start.offset ?? 0;
+      this.#output.offset = start.offset ?? 0;
       this.missedBytes += start.missed ?? 0;
     }
     this.#end ??= end;
-    if (!data) return;
-    const bytes = Buffer.from(data.stdout ?? data.stderr ?? data.pty, "base64");
-    const { tail, decoder } = data.stderr ? this.#streams.stderr : this.#streams.stdout;
-    const onText = data.stderr ? this.#callbacks.onStderr : this.#callbacks.onStdout;
-    this.#offset += bytes.length;
-    tail.add(bytes);
-    const text = onText && decoder.write(bytes);
-    await this.#callbacks.onData?.(bytes);
-    if (text) await onText(text);
+    if (data) await this.#output.take(data, this.#callbacks);
   }
 }
 
 /**
- * Starts a process. Its output is followed from the start if follow is set or there is a callback.
+ * Starts a process. Its output is followed from the start if there is a callback.
  * @param {any} front @param {string | readonly string[]} cmd
- * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object, follow?: boolean, signal?: AbortSignal}} options
+ * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object,
+ *   signal?: AbortSignal}} options
  * @param {OutputCallbacks} callbacks
  */
-export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, follow, signal }, callbacks) {
+export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, signal }, callbacks) {
   if (!cmd.length) throw new TypeError("cmd is empty: give a command line, or a program and its arguments");
   signal?.throwIfAborted();
-  const [program, ...args] = typeof cmd === "string" ? ["", "-c", cmd] : cmd; // Without a program, the class's shell runs.
   const tag = randomUUID();
   const abort = new AbortController();
-  const request = { process: { cmd: program, args, cwd, envs }, tag, stdin: stdin ?? false, pty, timeoutMs: milliseconds(timeout) };
-  const stream = front.stream(`${service}Start`, request, abort.signal);
+  const process = processConfig(cmd, { cwd, envs });
+  const request = { process, tag, stdin: stdin ?? false, pty, timeoutMs: milliseconds(timeout) };
+  const stream = front.stream(`${service}Start`, request, { signal: abort.signal });
   const { value } = await stream.next();
   if (!value) throw interrupted("the stream ended early");
   const { event, notice } = value;
-  if (follow || Object.values(callbacks).some(Boolean)) return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort });
+  if (Object.values(callbacks).some(Boolean)) {
+    return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort });
+  }
   await stream.return();
   return new CommandHandle(front, event.start.pid, { tag, notice });
 }
 
 /**
- * Runs a command as a process. In the foreground it waits for it, and kills it if the wait ends otherwise.
+ * Starts a command in the background, and sends it its input. It kills the command if that fails.
  * @param {any} front @param {string | readonly string[]} cmd
- * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | boolean, background?: boolean}} options
+ * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | boolean}} options
  */
-export async function run(front, cmd, { background, stdin, onStdout, onStderr, ...options }) {
-  const handle = await start(front, cmd, { ...options, stdin: Boolean(stdin), follow: !background }, { onStdout, onStderr });
+export async function run(front, cmd, { cwd, envs, stdin, timeout, onStdout, onStderr, signal }) {
+  const handle = await start(front, cmd, { cwd, envs, timeout, stdin: Boolean(stdin), signal }, { onStdout, onStderr });
   try {
     if (stdin && typeof stdin === "string") {
       await handle.sendStdin(stdin).then(() => handle.closeStdin()).catch((error) => {
         if (!(error instanceof ToolError)) throw error; // The process need not read all of it.
       });
     }
-    return background ? handle : await handle.wait({ signal: options.signal });
+    return handle;
   } catch (error) {
     await Promise.allSettled([handle.disconnect(), handle.kill()]);
     throw error;

@@ -8,7 +8,7 @@ const remedies = [
   [[502, 503], `check that the gateway is ready, and raise the proxy's timeouts ${chart}`],
   [[401, 403, 407], "have it pass requests on without a sign-in or a filter of its own"],
 ];
-const otherRemedy = "check the scheme and the host in OMNIA_SANDBOX_GATEWAY, and the proxy's routes";
+const otherRemedy = "check the scheme and the host in OMNIA_SANDBOX_GATEWAY or a Client's url, and the proxy's routes";
 
 /**
  * Returns the message for an error that is not JSON. The gateway's own are plain text with nosniff.

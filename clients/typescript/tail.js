@@ -1,4 +1,4 @@
-const keptBytes = 1 << 20;
+export const keptBytes = 1 << 20;
 
 /** The last MiB of a stream. */
 export class Tail {
@@ -25,7 +25,11 @@ export class Tail {
   }
 
   text() {
-    return this.#kept().toString();
+    const kept = this.#kept();
+    // A full tail may begin with up to three bytes of a character that was cut.
+    let start = 0;
+    while (kept.length === keptBytes && start < 3 && (kept[start] & 0xc0) === 0x80) start++;
+    return kept.toString("utf8", start);
   }
 
   #kept() {

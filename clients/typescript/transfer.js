@@ -2,32 +2,48 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import { Readable } from "node:stream";
-import { pack, save, unpack } from "./archive.js";
 import { SandboxError, ToolError } from "./errors.js";
+import { save, wholeSeconds } from "./target.js";
 
 const service = "/filesystem.Filesystem/";
 /** @type {Record<string, "file" | "directory">} */
 const types = { FILE_TYPE_FILE: "file", FILE_TYPE_DIRECTORY: "directory" };
 
 /** @typedef {import("./front.js").Front} Front */
+/** @typedef {import("./front.js").CallOptions} CallOptions */
 
-/** @param {Front} front @param {string} path @param {import("./front.js").Body} body @param {{mode?: number, signal?: AbortSignal}} [options] */
-export async function write(front, path, body, { mode, signal } = {}) {
-  const query = { path, ...(mode !== undefined && { mode: (mode & 0o777).toString(8) }) };
+// Only a program that moves folders loads the package tar.
+const loadArchive = () => import("./archive.js");
+
+/** @param {string} path @param {number} maxBytes */
+export function tooLarge(path, maxBytes) {
+  const remedy = "give a larger maxBytes, or read a part with a command";
+  return new SandboxError(`${path} has more than ${maxBytes} bytes: ${remedy}`, "TooLarge");
+}
+
+/**
+ * @param {Front} front @param {{path: string, mode?: string, mtime?: string}} query
+ * @param {import("./front.js").Body} body @param {CallOptions} [options]
+ */
+export async function write(front, query, body, options) {
   if (body instanceof Readable) body.on("error", () => {}); // It may fail before it is read, which then throws the error.
   try {
-    await (await front.open("POST", "/files", { query, body, type: "application/octet-stream", signal })).json();
+    await (await front.open("POST", "/files", { ...options, query, body, type: "application/octet-stream" })).json();
   } finally {
     if (body instanceof Readable) body.destroy();
   }
 }
 
-/** @param {Front} front @param {string} path @param {number} maxBytes @param {AbortSignal} [signal] @returns {AsyncGenerator<Uint8Array, void>} */
-export async function* read(front, path, maxBytes, signal) {
-  const response = await front.open("GET", "/files", { query: { path }, signal });
+/**
+ * @param {Front} front @param {string} path @param {number} maxBytes @param {CallOptions} [options]
+ * @returns {AsyncGenerator<Uint8Array, void>}
+ */
+export async function* read(front, path, maxBytes, options) {
+  const response = await front.open("GET", "/files", { ...options, query: { path } });
   try {
-    for (let size = 0, piece; (piece = await response.read()); yield piece) {
-      if ((size += piece.length) > maxBytes) throw new SandboxError(`${path} has more than ${maxBytes} bytes: give a larger maxBytes`, "TooLarge");
+    if (response.announcedSize > maxBytes) throw tooLarge(path, maxBytes);
+    for (let piece; (piece = await response.read()); yield piece) {
+      if (response.position > maxBytes) throw tooLarge(path, maxBytes);
     }
   } finally {
     response.close();
@@ -38,12 +54,14 @@ export async function* read(front, path, maxBytes, signal) {
 export async function upload(front, local, path, signal) {
   const info = await fs.promises.stat(local);
   if (info.isDirectory()) {
-    await (await front.open("POST", "/archive", { query: { path }, body: pack(local), type: "application/x-tar", signal })).json();
+    const body = (await loadArchive()).pack(local);
+    await (await front.open("POST", "/archive", { query: { path }, body, type: "application/x-tar", signal })).json();
     return;
   }
+  const query = { path, mode: (info.mode & 0o777).toString(8), mtime: String(Math.floor(info.mtimeMs / 1000)) };
   const file = await fs.promises.open(local);
   try {
-    await write(front, path, file.createReadStream({ highWaterMark: 256 << 10 }), { mode: info.mode, signal });
+    await write(front, query, file.createReadStream({ highWaterMark: 256 << 10 }), { signal });
   } finally {
     await file.close();
   }
@@ -51,12 +69,16 @@ export async function upload(front, local, path, signal) {
 
 /** @param {Front} front @param {string} path @param {string} local @param {{maxBytes: number, maxEntries: number, signal?: AbortSignal}} limits */
 export async function download(front, path, local, { maxBytes, maxEntries, signal }) {
-  const { entry } = await front.call(`${service}Stat`, { path });
+  const { entry } = await front.call(`${service}Stat`, { path }, { signal, idempotent: true });
   if (types[entry.type] !== "directory") {
     await fs.promises.mkdir(dirname(local), { recursive: true });
-    await save(local, read(front, path, maxBytes, signal), entry.isSymlink ? 0o644 : entry.mode);
+    // The mode and the time of a link are not those of its content.
+    const modified = wholeSeconds(Date.parse(entry.modifiedTime));
+    const attributes = entry.isSymlink ? { mode: 0o644 } : { mode: entry.mode, modified };
+    await save(local, read(front, path, maxBytes, { signal }), attributes);
     return [];
   }
+  const { unpack } = await loadArchive();
   const response = await front.open("GET", "/archive", { query: { path }, signal });
   try {
     return await unpack(response, local, maxBytes, maxEntries);
@@ -89,7 +111,7 @@ export async function makeDir(front, path) {
  */
 export async function watch(front, path, recursive, onEvent) {
   const abort = new AbortController();
-  const messages = front.stream(`${service}WatchDir`, { path, recursive }, abort.signal);
+  const messages = front.stream(`${service}WatchDir`, { path, recursive }, { signal: abort.signal });
   await messages.next(); // It says that the folder is watched.
   const follow = async () => {
     for await (const { filesystem: event } of messages) {

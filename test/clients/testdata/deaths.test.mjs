@@ -21,3 +21,15 @@ test("the next process has the notice", async () => {
   const handle = await sandbox.commands.run("true", { background: true });
   assert.match((await handle.wait()).notice, restarted);
 });
+
+for (const timeout of [undefined, 0]) {
+  test(`the next command has the notice, with the timeout ${timeout}`, async () => {
+    await die();
+    assert.match((await sandbox.commands.run("true", { timeout })).notice, restarted);
+    assert.equal((await sandbox.commands.run("true", { timeout })).notice, undefined);
+  });
+}
+
+test("a command that dies with the container is interrupted", async () => {
+  await assert.rejects(sandbox.commands.run("kill -QUIT 1; sleep 600"), { name: "Interrupted", message: restarted });
+});

@@ -62,6 +62,17 @@ test("a folder keeps modes and links", async () => {
   assert.ok(large.equals(await files.read(`folder/${name}`, { format: "bytes" })));
 });
 
+test("a folder keeps unusual names", async () => {
+  const names = ["n".repeat(100), "line\nbreak é", "sub/日本", `sub/${"n".repeat(200)}`, "@at"];
+  fs.mkdirSync(`${local}/names/sub`, { recursive: true });
+  for (const name of names) fs.writeFileSync(`${local}/names/${name}`, name);
+  fs.linkSync(`${local}/names/@at`, `${local}/names/hard`);
+  await files.upload(`${local}/names`, "names");
+  assert.deepEqual(await files.download("names", `${local}/same`), []);
+  const contents = [...names, "hard"].map((name) => fs.readFileSync(`${local}/same/${name}`, "utf8"));
+  assert.deepEqual(contents, [...names, "@at"]);
+});
+
 test("an upload that breaks off leaves the old file", async () => {
   async function* failing() {
     yield new Uint8Array(600_000);
@@ -99,7 +110,84 @@ test("list and lifetime", async () => {
   assert.match(await sandbox.getUrl(3000), /^http:\/\/3000-\w+\.previews\.localhost:8080\//);
 });
 
-test("an unknown option is an error", async () => {
-  await assert.rejects(commands.run("true", { backgruond: true }), /backgruond/);
-  await assert.rejects(Sandbox.create("my-agent", { timeoutMs: 1 }), /timeoutMs/);
+test("input of any size reaches the command, with any timeout", async () => {
+  const stdin = "x".repeat(6_000_000);
+  for (const timeout of [undefined, 0, 7200]) {
+    assert.equal((await commands.run("wc -c", { stdin, timeout })).stdout.trim(), "6000000");
+  }
+});
+
+test("a command in the foreground is not a background process", async () => {
+  let listed;
+  const onStdout = async () => {
+    listed = await commands.list();
+    await files.write("listed", "");
+  };
+  await commands.run("echo; until [ -e listed ]; do sleep 0.05; done", { timeout: 0, onStdout });
+  assert.deepEqual(listed, []);
+});
+
+test("truncated output begins with a whole character", async () => {
+  for (const onStdout of [undefined, () => {}]) {
+    const { stdout, truncated } = await commands.run("yes € | head -n 400000 | tr -d '\\n'", { onStdout });
+    assert.deepEqual([stdout.slice(0, 2), truncated], ["€€", true]);
+  }
+});
+
+test("errors have codes, and keep their reasons", async () => {
+  await files.write("codes/file", "");
+  await commands.run("ln -s missing codes/dangling; ln -s file codes/link");
+  for (const [action, code, reason = "ToolError"] of [
+    [() => files.read("codes/missing"), "ENOENT"],
+    [() => files.read("codes"), "EISDIR"],
+    [() => files.write("codes", "x"), "EISDIR"],
+    [() => files.write("codes/file/below", "x"), "ENOTDIR"],
+    [() => files.list("codes/missing"), "ENOENT"],
+    [() => files.remove("codes/missing"), "ENOENT"],
+    [() => files.remove("codes"), "ENOTEMPTY"],
+    [() => files.getInfo("codes/missing"), "ENOENT", "NotFound"],
+    [() => files.download("codes/missing", `${local}/missing`), "ENOENT", "NotFound"],
+    [() => commands.run(["no-such-program"]), undefined],
+    [() => commands.run(""), undefined],
+    [() => commands.run("true", { timeout: -1 }), undefined],
+    [() => commands.connect(999_999), undefined, "NotFound"],
+  ]) {
+    await assert.rejects(action(), { name: "ToolError", code, reason }, String(action));
+  }
+  assert.deepEqual([await files.exists("codes/link"), await files.exists("codes/dangling")], [true, false]);
+});
+
+test("transfers keep modification times", async () => {
+  const times = { "sub/file": 1_500_000_000, sub: 1_600_000_000 };
+  const timeOf = (path) => fs.statSync(`${local}/${path}`).mtimeMs / 1000;
+  fs.mkdirSync(`${local}/times/sub`, { recursive: true });
+  fs.writeFileSync(`${local}/times/sub/file`, "");
+  for (const [name, time] of Object.entries(times)) fs.utimesSync(`${local}/times/${name}`, time, time + 0.75);
+  await files.upload(`${local}/times`, "times");
+  await files.upload(`${local}/times/sub/file`, "times/single");
+  await files.download("times", `${local}/back`);
+  await files.download("times/single", `${local}/single`);
+  assert.deepEqual(["back/sub/file", "back/sub", "single"].map(timeOf), [1_500_000_000, 1_600_000_000, 1_500_000_000]);
+});
+
+test("an unknown option is an error, but only a warning in the calls of the first release", async (t) => {
+  const { mock } = t.mock.method(process, "emitWarning", () => {});
+  const odd = { odd: true };
+  await Sandbox.create("my-agent", { session: "node", ...odd });
+  await Sandbox.connect("my-agent", "node", odd);
+  await commands.run("touch odd", odd);
+  await commands.run("true", odd);
+  await sandbox.call("list_files", {}, odd);
+  await files.read("odd", odd);
+  await files.list(".", odd);
+  await files.remove("odd", odd);
+  await sandbox.kill(odd);
+  await sandbox.kill("SIGINT");
+  assert.deepEqual(mock.calls.map((call) => /^(\S+): the option "odd"/.exec(call.arguments[0])?.[1]), [
+    "Sandbox.create", "Sandbox.connect", "commands.run", "sandbox.call", "files.read", "files.list", "files.remove",
+    "sandbox.kill",
+  ]);
+  await assert.rejects(sandbox.runCode("1", odd), { name: "TypeError", message: /"odd"/ });
+  await assert.rejects(Sandbox.list("my-agent", odd), TypeError);
+  await assert.rejects(files.download("a", "b", odd), TypeError);
 });

@@ -1,0 +1,73 @@
+// How long a call may take, and when it is repeated.
+import { setTimeout as sleep } from "node:timers/promises";
+import { Interrupted, NotReady, SandboxError } from "./errors.js";
+import { interrupted } from "./gateway.js";
+
+// A call gets this long beyond its own work, for example to resume its sandbox.
+export const slackSeconds = 120;
+// The deadline of a call whose own timeout is not known. A class's timeout for commands is at most an hour.
+export const callSeconds = 3600 + slackSeconds;
+const retryDelays = [0.2, 1];
+const temporary = ["NotReady", "Unreachable", "Interrupted", "TooManyRequests"];
+const maxTimerMs = 2 ** 31 - 1;
+
+/**
+ * Runs an action with a signal that follows the caller's, and that aborts with Interrupted after so many seconds.
+ * @template T
+ * @param {number} seconds @param {(signal: AbortSignal) => Promise<T>} action @param {AbortSignal} [signal]
+ */
+export async function within(seconds, action, signal) {
+  signal?.throwIfAborted();
+  if (seconds <= 0) throw interrupted("timed out");
+  const abort = new AbortController();
+  const follow = () => abort.abort(signal?.reason);
+  const expire = () => abort.abort(interrupted("timed out"));
+  const timer = seconds * 1000 < maxTimerMs ? setTimeout(expire, seconds * 1000) : undefined;
+  signal?.addEventListener("abort", follow);
+  try {
+    return await action(abort.signal);
+  } catch (error) {
+    throw abort.signal.aborted ? abort.signal.reason : error;
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", follow);
+  }
+}
+
+/**
+ * Repeats an action after a temporary error. The action must be safe to run twice.
+ * @template T
+ * @param {() => Promise<T>} action @param {AbortSignal} [signal]
+ */
+export async function retry(action, signal) {
+  for (const delay of retryDelays) {
+    try {
+      return await action();
+    } catch (error) {
+      if (!(error instanceof SandboxError && temporary.includes(error.reason))) throw error;
+      await sleep(Math.min(error.retryAfter ?? delay, 10) * 1000, undefined, { signal });
+    }
+  }
+  return action();
+}
+
+/**
+ * Repeats an acquire until the sandbox is ready. The attempt may report what the sandbox waits for.
+ * @param {(signal: AbortSignal, report: (status: string) => void) => Promise<unknown>} attempt
+ */
+export async function untilReady(attempt, timeout = 180) {
+  const signal = AbortSignal.timeout(Math.min(Math.ceil(timeout * 1000), maxTimerMs));
+  let status = "the gateway has not answered";
+  for (let delay = 0.2; !signal.aborted; delay = Math.min(delay * 2, 2)) {
+    try {
+      await attempt(signal, (text) => (status = text));
+      return;
+    } catch (error) {
+      if (signal.aborted) break;
+      if (!(error instanceof NotReady || error instanceof Interrupted)) throw error;
+      status = error.message;
+      await sleep((error.retryAfter ?? delay) * 1000, undefined, { signal }).catch(() => {});
+    }
+  }
+  throw new NotReady(`the sandbox is not ready after ${timeout} seconds: ${status}`, "NotReady");
+}

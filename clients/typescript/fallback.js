@@ -1,0 +1,107 @@
+// Commands and files by MCP, for a gateway or a sandbox that does not have the stream for them. Every call tries the
+// stream first, so an upgrade takes effect at once.
+import { SandboxError, ToolError } from "./errors.js";
+import { call } from "./gateway.js";
+import * as processes from "./process.js";
+import { tooLarge } from "./transfer.js";
+
+const pieceBytes = 1 << 20;
+
+/** @typedef {import("./front.js").Front} Front */
+
+/** Reports whether the stream is missing. These refusals come before anything has run. @param {unknown} error */
+export function isNeeded(error) {
+  return error instanceof SandboxError && ["Unsupported", "NoToolServer"].includes(error.reason);
+}
+
+/**
+ * Returns the outcome of a call by a stream, or else that of the fallback.
+ * @template T
+ * @param {Promise<T>} outcome @param {() => Promise<T>} fallback
+ */
+export function orElse(outcome, fallback) {
+  return outcome.catch((error) => (isNeeded(error) ? fallback() : Promise.reject(error)));
+}
+
+/**
+ * @param {Front} front @param {string | readonly string[]} cmd @param {import("./index.js").RunOptions} options
+ * @returns {Promise<import("./index.js").CommandResult>}
+ */
+export async function run(front, cmd, options) {
+  const { cwd, envs, stdin, timeout, onStdout, onStderr, signal } = options;
+  if (timeout === 0) return runAsProcess(front, cmd, options);
+  const args = { [typeof cmd === "string" ? "command" : "args"]: cmd, cwd, env: envs, stdin, timeout_seconds: timeout };
+  const callbacks = new Map([["stdout", onStdout], ["stderr", onStderr]]);
+  /** @type {import("./gateway.js").RequestOptions["onProgress"]} */
+  const onProgress = onStdout || onStderr ? (stream, text) => callbacks.get(stream ?? "")?.(text) : undefined;
+  const { structuredContent: result, _meta } = await call(front, "run_command", args, { onProgress, signal });
+  const notice = result.sandbox_notice ?? _meta?.["sandbox.omnia/notice"];
+  return {
+    stdout: result.stdout,
+    stderr: result.stderr,
+    exitCode: result.exit_code,
+    timedOut: result.timed_out,
+    truncated: result.truncated,
+    ...(result.out_of_memory && { outOfMemory: true }),
+    ...(notice && { notice }),
+  };
+}
+
+/**
+ * MCP has no command without a timeout, so this starts a process, and kills it if the wait fails.
+ * @param {Front} front @param {string | readonly string[]} cmd @param {import("./index.js").RunOptions} options
+ */
+async function runAsProcess(front, cmd, options) {
+  // The callback makes the handle follow the output from its first byte.
+  const handle = await processes.run(front, cmd, { ...options, onStdout: options.onStdout ?? (() => {}) });
+  try {
+    return await handle.wait({ signal: options.signal });
+  } catch (error) {
+    await Promise.allSettled([handle.disconnect(), handle.kill()]);
+    throw error;
+  }
+}
+
+/** @param {Front} front @param {string} path @param {number} maxBytes @param {AbortSignal} signal */
+export async function read(front, path, maxBytes, signal) {
+  const pieces = [];
+  for (let offset = 0; ; ) {
+    const result = await call(front, "read_file", { path, offset, length: pieceBytes }, { signal });
+    const { content, encoding, eof, size } = result.structuredContent;
+    const piece = Buffer.from(content, encoding);
+    pieces.push(piece);
+    offset += piece.length;
+    if (offset > maxBytes || size > maxBytes) throw tooLarge(path, maxBytes);
+    if (eof || !piece.length) return Buffer.concat(pieces);
+  }
+}
+
+/** @param {Front} front @param {string} path @param {Buffer} bytes @param {AbortSignal} signal */
+export async function write(front, path, bytes, signal) {
+  for (let offset = 0; offset < Math.max(bytes.length, 1); offset += pieceBytes) {
+    const content = bytes.toString("base64", offset, offset + pieceBytes);
+    await call(front, "write_file", { path, content, encoding: "base64", append: offset > 0 }, { signal });
+  }
+}
+
+/** @param {Front} front @param {{path: string, depth?: number}} args @param {AbortSignal} signal */
+export async function list(front, args, signal) {
+  return (await call(front, "list_files", args, { signal })).structuredContent;
+}
+
+/** @param {Front} front @param {string} path @param {AbortSignal} signal */
+export async function exists(front, path, signal) {
+  try {
+    await list(front, { path }, signal);
+    return true;
+  } catch (error) {
+    // The errors of MCP tools have no codes.
+    if (error instanceof ToolError && error.message.endsWith("list_files shows what exists")) return false;
+    throw error;
+  }
+}
+
+/** @param {Front} front @param {{path: string, recursive?: boolean}} args @param {AbortSignal} signal */
+export async function remove(front, args, signal) {
+  await call(front, "remove_file", args, { signal });
+}

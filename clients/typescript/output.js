@@ -1,0 +1,51 @@
+import { StringDecoder } from "node:string_decoder";
+import { Tail } from "./tail.js";
+
+/**
+ * @typedef {object} End The last event of a process.
+ * @property {number} exitCode
+ * @property {boolean} [timedOut]
+ * @property {boolean} [outOfMemory]
+ * @property {boolean} [truncated]
+ * @property {string} [notice]
+ */
+
+/** The output of a process: it goes to the callbacks, and its end is kept for the result. */
+export class Output {
+  #stdout = { tail: new Tail(), decoder: new StringDecoder() };
+  #stderr = { tail: new Tail(), decoder: new StringDecoder() };
+  /** How many bytes the process had written up to the last that were taken. */
+  offset = 0;
+
+  /**
+   * @param {{stdout?: string, stderr?: string, pty?: string}} data An event of the process, in base64.
+   * @param {import("./process.js").OutputCallbacks} callbacks
+   */
+  async take(data, { onStdout, onStderr, onData }) {
+    const bytes = Buffer.from(data.stdout ?? data.stderr ?? data.pty ?? "", "base64");
+    const { tail, decoder } = data.stderr ? this.#stderr : this.#stdout;
+    const onText = data.stderr ? onStderr : onStdout;
+    this.offset += bytes.length;
+    tail.add(bytes);
+    const text = onText && decoder.write(bytes);
+    await onData?.(bytes);
+    if (text) await onText(text);
+  }
+
+  /**
+   * @param {End} end @param {string} [loss] What the sandbox had lost before the process started.
+   * @returns {import("./index.js").CommandResult}
+   */
+  result(end, loss) {
+    const notice = [loss, end.notice].filter(Boolean).join(" ");
+    return {
+      stdout: this.#stdout.tail.text(),
+      stderr: this.#stderr.tail.text(),
+      exitCode: Number(end.exitCode),
+      timedOut: end.timedOut ?? false,
+      truncated: Boolean(end.truncated) || this.#stdout.tail.truncated || this.#stderr.tail.truncated,
+      ...(end.outOfMemory && { outOfMemory: true }),
+      ...(notice && { notice }),
+    };
+  }
+}

@@ -1,0 +1,63 @@
+// A command in the foreground. It lives as long as its request: the sandbox kills it when the connection closes.
+import { callSeconds, slackSeconds, within } from "./attempts.js";
+import { Interrupted, ToolError } from "./errors.js";
+import * as fallback from "./fallback.js";
+import { interrupted } from "./gateway.js";
+import { milliseconds, processConfig } from "./options.js";
+import { Output } from "./output.js";
+import { keptBytes } from "./tail.js";
+
+/** @typedef {import("./front.js").Front} Front */
+/** @typedef {import("./index.js").RunOptions} RunOptions */
+
+/** @param {Front} front @param {string | readonly string[]} cmd @param {RunOptions} options */
+export function run(front, cmd, options) {
+  const given = Number(options.timeout ?? Number.NaN);
+  const timeout = Number.isNaN(given) ? undefined : given;
+  // Arguments often come from a model, and programs hand it the ToolErrors.
+  if (!cmd.length) throw new ToolError("cmd is empty: give a command line, or a list of arguments", "ToolError");
+  if (given < 0) throw new ToolError(`timeout is ${given}: give a number of seconds, or 0 for no limit`, "ToolError");
+  let seconds = callSeconds;
+  if (timeout !== undefined) seconds = timeout ? timeout + slackSeconds : Infinity;
+  return within(seconds, (signal) => runOnce(front, cmd, { ...options, timeout, signal }), options.signal);
+}
+
+/** @param {Front} front @param {string | readonly string[]} cmd @param {RunOptions} options */
+async function runOnce(front, cmd, options) {
+  const { stdin, timeout, onStdout, onStderr, signal } = options;
+  const request = {
+    process: processConfig(cmd, options),
+    timeoutMs: timeout && milliseconds(timeout),
+    // Without a callback, what the result cannot hold need not cross the network.
+    tailBytes: onStdout || onStderr ? 0 : keptBytes,
+  };
+  const messages = front.stream("/process.Process/Run", request, { input: stdin, signal, oneReason: true });
+  let first;
+  try {
+    first = await messages.next();
+  } catch (error) {
+    if (!fallback.isNeeded(error)) throw error;
+    return fallback.run(front, cmd, options);
+  }
+  const output = new Output();
+  let end;
+  for await (const { event } of afterStart(messages)) {
+    if (event?.data) await output.take(event.data, { onStdout, onStderr });
+    signal?.throwIfAborted();
+    end ??= event?.end;
+  }
+  if (!end) throw interrupted("the stream ended early");
+  return output.result(end, first.value?.notice);
+}
+
+/**
+ * Once the command has started, an error of its stream means that it may have run.
+ * @param {AsyncGenerator<any, void>} messages
+ */
+async function* afterStart(messages) {
+  try {
+    yield* messages;
+  } catch (error) {
+    throw error instanceof ToolError ? new Interrupted(error.message, "Interrupted") : error;
+  }
+}

@@ -1,0 +1,149 @@
+// HTTP with kept-alive connections. Unlike fetch, node:http reports whether a connection was made, follows no
+// redirect, and can bypass the process's proxy.
+import http from "node:http";
+import https from "node:https";
+import { Readable } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { errorFor, interrupted } from "./gateway.js";
+import { misconfigured, Settings } from "./settings.js";
+
+const connectMs = 10_000;
+// Streams have a message at least every 30 seconds, so a connection that is silent for this long is dead.
+const silenceMs = 120_000;
+// An idle connection is kept only for this long, so that no proxy closes it just as a request is sent.
+const agentOptions = { keepAlive: true, timeout: 2000 };
+
+/** @typedef {Uint8Array | string | AsyncIterable<Uint8Array | string>} Body */
+/**
+ * @typedef {object} Request
+ * @property {Record<string, string>} [headers]
+ * @property {Body} [body]
+ * @property {AbortSignal} [signal]
+ * @property {boolean} [idempotent] It may be sent again if a reused connection closes without an answer.
+ */
+
+/** @param {Body | undefined} body @returns {body is Uint8Array | string | undefined} */
+export const isWhole = (body) => body === undefined || typeof body === "string" || body instanceof Uint8Array;
+
+/** The connections of one Client. Idle ones do not keep a program from exiting. */
+export class Transport {
+  #plain = new http.Agent(agentOptions);
+  /** @type {https.Agent | undefined} */
+  #secure;
+  #closed = false;
+
+  /** @param {Settings} settings */
+  constructor(settings) {
+    this.settings = settings;
+  }
+
+  /**
+   * Sends a request, and returns the response whatever its status is. The caller reads it to its end, or destroys it.
+   * @param {string} method @param {string} url @param {Request} request
+   * @returns {Promise<http.IncomingMessage>}
+   */
+  async send(method, url, request) {
+    const { headers, body, signal, idempotent } = request;
+    const secure = url.startsWith("https:");
+    const agent = secure ? this.#secureAgent() : this.#plain;
+    await dropStaleConnections(agent);
+    signal?.throwIfAborted();
+    if (this.#closed) throw misconfigured("the Client is closed: close it after its sandboxes have been released");
+    const outgoing = (secure ? https : http).request(url, { method, headers, agent, timeout: connectMs, signal });
+    let connected = false;
+    const onConnect = () => {
+      connected = true;
+      outgoing.setTimeout(silenceMs);
+    };
+    outgoing.on("socket", (socket) => {
+      if (outgoing.reusedSocket) onConnect();
+      else socket.once(secure ? "secureConnect" : "connect", onConnect);
+    });
+    outgoing.on("timeout", () => outgoing.destroy(new Error("timed out")));
+
+    const outcome = await exchange(outgoing, body);
+    if (outcome instanceof http.IncomingMessage) return outcome;
+    signal?.throwIfAborted();
+    if (!connected) throw this.#connectError(url, outcome);
+    const wasClosed = outgoing.reusedSocket && (outcome.code === "ECONNRESET" || outcome.code === "EPIPE");
+    if (wasClosed && idempotent) return this.send(method, url, request);
+    throw interrupted(outcome);
+  }
+
+  close() {
+    this.#closed = true;
+    this.#plain.destroy();
+    this.#secure?.destroy();
+  }
+
+  #secureAgent() {
+    this.#secure ??= new https.Agent({ ...agentOptions, ca: this.settings.ca() });
+    return this.#secure;
+  }
+
+  /** @param {string} url @param {NodeJS.ErrnoException} cause */
+  #connectError(url, cause) {
+    const untrusted = /CERT|UNABLE_TO_VERIFY/.test(cause.code ?? "");
+    const reason = untrusted || cause.code === "ENOTFOUND" ? "Configuration" : "Unreachable";
+    const remedy = `check ${this.settings.urlSetting}${untrusted ? ", and caFile or NODE_EXTRA_CA_CERTS" : ""}`;
+    const problem = cause.message || cause.code;
+    return errorFor(reason, `connecting to the gateway at ${new URL(url).host}: ${problem}; ${remedy}`, { cause });
+  }
+}
+
+/**
+ * Once a request has been written to a connection that the other side had closed, nobody can tell whether it ran. A
+ * busy program has not yet seen such a close, or the idle timeout, so the event loop first gets one whole round.
+ * @param {http.Agent} agent
+ */
+async function dropStaleConnections(agent) {
+  if (!Object.keys(agent.freeSockets).length) return;
+  await nextTurn();
+  await nextTurn();
+  for (const socket of Object.values(agent.freeSockets).flat()) {
+    if (!socket?.readable) socket?.destroy();
+  }
+}
+
+/**
+ * Writes the body, and returns the response or the connection's error. It throws only the error of the body's source,
+ * which is the caller's own and must not pass for a broken connection.
+ * @param {http.ClientRequest} outgoing @param {Body | undefined} body
+ * @returns {Promise<http.IncomingMessage | NodeJS.ErrnoException>}
+ */
+function exchange(outgoing, body) {
+  return new Promise((resolve, reject) => {
+    outgoing.on("error", resolve);
+    outgoing.on("response", (response) => {
+      // A refusal may come before the whole body has been sent.
+      response.on("close", () => outgoing.writableFinished || outgoing.destroy());
+      resolve(response);
+    });
+    if (isWhole(body)) {
+      outgoing.end(body);
+      return;
+    }
+    const source = Readable.from(body, { objectMode: false });
+    outgoing.on("close", () => source.destroy());
+    source.on("error", (error) => {
+      reject(error);
+      outgoing.destroy();
+    });
+    source.pipe(outgoing);
+  });
+}
+
+const defaultTransport = new Transport(new Settings({}));
+
+/**
+ * Each Client's transport is kept here, so that it is not part of the published types.
+ * @type {WeakMap<object, Transport>}
+ */
+export const transports = new WeakMap();
+
+/** @param {object} [client] */
+export function transportOf(client) {
+  const transport = client ? transports.get(client) : defaultTransport;
+  if (!transport) throw new TypeError("client is not a Client: give new Client(...) or await Client.fromKubeconfig()");
+  return transport;
+}
