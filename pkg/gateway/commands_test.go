@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -164,6 +165,23 @@ func TestRun_ItsCallerHangsUp_TheSandboxSeesThat(t *testing.T) {
 				waittest.Receive(t, closed)
 			})
 		}
+	}
+}
+
+func TestWrite_RefusedBeforeItsEnd_AClientThatSendsAllFirstGetsTheRefusal(t *testing.T) {
+	const size = 16 << 20 // more than the kernel buffers
+	w := streamsWorld(t, func(out http.ResponseWriter, _ *http.Request) { out.WriteHeader(http.StatusForbidden) })
+	for token, want := range map[string]int{sandboxToken: http.StatusForbidden, "expired": http.StatusUnauthorized} {
+		conn, err := net.Dial("tcp", strings.TrimPrefix(w.url, "http://"))
+		require.NoError(t, err)
+		defer func() { _ = conn.Close() }()
+		require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+		fmt.Fprintf(conn, "POST /files HTTP/1.1\r\nHost: a\r\nX-Access-Token: %s\r\nContent-Length: %d\r\n\r\n", token, size)
+		_, err = conn.Write(make([]byte, size))
+		require.NoError(t, err)
+		answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		require.NoError(t, err)
+		assert.Equal(t, want, answer.StatusCode)
 	}
 }
 

@@ -18,6 +18,8 @@ import (
 const (
 	// silenceTimeout ends an upload of which nothing arrives. Streams of input send a keep-alive more often.
 	silenceTimeout = 2 * time.Minute
+	// drainTimeout is how long the rest of a refused upload is read.
+	drainTimeout = 5 * time.Second
 	// A body of up to maxBuffered bytes is kept in memory, so that it can be sent again. A local gateway has only one
 	// user, and keeps as much as a tool call may have: the API server's proxy takes a body before it finds out that the
 	// sandbox does not listen.
@@ -95,5 +97,14 @@ func (b *pacedBody) abandon() {
 	if b.ended == nil {
 		b.ended = http.ErrBodyReadAfterClose
 		_ = b.connection.SetReadDeadline(time.Now())
+	}
+}
+
+// drain discards what is left of a body of known size. Otherwise the connection would be reset, and a client that is
+// still sending would never see why it was refused.
+func drain(w http.ResponseWriter, body io.Reader, size int64) {
+	if size > maxBuffered {
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(drainTimeout))
+		_, _ = io.Copy(io.Discard, body)
 	}
 }

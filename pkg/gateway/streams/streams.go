@@ -64,7 +64,10 @@ func New(g *core.Gateway, callers *edge.Reviews, maxOpen int) *Handler {
 func (h *Handler) Register(mux *http.ServeMux) {
 	for _, pattern := range streamPatterns {
 		mux.Handle(pattern, edge.Counted(func(w http.ResponseWriter, r *http.Request) {
-			if err := h.serveStream(w, r); err != nil {
+			body := r.Body
+			err := h.serveStream(w, r)
+			drain(w, body, r.ContentLength)
+			if err != nil {
 				refused := explain(err, core.ErrInvalidGrant)
 				var code any = refused.Status
 				if name := connectCodes[refused.Status]; name != "" && strings.Contains(pattern, ".") {
