@@ -12,7 +12,8 @@ import (
 
 // A claim stores its settings as one value, spec.settings, so a new setting needs no code in this file. The settings
 // that are named here have older fields of their own. Those take precedence, because claims that were written by hand
-// or by an earlier release have nothing else.
+// or by an earlier release have nothing else. A replica of an earlier release drops spec.settings when it writes a claim,
+// so a setting that is only there needs all replicas upgraded.
 
 // SetSettings stores the settings in a new claim. It leaves two to its caller: variables are sealed into the status,
 // and spec.publicPreviews depends on the class.

@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
@@ -354,6 +356,27 @@ func TestRun_TailBytes_SendsTheEndOfEachStream(t *testing.T) {
 	if exists(s.files.Resolve("begun")) { // On a slow machine, the timeout can come before the first output.
 		assert.Equal(t, "st\n", string(got.stdout), "a timeout does not lose the tail")
 	}
+}
+
+func TestRun_NoRoomForTheTail_SendsTheOutputInstead(t *testing.T) {
+	s := newSandbox(t)
+	content := counted(200_000)
+	require.NoError(t, os.WriteFile(s.files.Resolve("content"), content, 0o600))
+	t.Setenv("TMPDIR", s.files.Resolve("missing"))
+	for range 16 { // They take all large buffers.
+		var other filesystem.Buffer
+		defer other.Close()
+		_, _ = other.WriteAt(content, 0) // a command of an earlier test may still have one
+	}
+	got := s.begin(shell("cat content; exit 3", "tailBytes", 1<<20)).finish()
+	assert.True(t, bytes.Equal(content, got.stdout))
+	assert.Equal(t, &commandEnd{ExitCode: 3}, got.end)
+}
+
+func TestRun_Bash_GetsItsArgumentsUnchanged(t *testing.T) {
+	const line = `echo "$BASH_EXECUTION_STRING"`
+	message := object{"process": object{"cmd": "/bin/bash", "args": []string{"-l", "-c", line}}}
+	assert.Regexp(t, "(?m)^"+regexp.QuoteMeta(line)+"$", string(newSandbox(t).begin(message).finish().stdout))
 }
 
 func TestRun_ManyLargeTails_TakeLittleMemory_AndStayRight(t *testing.T) {

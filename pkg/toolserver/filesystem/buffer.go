@@ -26,7 +26,7 @@ type Buffer struct {
 	file  *os.File
 }
 
-// WriteAt writes at an offset that is at most the size so far.
+// WriteAt writes at an offset that is at most the size so far. After an error, the earlier content can still be read.
 func (b *Buffer) WriteAt(data []byte, offset int64) (int, error) {
 	if b.file == nil && b.fitsInMemory(offset+int64(len(data))) {
 		overwritten := copy(b.data[offset:], data)
@@ -60,10 +60,12 @@ func (b *Buffer) moveToFile() error {
 		return err
 	}
 	removeErr := os.Remove(file.Name())
-	_, err = file.Write(b.data)
+	if _, err := file.Write(b.data); err != nil || removeErr != nil {
+		return errors.Join(removeErr, err, file.Close())
+	}
 	b.file = file
 	b.releaseMemory()
-	return errors.Join(removeErr, err)
+	return nil
 }
 
 // Section returns a reader of the bytes between two offsets. It may outlive the Buffer, and then ends early.

@@ -38,6 +38,27 @@ func TestWrite_ThatBreaksOff_LeavesTheOldFile(t *testing.T) {
 	}
 }
 
+// readerFunc calls a function when it is read, and is empty.
+type readerFunc func()
+
+func (f readerFunc) Read([]byte) (int, error) {
+	f()
+	return 0, io.EOF
+}
+
+func TestWrite_WhileACommandReplacesTheFile_IsNotLost(t *testing.T) {
+	files := &Files{Workdir: t.TempDir()}
+	path := files.Resolve("file")
+	require.NoError(t, os.WriteFile(path, []byte("old"), 0o600))
+	require.NoError(t, os.WriteFile(files.Resolve("cached"), []byte("cached"), 0o600))
+	link := readerFunc(func() {
+		require.NoError(t, os.Remove(path))
+		require.NoError(t, os.Link(files.Resolve("cached"), path))
+	})
+	require.NoError(t, files.Write(path, io.MultiReader(link, strings.NewReader("new")), WriteOptions{}))
+	assert.Equal(t, "new", string(ReadSettings(path)))
+}
+
 func TestUnpack_RefusesWhatIsNoPartOfAFolder(t *testing.T) {
 	for want, header := range map[string]tar.Header{
 		"without ..":   {Name: "../escaped", Typeflag: tar.TypeReg},

@@ -82,7 +82,8 @@ func (s *staged) commit(options WriteOptions) error {
 	if options.Mode != nil {
 		mode = *options.Mode
 	}
-	if s.old == nil || !exists {
+	// A command may have replaced the file while the content arrived. A copy into the old one would then be lost.
+	if opened, err := s.old.Stat(); err != nil || !exists || !os.SameFile(opened, before) {
 		return s.rename(mode, options.ModTime)
 	}
 	if !s.elsewhere && canBeReplaced(s.path, before) {

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"cmp"
 	"errors"
 	"os/exec"
 	"slices"
@@ -18,31 +19,44 @@ const restorePath = `case ":$PATH:" in *":$SANDBOX_PATH:"*) ;; ` +
 	`*:/usr/local/*) PATH=:$PATH; PATH=${PATH%%:/usr/local/*}:$SANDBOX_PATH:/usr/local/${PATH#*:/usr/local/}; PATH=${PATH#:};; ` +
 	`*) PATH=$SANDBOX_PATH:$PATH;; esac; unset SANDBOX_PATH; `
 
-// command builds the process for a request. Without a program, the class's shell gets the arguments.
-func (f *Front) command(asked processConfig) (*exec.Cmd, error) {
+// plainCommand builds the process for a request. Without a program, the class's shell gets the arguments.
+func (f *Front) plainCommand(asked processConfig) (*exec.Cmd, error) {
 	for name := range asked.Envs {
 		if name == "" || strings.Contains(name, "=") {
 			return nil, invalid("envs has the name %.100q: give one that is not empty and has no equals sign", name)
 		}
 	}
-	program := asked.Cmd
-	if program == "" || program == bash && f.Runner.FindShell(bash) != bash {
-		program = f.Runner.Shell
+	command := process.Command{Dir: asked.Cwd, Env: process.EnvironmentOf(asked.Envs)}
+	if asked.Cmd == "" && len(asked.Args) == 2 && asked.Args[0] == "-c" && asked.Args[1] != "" {
+		command.Line = asked.Args[1]
+	} else {
+		command.Args = append([]string{cmp.Or(asked.Cmd, f.Runner.Shell)}, asked.Args...)
 	}
-	args := append([]string{program}, asked.Args...)
-	cmd, err := f.Runner.Command(process.Command{Args: args, Dir: asked.Cwd, Env: process.EnvironmentOf(asked.Envs)})
+	cmd, err := f.Runner.Command(command)
 	if err != nil {
 		return nil, invalidError{err}
 	}
+	return cmd, nil
+}
+
+// e2bCommand is plainCommand, with what E2B's SDKs expect of bash.
+func (f *Front) e2bCommand(asked processConfig) (*exec.Cmd, error) {
 	if asked.Cmd != bash {
-		return cmd, nil
+		return f.plainCommand(asked)
+	}
+	if f.Runner.FindShell(bash) != bash {
+		asked.Cmd = f.Runner.Shell
+	}
+	cmd, err := f.plainCommand(asked)
+	if err != nil {
+		return nil, err
 	}
 	path := "SANDBOX_PATH=" + process.Environment(cmd.Env).Get("PATH")
 	switch args := cmd.Args[1:]; {
 	case len(args) >= 3 && slices.Equal(args[:2], []string{"-l", "-c"}):
 		args[2] = restorePath + args[2]
 		cmd.Env = append(cmd.Env, path)
-	case slices.Equal(args, []string{"-i", "-l"}) && program == bash:
+	case slices.Equal(args, []string{"-i", "-l"}) && asked.Cmd == bash:
 		cmd.Env = append(cmd.Env, path, `PROMPT_COMMAND=if [ -n "$SANDBOX_PATH" ]; then `+restorePath+`export -n PROMPT_COMMAND; fi`)
 	}
 	return cmd, nil

@@ -111,7 +111,7 @@ var streamNames = map[process.Stream]string{process.Stdout: "stdout", process.St
 func (f *Front) start(ctx context.Context, request *connect.Request[startRequest], stream *connect.ServerStream[processResponse]) error {
 	in := request.Msg
 	asked := process.Description{Program: in.Process.Cmd, Args: in.Process.Args, Env: in.Process.Envs, Dir: in.Process.Cwd, Tag: in.Tag}
-	cmd, err := f.command(in.Process)
+	cmd, err := f.e2bCommand(in.Process)
 	if err != nil {
 		return err
 	}

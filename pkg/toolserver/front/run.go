@@ -68,7 +68,7 @@ func (f *Front) serveRun(r *http.Request, events *eventStream) error {
 		return err
 	}
 	spec := process.Spec{Timeout: f.DefaultTimeout}
-	if spec.Cmd, err = f.command(in.Process); err != nil {
+	if spec.Cmd, err = f.plainCommand(in.Process); err != nil {
 		return err
 	}
 	if in.TimeoutMs != nil {
@@ -105,10 +105,8 @@ func (f *Front) runCommand(ctx context.Context, spec process.Spec, tailBytes int
 	defer tails[process.Stdout].buffer.Close()
 	defer tails[process.Stderr].buffer.Close()
 	spec.Output = func(stream process.Stream, data []byte) {
-		if tailBytes == 0 {
-			events.send(dataOf(stream, data))
-		} else if err := tails[stream].write(data); err != nil {
-			cancel(fmt.Errorf("keeping its output: %w", err))
+		if err := tails[stream].write(events, stream, data); err != nil {
+			cancel(err)
 		}
 	}
 	p, err := f.Runner.Start(spec)
@@ -133,21 +131,27 @@ func (f *Front) runCommand(ctx context.Context, spec process.Spec, tailBytes int
 	return nil
 }
 
-// tail keeps the last size bytes of a stream, in a ring.
+// tail keeps the last size bytes of a stream, in a ring. With the size zero, it sends all output at once.
 type tail struct {
 	buffer        filesystem.Buffer
 	size, written int64
 }
 
-func (t *tail) write(data []byte) error {
-	for len(data) > 0 {
+func (t *tail) write(events *eventStream, stream process.Stream, data []byte) error {
+	for t.size > 0 && len(data) > 0 {
 		offset := t.written % t.size
-		n, err := t.buffer.WriteAt(data[:min(int64(len(data)), t.size-offset)], offset)
-		if err != nil {
-			return err
-		}
+		n, full := t.buffer.WriteAt(data[:min(int64(len(data)), t.size-offset)], offset)
 		t.written += int64(n)
 		data = data[n:]
+		if full != nil { // A full /tmp must not end the command, so the caller gets more than it has asked for.
+			if err := t.sendTo(events, stream); err != nil {
+				return err
+			}
+			t.size = 0
+		}
+	}
+	if len(data) > 0 {
+		events.send(dataOf(stream, data))
 	}
 	return nil
 }
