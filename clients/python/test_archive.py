@@ -56,6 +56,8 @@ class HostileArchive(Unpacking):
             "hard link": ("UnsafeArchive", entry("hard", tarfile.LNKTYPE, "../secret")),
             "pipe": ("UnsafeArchive", entry("pipe", tarfile.FIFOTYPE)),
             "a huge header": ("UnsafeArchive", entry("pax", tarfile.XHDTYPE, size=1 << 30), bytes(1 << 20)),
+            "a header that takes long": ("UnsafeArchive", entry("pax", tarfile.XHDTYPE, size=40960), b"1" * 40960, entry("a")),
+            "no end": ("Interrupted", entry("cut", size=900)),
             "a huge name": ("UnsafeArchive", entry("n" * 200_000)),
             "endless headers": ("UnsafeArchive", entry("pax", tarfile.XHDTYPE) * 5000),
             "sparse": ("UnsafeArchive", entry("holes", tarfile.GNUTYPE_SPARSE)),

@@ -33,6 +33,13 @@ class Programs(unittest.TestCase):
     def test_in_an_exit_handler(self):
         self.check("atexit.register(say, 'late')", "late\n")
 
+    def test_asyncio_in_an_exit_handler(self):
+        self.check("""
+            async def late():
+                print((await AsyncSandbox(sandbox).commands.run("echo late")).stdout, end="")
+            atexit.register(lambda: asyncio.run(late()))
+        """, "late\n")
+
     def test_in_a_destructor_at_the_exit(self):
         self.check("""
             class Environment:

@@ -60,11 +60,12 @@ func (s surface) compare(released, offered promises) []breakage {
 	add := func(name, how string) {
 		out = append(out, breakage{change: s.name + ": " + name + ": " + how, users: s.users})
 	}
-	// The record of a Python attribute does not say that it held a coroutine function, nor what that took.
-	becameAsyncMethod := func(name string) bool {
+	// The record of a Python attribute does not say that it held a function, nor what that took.
+	becameMethod := func(name string) bool {
 		was, existed := released[name]
 		_, wasMethod := released[name+".self"]
-		return existed && was == "" && !wasMethod && offered[name] == "async"
+		_, isMethod := offered[name+".self"]
+		return existed && was == "" && !wasMethod && isMethod
 	}
 	for _, name := range slices.Sorted(maps.Keys(released)) {
 		now, exists := offered[name]
@@ -74,7 +75,7 @@ func (s surface) compare(released, offered promises) []breakage {
 		case !exists && hadWhole && !hasWhole: // the removal of the whole says it all
 		case !exists:
 			add(name, "removed")
-		case becameAsyncMethod(name):
+		case becameMethod(name):
 		case now != released[name] && now+" "+required != released[name]: // an input may become optional
 			add(name, fmt.Sprintf("changed from [%s] to [%s]", released[name], now))
 		}
@@ -82,7 +83,7 @@ func (s surface) compare(released, offered promises) []breakage {
 	for _, name := range slices.Sorted(maps.Keys(offered)) {
 		_, existed := released[name]
 		_, hadWhole := released[wholeOf(name)]
-		if !existed && hadWhole && strings.Contains(offered[name], required) && !becameAsyncMethod(wholeOf(name)) {
+		if !existed && hadWhole && strings.Contains(offered[name], required) && !becameMethod(wholeOf(name)) {
 			add(name, "added as required")
 		}
 	}

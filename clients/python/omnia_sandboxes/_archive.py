@@ -16,13 +16,15 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, Any
 
-from ._errors import Interrupted, SandboxError, ToolError
+from ._errors import Interrupted, SandboxError, ToolError, interrupted
 from ._http import PIECE_BYTES
 
 BLOCK = tarfile.BLOCKSIZE
 READ_BYTES = 32 << 10
 # tarfile keeps the headers of an entry in memory, whatever their size.
 MAX_HEADER_BYTES = 64 << 10
+# An extended header has at most two paths. Some Pythons take quadratic time for one.
+MAX_RECORDS_BYTES = 9 << 10
 # How long the paths of all folders, links and skipped entries may be together. They are kept in memory.
 MAX_PATHS_LENGTH = 32 << 20
 # The last header of an archive that could not be completed has this record.
@@ -127,15 +129,27 @@ class _Rationed:
         if self.allowed <= 0:
             raise _hostile("a malformed header")
         data = self._file.read(size)
+        if not data:
+            raise interrupted("the response ended early")
         self.allowed -= len(data)
         return data
+
+
+class _Header(tarfile.TarInfo):
+    def _proc_member(self, archive: tarfile.TarFile) -> Any:
+        """tarfile's hook for subclasses, before it reads what follows a header."""
+        if self.type != tarfile.REGTYPE and self.size > MAX_RECORDS_BYTES:
+            raise _hostile("a malformed header")
+        return super()._proc_member(archive)  # type: ignore[misc]
 
 
 def _entries(source: IO[bytes]) -> Iterator[tuple[tarfile.TarInfo, tarfile.TarFile]]:
     rationed: Any = _Rationed(source)
     records: dict[str, str] = {}
     try:
-        with tarfile.open(None, "r|", rationed, READ_BYTES, pax_headers=records, encoding="utf-8") as archive:
+        with tarfile.open(
+            None, "r|", rationed, READ_BYTES, tarinfo=_Header, pax_headers=records, encoding="utf-8",
+        ) as archive:
             while header := archive.next():
                 archive.members.clear()  # type: ignore[attr-defined]
                 if header.size < 0 or header.sparse is not None or records:
@@ -236,10 +250,7 @@ def _write(path: Path, header: tarfile.TarInfo, archive: tarfile.TarFile) -> Non
         content = archive.extractfile(header)
         assert content
         with replacing(path, header.mode, header.mtime) as file:
-            try:
-                shutil.copyfileobj(content, file)
-            except tarfile.ReadError:
-                raise _hostile(f"only a part of {header.name[:200]!r}") from None
+            shutil.copyfileobj(content, file)
 
 
 def _stays_inside(link: str, depth: int) -> bool:

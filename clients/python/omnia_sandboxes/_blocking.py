@@ -1,7 +1,7 @@
 """Runs the asyncio classes for the blocking ones, on an event loop in one background thread.
 
 Whatever would block that loop runs in the thread that waits for the call: callbacks, name lookups and local files. So
-a slow callback delays only its own call, and a call needs no new thread, which an atexit handler could not start.
+a slow callback delays only its own call, and a call needs no new thread, which an exit handler could not start.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ import os
 import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from contextvars import ContextVar
-from functools import partial
+from functools import cache
 from queue import Empty, SimpleQueue
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from ._errors import SandboxError
 
@@ -25,56 +25,35 @@ T = TypeVar("T")
 THREAD_NAME = "omnia-sandboxes"
 # How long a call that is cancelled may take to kill its command or to release its sandbox.
 CLEANUP_SECONDS = 5
+MAX_WORKERS = 32
 
 # The jobs for the thread that waits for the current call. None marks the end of the call.
 _JOBS: ContextVar[SimpleQueue[Callable[[], None] | None]] = ContextVar("jobs")
-_LOOPS: dict[tuple[int, bool], _Loop] = {}
+_LOOPS: dict[tuple[int, bool], asyncio.AbstractEventLoop] = {}
 
 
-class _Loop(asyncio.SelectorEventLoop):
-    def run_in_executor(  # type: ignore[override]  # Its variadic type needs Python 3.11.
-        self, executor: Any, func: Callable[..., T], *args: Any,
-    ) -> asyncio.Future[T]:
-        outcome: Future[T] = Future()
-        job = partial(_run_job, outcome, partial(func, *args))
-        if sys.is_finalizing():
-            job()
-        else:
-            _JOBS.get().put(job)
-        return asyncio.wrap_future(outcome, loop=self)
-
-
-def _run_job(outcome: Future[T], action: Callable[[], T]) -> None:
-    if not outcome.set_running_or_notify_cancel():
-        return
-    try:
-        outcome.set_result(action())
-    except BaseException as error:
-        # A future of asyncio cannot hold StopIteration, and KeyboardInterrupt or SystemExit would stop the loop.
-        if isinstance(error, Exception) and not isinstance(error, StopIteration):
-            outcome.set_exception(error)
-            return
-        outcome.set_exception(asyncio.CancelledError())
-        raise
-
-
-def _background_loop() -> _Loop:
-    """A forked process needs a loop of its own. So does a __del__ that the garbage collector runs in the loop."""
+def _background_loop() -> asyncio.AbstractEventLoop | None:
+    """Returns None if no other thread can run, as in a __del__ while the interpreter exits."""
+    if sys.is_finalizing():
+        return None
+    # A forked process needs a loop of its own. So does a __del__ that the garbage collector runs in the loop.
     key = (os.getpid(), threading.current_thread().name == THREAD_NAME)
     if key not in _LOOPS:
-        loop = _Loop()
-        if _LOOPS.setdefault(key, loop) is loop:
+        loop = asyncio.SelectorEventLoop()
+        try:
             threading.Thread(target=loop.run_forever, name=THREAD_NAME, daemon=True).start()
-        else:
-            loop.close()
+        except RuntimeError:
+            return None
+        if _LOOPS.setdefault(key, loop) is not loop:  # Another thread was faster.
+            loop.call_soon_threadsafe(loop.stop)
     return _LOOPS[key]
 
 
 def wait(call: Coroutine[Any, Any, T]) -> T:
     """Runs a call and returns its result. If the wait is interrupted, as by Ctrl-C, it cancels the call."""
-    if sys.is_finalizing():  # Only a __del__ calls this late, when all other threads have stopped.
-        return _Loop().run_until_complete(call)
     loop = _background_loop()
+    if loop is None:
+        return asyncio.SelectorEventLoop().run_until_complete(call)
     jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
     task: asyncio.Task[T]
 
@@ -107,13 +86,54 @@ def _ignore_error(task: asyncio.Future[Any]) -> None:
         task.exception()
 
 
+@cache
+def _workers(_pid: int) -> ThreadPoolExecutor:
+    """The loop's default executor may be busy with the program's own work. A forked process needs new threads."""
+    return ThreadPoolExecutor(MAX_WORKERS, THREAD_NAME + "-worker")
+
+
+async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
+    """Runs what would block the event loop. An action that itself waits for the loop takes none of the workers."""
+    # The error is passed as a value, because asyncio converts some errors of other futures.
+    outcome: Future[tuple[Any, BaseException | None]] = Future()
+    jobs = _JOBS.get(None)
+
+    def job() -> None:
+        if not outcome.set_running_or_notify_cancel():
+            return
+        try:
+            outcome.set_result((action(), None))
+        except BaseException as error:
+            # StopIteration cannot pass through a coroutine, and KeyboardInterrupt or SystemExit would stop the loop.
+            passes = isinstance(error, Exception) and not isinstance(error, StopIteration)
+            if jobs and not passes:
+                outcome.set_result((None, asyncio.CancelledError()))
+                raise
+            outcome.set_result((None, error))
+
+    if jobs:
+        jobs.put(job)
+    elif uses_loop:
+        if sys.is_finalizing():
+            raise SandboxError("this call needs a thread: make it before the interpreter exits", "BadRequest")
+        threading.Thread(target=job, daemon=True).start()
+    else:
+        try:
+            _workers(os.getpid()).submit(job)
+        except RuntimeError:  # Executors stop with the main thread, before the exit handlers run.
+            job()
+    result, error = await asyncio.wrap_future(outcome)
+    if error is not None:
+        raise error
+    return cast(T, result)
+
+
 async def notify(callback: Callable[[T], object] | None, value: T) -> None:
     """Calls a user's callback: that of a blocking call in its thread, and any other in the event loop."""
     if callback is None:
         return
-    loop = asyncio.get_running_loop()
-    if isinstance(loop, _Loop):
-        await loop.run_in_executor(None, callback, value)
+    if _JOBS.get(None):
+        await in_thread(lambda: callback(value))
     elif inspect.isawaitable(result := callback(value)):
         await result
 

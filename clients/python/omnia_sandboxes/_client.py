@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import json
 import os
@@ -16,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from . import _gateway
+from ._blocking import in_thread
 from ._errors import SandboxError
 
 
@@ -94,7 +94,7 @@ class Client:
 
     async def _authorize(self) -> dict[str, str]:
         """Like _headers, but a function that fetches the token does not block the event loop."""
-        return await asyncio.to_thread(self._headers) if callable(self._credential) else self._headers()
+        return await in_thread(self._headers) if callable(self._credential) else self._headers()
 
     def _tls(self, url: str) -> ssl.SSLContext | bool:
         if not url.startswith("https://"):
@@ -138,8 +138,10 @@ def _start_plugin(flags: list[str]) -> tuple[subprocess.Popen[bytes], dict[str, 
         assert plugin.stdout
         try:
             return plugin, dict(json.loads(plugin.stdout.readline()))
-        except ValueError:
+        except BaseException as error:
             _stop_plugin(plugin)
+            if not isinstance(error, ValueError):
+                raise
             log.seek(0)
             raise _misconfigured(f"{remedy}: {log.read(4096).decode(errors='replace').strip()}") from None
 

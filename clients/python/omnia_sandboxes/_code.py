@@ -102,7 +102,7 @@ async def run(
             elif kind == "error":
                 error = ExecutionError(event["name"], event["value"], event["traceback"])
             elif kind == "end_of_execution":
-                await response.read()
+                await response.finish()
                 truncated = size > MAX_RESULT_BYTES or any(tail.truncated for tail in tails.values())
                 return Execution(results, tails["stdout"].text(), tails["stderr"].text(), error, truncated, notice)
     raise interrupted("the response ended early")

@@ -76,10 +76,7 @@ class AsyncCommands:
             raise SandboxError("stdin=True needs background=True: otherwise give the input as a string", "BadRequest")
         text = "" if stdin is True else stdin or ""
         if not background and timeout != 0:
-            deadline = after((timeout or MAX_COMMAND_SECONDS) + SLACK_SECONDS)
-            with _fallback.unless_unsupported():
-                return await _run(self._front, cmd, cwd, envs, timeout, text, on_stdout, on_stderr, deadline)
-            return await _fallback.run(self._front, cmd, cwd, envs, timeout, text, on_stdout, on_stderr, deadline)
+            return await _run(self._front, cmd, cwd, envs, timeout, text, on_stdout, on_stderr)
         request = {**_request(cmd, cwd, envs, timeout), "stdin": bool(stdin)}
         process, stream = await _start(self._front, request, on_stdout, on_stderr)
         handle = AsyncCommandHandle(process)
@@ -135,7 +132,7 @@ def _request(
 
 async def _run(
     front: Front, cmd: str | Sequence[str], cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
-    stdin: str, on_stdout: OnText | None, on_stderr: OnText | None, deadline: float,
+    stdin: str, on_stdout: OnText | None, on_stderr: OnText | None,
 ) -> CommandResult:
     """Runs a command that is killed if its stream closes."""
     try:
@@ -144,8 +141,14 @@ async def _run(
         raise ToolError(str(error), "ToolError") from None
     if not on_stdout and not on_stderr:
         request["tailBytes"] = KEPT_BYTES
+    deadline = after((timeout or MAX_COMMAND_SECONDS) + SLACK_SECONDS)
+    stream = None
+    with _fallback.unless_unsupported():  # not around the callbacks, whose errors would run the command again
+        data = stdin.encode(errors="replace")
+        stream = await front.stream(SERVICE + "Run", request, data, deadline=deadline, read_error=basic_error)
+    if stream is None:
+        return await _fallback.run(front, cmd, cwd, envs, timeout, stdin, on_stdout, on_stderr, deadline)
     transcript = Transcript()
-    stream = await front.stream(SERVICE + "Run", request, stdin.encode(), deadline=deadline, read_error=basic_error)
     with closing(stream):
         message = await stream.next(basic_error)
         while message:

@@ -13,10 +13,10 @@ from ._blocking import notify
 from ._errors import SandboxError, ToolError
 from ._file_errors import error_with_code
 from ._front import Front
+from ._http import PIECE_BYTES
 from ._output import OnText
 from ._results import CommandResult
 
-PIECE_BYTES = 1 << 20
 # The errors of MCP tools have no codes, but the releases without streams no longer change their words.
 ERRNO_BY_WORDS = {
     r": no such file or directory: list_files shows what exists$": "ENOENT",

@@ -9,13 +9,13 @@ import os
 import stat
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import IO, Any, Literal, overload
 
 from . import _archive, _fallback
+from ._blocking import in_thread
 from ._errors import Interrupted, SandboxError, ToolError
 from ._front import Front, ReadError, Stream, basic_error, file_error, retry
 from ._http import PIECE_BYTES, Response, after
@@ -99,7 +99,7 @@ class AsyncFiles:
         if os.path.isdir(local):
             archive = _archive.pack(Path(local))
             return await self._post("/archive", {"path": path}, _pieces(partial(next, archive, b"")))
-        with await asyncio.to_thread(Path(local).open, "rb") as file:
+        with await in_thread(lambda: open(local, "rb")) as file:
             info = os.fstat(file.fileno())
             query = {"path": path, "mode": f"{stat.S_IMODE(info.st_mode) & 0o777:o}", "mtime": int(info.st_mtime)}
             await self._post("/files", query, _pieces(partial(file.read, PIECE_BYTES)))
@@ -120,7 +120,7 @@ class AsyncFiles:
         with closing(await Download.open(self._front, path, max_bytes)) as content:
             with _archive.replacing(Path(local), mode, modified) as file:
                 while piece := await content.read():
-                    await asyncio.to_thread(file.write, piece)
+                    await in_thread(partial(file.write, piece))
         return []
 
     async def get_info(self, path: str) -> Entry:
@@ -219,8 +219,9 @@ class AsyncWatch:
                 while not self._closed and (message := await self._stream.next()):
                     if event := message.get("filesystem"):
                         return FileEvent(event["name"], event["type"].removeprefix("EVENT_TYPE_").lower())
-        except Interrupted:
+        except (SandboxError, TimeoutError):
             if not self._closed:
+                await self.close()
                 raise
         await self.close()
         raise StopAsyncIteration
@@ -253,17 +254,15 @@ def _described(entry: Mapping[str, Any]) -> Entry:
 
 
 async def _pieces(read: Callable[[], str | bytes]) -> AsyncIterator[bytes]:
-    while piece := await asyncio.to_thread(read):
+    while piece := await in_thread(read):
         yield piece.encode() if isinstance(piece, str) else piece
 
 
 async def _unpack(response: Response, target: Path, max_bytes: int, max_entries: int) -> list[str]:
-    """tarfile blocks for the whole download, so it gets a thread, and leaves those of the loop's executor free."""
     loop = asyncio.get_running_loop()
     source = _archive.Pieces(lambda: asyncio.run_coroutine_threadsafe(response.read(), loop).result())
-    executor = ThreadPoolExecutor(1)
-    unpacking = loop.run_in_executor(executor, _archive.unpack, source, target, max_bytes, max_entries)
-    executor.shutdown(wait=False)
+    unpack = partial(_archive.unpack, source, target, max_bytes, max_entries)
+    unpacking = asyncio.create_task(in_thread(unpack, uses_loop=True))
     try:
         return await asyncio.shield(unpacking)
     except asyncio.CancelledError:

@@ -20,6 +20,8 @@ from ._http import Response
 
 T = TypeVar("T")
 RETRY_DELAYS = (0.2, 1.0)
+# The gateway reads such a body before it refuses it. The refusal of a larger one can be lost with its connection.
+SMALL_BODY_BYTES = 128 << 10
 # The gateway gives these reasons before it has passed a request on. A new token may cure them.
 STALE_TOKEN = ("Unauthorized", "Suspended", "SandboxEnded")
 TOOL_REASONS: dict[object, str] = {
@@ -77,7 +79,7 @@ class Stream:
             message = json.loads(data)
         if not is_end:
             return message
-        await self._response.read()  # Only a response that has been read to its end leaves its connection open.
+        await self._response.finish()
         if "error" in message:
             raise read_error(message["error"])
         return None
@@ -112,14 +114,14 @@ class Front:
         body: bytes | AsyncIterator[bytes] | None = None, content_type: str = "application/json", *,
         deadline: float = math.inf, read_error: ReadError = tool_error,
     ) -> Response:
-        """Sends a request to the sandbox, once. A body that cannot be sent again gets a new token first."""
-        url = self._gateway + path + (f"?{urlencode(query)}" if query else "")
+        """Sends a request to the sandbox, once. A body that is streamed or large gets a new token first."""
+        url = self._gateway + path + ("?" + urlencode(query, errors="surrogateescape") if query else "")
 
         async def send(token: str) -> Response:
             headers = {"Content-Type": content_type, "X-Access-Token": token, "Omnia-Accept-Notice": "true"}
             return await _checked(await _http.send(self.client, method, url, headers, body, deadline), read_error)
 
-        if self._token and (body is None or isinstance(body, bytes)):
+        if self._token and (body is None or isinstance(body, bytes) and len(body) <= SMALL_BODY_BYTES):
             try:
                 return await send(self._token)
             except SandboxError as error:

@@ -7,7 +7,7 @@ import json
 import math
 import socket
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping
+from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
@@ -15,7 +15,8 @@ import aiohttp
 from yarl import URL
 
 from . import _proxies
-from ._errors import NotReady, SandboxError, error_for, interrupted
+from ._errors import Interrupted, NotReady, SandboxError, error_for, interrupted
+from ._pool import Line, pool
 
 if TYPE_CHECKING:
     from ._client import Client
@@ -23,8 +24,6 @@ if TYPE_CHECKING:
 CONNECT_SECONDS = 10
 # The gateway and the tool server send something at least every 30 seconds, so a connection this silent is dead.
 SILENCE_SECONDS = 120
-# A connection is reused only for this long, so that no proxy closes it just as a request is sent.
-REUSE_SECONDS = 2
 PIECE_BYTES = 1 << 20
 # A sandbox is not trusted, so nothing that it sends as one message may be larger.
 MAX_MESSAGE_BYTES = 32 << 20
@@ -39,37 +38,6 @@ def after(seconds: float | None) -> float:
     return math.inf if seconds is None else time.monotonic() + seconds
 
 
-class _Pool(aiohttp.TCPConnector):
-    """The connections of one event loop, for all clients."""
-
-    def __del__(self, _warnings: object = None) -> None:
-        """Programs need not close it, so it does not warn."""
-
-    async def close_at_shutdown(self) -> AsyncGenerator[None, None]:
-        """asyncio.run has no hook for its end, but it closes asynchronous generators then."""
-        try:
-            yield
-        finally:
-            if not self._acquired:  # Another generator may be releasing its sandbox.
-                await self.close()
-
-
-_POOLS: dict[asyncio.AbstractEventLoop, tuple[_Pool, AsyncGenerator[None, None]]] = {}
-
-
-async def _pool() -> _Pool:
-    loop = asyncio.get_running_loop()
-    if loop not in _POOLS or _POOLS[loop][0].closed:
-        for ended in [other for other in list(_POOLS) if other.is_closed()]:
-            _POOLS.pop(ended, None)
-        # With a cache, one call's lookup would depend on the thread of another call.
-        pool = _Pool(limit=0, keepalive_timeout=REUSE_SECONDS, resolver=aiohttp.ThreadedResolver(), use_dns_cache=False)
-        closer = pool.close_at_shutdown()
-        _POOLS[loop] = (pool, closer)
-        await closer.__anext__()
-    return _POOLS[loop][0]
-
-
 @contextmanager
 def reading() -> Iterator[None]:
     """Turns a broken or malformed response into Interrupted."""
@@ -77,18 +45,19 @@ def reading() -> Iterator[None]:
         yield
     except asyncio.TimeoutError as error:
         raise interrupted("timed out") from error
-    except (aiohttp.ClientError, OSError, ValueError) as error:
+    except (aiohttp.ClientError, OSError, ValueError, RuntimeError) as error:
         raise interrupted(error) from error
 
 
 class Response:
     """A response whose body is still to be read. Any thread may close it."""
 
-    def __init__(self, response: aiohttp.ClientResponse) -> None:
+    def __init__(self, response: aiohttp.ClientResponse, line: Line) -> None:
         self.status = response.status
         self.headers = response.headers
         self.content_length = response.content_length
         self._response = response
+        self._line = line
         self._loop = asyncio.get_running_loop()
         self._pending = bytearray()
 
@@ -120,7 +89,12 @@ class Response:
         while await self._fill():
             pass
         with reading():
-            return json.loads(self._pending or b"null")
+            return json.loads(self._take(len(self._pending)) or b"null")
+
+    async def finish(self) -> None:
+        """Reads the end of a body that has nothing more to say, because only that returns the connection."""
+        with suppress(Interrupted):
+            await self.read()
 
     async def error_text(self) -> str:
         limit = 64 << 10
@@ -145,7 +119,7 @@ class Response:
         """Closes the connection, unless the whole response has arrived and it is back in the pool."""
         if self._response.connection is not None:
             with suppress(RuntimeError):  # The loop has ended.
-                self._loop.call_soon_threadsafe(self._response.close)
+                self._loop.call_soon_threadsafe(self._disconnect)
 
     def __enter__(self) -> Response:
         return self
@@ -154,6 +128,11 @@ class Response:
         self.close()
 
     __del__ = close
+
+    def _disconnect(self) -> None:
+        if self._response.connection is not None:  # The rest may have arrived meanwhile.
+            self._line.cut()
+            self._response.close()
 
     async def _fill(self) -> bool:
         if len(self._pending) > MAX_MESSAGE_BYTES:
@@ -183,26 +162,30 @@ async def send(
     if isinstance(body, bytes) and len(body) > PIECE_BYTES:  # aiohttp would copy all of it, and block the loop.
         headers = {**headers, "Content-Length": str(len(body))}
         body = _pieces(body)
-    source_errors: list[Exception] = []
     session = aiohttp.ClientSession(
-        connector=await _pool(), timeout=timeout, cookie_jar=aiohttp.DummyCookieJar(), read_bufsize=PIECE_BYTES // 4,
+        connector=await pool(), timeout=timeout, cookie_jar=aiohttp.DummyCookieJar(), read_bufsize=PIECE_BYTES // 4,
         auto_decompress=False, skip_auto_headers=["Accept-Encoding"],
     )
+    session._retry_connection = False  # It would send a DELETE twice.
+    line = Line()
+    Line.current.set(line)
+    source_errors: list[Exception] = []
+    data = body if body is None or isinstance(body, bytes) else _watched(body, line, source_errors)
     try:
         response = await session.request(
-            method, URL(url, encoded=True), headers=headers, allow_redirects=False, ssl=client._tls(url),
-            data=body if body is None or isinstance(body, bytes) else _recording_errors(body, source_errors),
+            method, URL(url, encoded=True), headers=headers, data=data, allow_redirects=False, ssl=client._tls(url),
         )
     except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError, aiohttp.InvalidURL) as error:
         raise _connection_error(client, url, error) from error
-    except (aiohttp.ClientError, OSError, asyncio.TimeoutError):
+    except (aiohttp.ClientError, OSError, asyncio.TimeoutError, asyncio.CancelledError):
+        line.cut()
         if source_errors:  # An error of the caller's own file must not pass for a broken connection.
             raise source_errors[0] from None
         with reading():
             raise
     finally:
         session.detach()
-    return Response(response)
+    return Response(response, line)
 
 
 def _connection_error(client: Client, url: str, error: aiohttp.ClientError) -> SandboxError:
@@ -219,10 +202,15 @@ async def _pieces(data: bytes) -> AsyncIterator[bytes]:
         yield data[offset : offset + PIECE_BYTES]
 
 
-async def _recording_errors(source: AsyncIterator[bytes], errors: list[Exception]) -> AsyncIterator[bytes]:
+async def _watched(source: AsyncIterator[bytes], line: Line, errors: list[Exception]) -> AsyncIterator[bytes]:
+    """Records an error of the source, and ends an upload that makes no progress. aiohttp limits only reading."""
     try:
         async for piece in source:
-            yield piece
+            stalled = asyncio.get_running_loop().call_later(SILENCE_SECONDS, line.cut)
+            try:
+                yield piece
+            finally:
+                stalled.cancel()
     except Exception as error:
         errors.append(error)
         raise
