@@ -13,7 +13,7 @@ cd clients/python
 "${with_gateway[@]}" python3 -m unittest -v
 
 cd ../typescript
-"${with_gateway[@]}" node --test index.test.js archive.test.js
+"${with_gateway[@]}" node --test ./*.test.js
 node_modules/.bin/tsc
 for types in *.d.ts; do
 	diff -u "$types" "build/$types" || { echo "$types is not up to date: run npm run types in clients/typescript"; exit 1; }

@@ -2,7 +2,6 @@
 // stream first, so an upgrade takes effect at once.
 import { SandboxError, ToolError } from "./errors.js";
 import { call } from "./gateway.js";
-import * as processes from "./process.js";
 import { tooLarge } from "./transfer.js";
 
 const pieceBytes = 1 << 20;
@@ -29,7 +28,6 @@ export function orElse(outcome, fallback) {
  */
 export async function run(front, cmd, options) {
   const { cwd, envs, stdin, timeout, onStdout, onStderr, signal } = options;
-  if (timeout === 0) return runAsProcess(front, cmd, options);
   const args = { [typeof cmd === "string" ? "command" : "args"]: cmd, cwd, env: envs, stdin, timeout_seconds: timeout };
   const callbacks = new Map([["stdout", onStdout], ["stderr", onStderr]]);
   /** @type {import("./gateway.js").RequestOptions["onProgress"]} */
@@ -45,21 +43,6 @@ export async function run(front, cmd, options) {
     ...(result.out_of_memory && { outOfMemory: true }),
     ...(notice && { notice }),
   };
-}
-
-/**
- * MCP has no command without a timeout, so this starts a process, and kills it if the wait fails.
- * @param {Front} front @param {string | readonly string[]} cmd @param {import("./index.js").RunOptions} options
- */
-async function runAsProcess(front, cmd, options) {
-  // The callback makes the handle follow the output from its first byte.
-  const handle = await processes.run(front, cmd, { ...options, onStdout: options.onStdout ?? (() => {}) });
-  try {
-    return await handle.wait({ signal: options.signal });
-  } catch (error) {
-    await Promise.allSettled([handle.disconnect(), handle.kill()]);
-    throw error;
-  }
 }
 
 /** @param {Front} front @param {string} path @param {number} maxBytes @param {AbortSignal} signal */

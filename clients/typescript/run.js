@@ -1,10 +1,11 @@
-// A command in the foreground. It lives as long as its request: the sandbox kills it when the connection closes.
+// Commands in the foreground.
 import { callSeconds, slackSeconds, within } from "./attempts.js";
 import { Interrupted, ToolError } from "./errors.js";
 import * as fallback from "./fallback.js";
 import { interrupted } from "./gateway.js";
 import { milliseconds, processConfig } from "./options.js";
 import { Output } from "./output.js";
+import * as processes from "./process.js";
 import { keptBytes } from "./tail.js";
 
 /** @typedef {import("./front.js").Front} Front */
@@ -17,12 +18,30 @@ export function run(front, cmd, options) {
   // Arguments often come from a model, and programs hand it the ToolErrors.
   if (!cmd.length) throw new ToolError("cmd is empty: give a command line, or a list of arguments", "ToolError");
   if (given < 0) throw new ToolError(`timeout is ${given}: give a number of seconds, or 0 for no limit`, "ToolError");
-  let seconds = callSeconds;
-  if (timeout !== undefined) seconds = timeout ? timeout + slackSeconds : Infinity;
+  if (timeout === 0) return runAsProcess(front, cmd, { ...options, timeout });
+  const seconds = timeout === undefined ? callSeconds : timeout + slackSeconds;
   return within(seconds, (signal) => runOnce(front, cmd, { ...options, timeout, signal }), options.signal);
 }
 
-/** @param {Front} front @param {string | readonly string[]} cmd @param {RunOptions} options */
+/**
+ * Without a time limit a command may run for days, so it has to outlast a broken connection.
+ * @param {Front} front @param {string | readonly string[]} cmd @param {RunOptions} options
+ */
+async function runAsProcess(front, cmd, options) {
+  // The callback makes the handle follow the output from its first byte.
+  const handle = await processes.run(front, cmd, { ...options, onStdout: options.onStdout ?? (() => {}) });
+  try {
+    return await handle.wait({ signal: options.signal });
+  } catch (error) {
+    await Promise.allSettled([handle.disconnect(), handle.kill()]);
+    throw error;
+  }
+}
+
+/**
+ * The command lives as long as its request: the sandbox kills it when the connection closes.
+ * @param {Front} front @param {string | readonly string[]} cmd @param {RunOptions} options
+ */
 async function runOnce(front, cmd, options) {
   const { stdin, timeout, onStdout, onStderr, signal } = options;
   const request = {

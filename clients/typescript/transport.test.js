@@ -55,7 +55,7 @@ async function serve(t) {
 test("all kinds of calls share one connection, and need no MCP", async (t) => {
   const { sandbox, paths, sockets } = await serve(t);
   t.mock.method(http.globalAgent, "addRequest", () => assert.fail("the global agent may be a proxy"));
-  await sandbox.commands.run("true", { timeout: 0 });
+  await sandbox.commands.run("true");
   await sandbox.files.write("a", "b");
   await sandbox.files.read("a");
   await sandbox.files.list();
@@ -113,9 +113,9 @@ test("a redirect is not followed", async (t) => {
 test("a command's request has its input, and asks for a tail only without a callback", async (t) => {
   const { sandbox, bodies } = await serve(t);
   await sandbox.commands.run("cat", { stdin: "é", envs: { PORT: 80, UNSET: undefined }, timeout: null });
-  await sandbox.commands.run(["sleep", 1], { timeout: 0, onStderr: () => {} });
+  await sandbox.commands.run(["sleep", 1], { timeout: 2, onStderr: () => {} });
   const shell = { process: { cmd: "", args: ["-c", "cat"], envs: { PORT: "80" } }, tailBytes: 1 << 20 };
-  const direct = { process: { cmd: "sleep", args: ["1"], envs: {} }, timeoutMs: 0, tailBytes: 0 };
+  const direct = { process: { cmd: "sleep", args: ["1"], envs: {} }, timeoutMs: 2000, tailBytes: 0 };
   assert.deepEqual(bodies.map(String), [`${frame(shell)}é`, `${frame(direct)}`]);
 });
 
@@ -158,11 +158,11 @@ test("the fallback is chosen call by call, and never after the command has start
   assert.deepEqual(paths, [run, "mcp", run, "mcp", run]);
 });
 
-test("without Run, a command with no timeout is a process", async (t) => {
+test("a command with no timeout outlasts a broken connection", async (t) => {
   const { sandbox, answers, paths } = await serve(t);
-  answers.push(json("", 404), stream([start, output, end]));
+  answers.push(stream([start]), json({ state: "Running" }), stream([start, output, end]));
   assert.equal((await sandbox.commands.run("x", { timeout: 0 })).stdout, "hi");
-  assert.deepEqual(paths, [run, "/process.Process/Start"]);
+  assert.deepEqual(paths, ["/process.Process/Start", "api", "/process.Process/Connect"]);
 });
 
 test("a tool server without errno still gives codes", async (t) => {

@@ -53,10 +53,11 @@ func TestPack_Wheel_HasTheVersionTheDependenciesAndTheTypes(t *testing.T) {
 
 func TestPack_NPMPackage_HasTheVersionAndNothingForDevelopment(t *testing.T) {
 	dist := packed(t, "")
-	assert.ElementsMatch(t, strings.Fields(`LICENSE README.md package.json code.d.ts errors.d.ts index.d.ts process.d.ts
-		archive.js code.js errors.js front.js gateway.js index.js options.js process.js proxies.js tail.js transfer.js`),
+	const modules = `ls *.js *.d.ts | grep -v '\.test\.js$'`
+	assert.ElementsMatch(t, strings.Fields("LICENSE README.md package.json "+shell(t, "../../clients/typescript", modules)),
 		strings.Fields(shell(t, dist, "tar xzf npm/omnia-sandboxes-0.2.0.tgz; ls -A package")))
 	manifest := read(t, dist+"/package/package.json")
 	assert.Contains(t, manifest, `"version": "0.2.0"`)
-	assert.NotRegexp(t, "(?i)dependencies|scripts", manifest)
+	assert.Contains(t, manifest, `"tar":`)
+	assert.NotRegexp(t, "devDependencies|scripts", manifest)
 }

@@ -37,7 +37,8 @@ func TestNginx_WithItsDefaults_TheErrorNamesTheRemedy(t *testing.T) {
 	nginx := harness.StartNginx(t, nil, "location /archive { return 504; }")
 	for language, program := range transferPrograms {
 		output := harness.NewNamespace(t).Run(nginx.Exports() + program)
-		for _, step := range []string{"900 kB", "2 MB", "20 MB streamed", "2 MB in a tool call"} {
+		assert.Contains(t, output, "900 kB: True", language)
+		for _, step := range []string{"2 MB", "20 MB streamed", "2 MB in a tool call"} {
 			assert.Regexp(t, step+": SandboxError RequestEntityTooLarge .*413.*proxy.*gateway.ingress.controller",
 				output, language)
 		}

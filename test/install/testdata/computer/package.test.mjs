@@ -123,7 +123,7 @@ test("a command in the foreground is not a background process", async () => {
     listed = await commands.list();
     await files.write("listed", "");
   };
-  await commands.run("echo; until [ -e listed ]; do sleep 0.05; done", { timeout: 0, onStdout });
+  await commands.run("echo; until [ -e listed ]; do sleep 0.05; done", { onStdout });
   assert.deepEqual(listed, []);
 });
 
