@@ -116,6 +116,26 @@ func TestRun_ThatWasSent_IsNeverSentAgain(t *testing.T) {
 	assert.EqualValues(t, 2, begun.Load())
 }
 
+func TestDownload_ThatArrivedBeforeItsSandboxDied_IsNotSentToTheNextOne(t *testing.T) {
+	var arrived atomic.Int32
+	dead := &atomic.Bool{}
+	w := streamsWorld(t, func(http.ResponseWriter, *http.Request) {
+		if arrived.Add(1) == 2 {
+			dead.Store(true)
+			panic(http.ErrAbortHandler)
+		}
+	})
+	w.Reach = Directly(dialerFunc(func(ctx context.Context, network, address string) (net.Conn, error) {
+		if dead.Swap(false) {
+			return nil, syscall.ECONNREFUSED
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}))
+	w.stream(http.MethodGet, "/archive", "")
+	assert.Regexp(t, "^502 .*Interrupted", w.stream(http.MethodGet, "/archive", ""))
+	assert.EqualValues(t, 2, arrived.Load())
+}
+
 func TestLoss_IsInTheFirstMessageOfOneRun_AndInEachMissingFileBefore(t *testing.T) {
 	const missing = `{"code":"not_found","errno":"ENOENT","message":"no such file`
 	w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
@@ -219,9 +239,9 @@ func TestRun_FourHundredAtOnce_FitIntoTheDefaultLimits(t *testing.T) {
 
 func TestRun_SeveralAtOnce_ReuseTheirConnections(t *testing.T) {
 	w := streamsWorld(t, runs)
-	w.runTogether(8)
+	w.runTogether(2)
 	w.with(func() { w.asked = nil })
-	w.runTogether(8)
+	w.runTogether(2)
 	assert.NotContains(t, w.heard(), "findPod")
 }
 

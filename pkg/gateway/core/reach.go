@@ -28,9 +28,6 @@ const (
 	dialTimeout = 1500 * time.Millisecond
 	// IdleTimeout is how long a connection or a session with a sandbox is kept without a call.
 	IdleTimeout = 30 * time.Minute
-	// maxIdle is how many of them are kept for a port. A new one costs an API request, but every sandbox of a tenant
-	// can make the gateway keep this many.
-	maxIdle = 8
 )
 
 // Directly is the Reach of a gateway in the cluster. Every sandbox lets the gateway in, so it asks for the pod's address at each connection: a
@@ -47,15 +44,14 @@ func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) 
 	}
 }
 
-// toPod returns a transport that calls find for the address of each connection. Those that are opened at the same time
-// share one call.
+// toPod returns a transport that calls find for the address of each connection. Those that one caller opens at the same
+// time share one call.
 func toPod(dialer sandboxclient.Dialer, find func(context.Context) (string, error)) http.RoundTripper {
 	var lookups singleflight.Group
 	return headerlimit.NewTransport(&http.Transport{
-		DisableCompression: true, MaxResponseHeaderBytes: 16 << 10,
-		MaxIdleConnsPerHost: maxIdle, IdleConnTimeout: IdleTimeout,
+		DisableCompression: true, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: IdleTimeout,
 		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			address, err, _ := lookups.Do("", func() (any, error) { return find(ctx) })
+			address, err, _ := lookups.Do(tokenOf(ctx), func() (any, error) { return find(ctx) })
 			if err != nil {
 				return nil, err
 			}

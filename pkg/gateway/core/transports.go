@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -123,11 +124,11 @@ func (g *Gateway) SendPublic(ctx context.Context, target preview.Target, r *http
 // roundTrip sends a request with nothing of its own context but ctx. Its error is a NotSentError if no connection came about.
 func roundTrip(ctx context.Context, transport http.RoundTripper, r *http.Request) (*http.Response, error) {
 	var connected atomic.Bool
-	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { connected.Store(false) }, // The transport asks again only if it is safe to repeat.
-		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
-	})
-	r = r.WithContext(traced)
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	if !isReplayable(r) { // The transport then asks for another connection only if it has sent nothing.
+		trace.GetConn = func(string) { connected.Store(false) }
+	}
+	r = r.WithContext(httptrace.WithClientTrace(ctx, trace))
 	if r.GetBody != nil { // an earlier attempt may have sent it to the API server's proxy
 		r.Body, _ = r.GetBody()
 	}
@@ -144,6 +145,13 @@ func roundTrip(ctx context.Context, transport http.RoundTripper, r *http.Request
 		return nil, NotSentError{Err: err}
 	}
 	return nil, Refuse(ReasonInterrupted, "the sandbox ended, or its connection broke (%v); the request may have taken effect", err)
+}
+
+// isReplayable reports whether net/http may send a request again that has already arrived.
+func isReplayable(r *http.Request) bool {
+	safe := []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace}
+	hasKey := r.Header["Idempotency-Key"] != nil || r.Header["X-Idempotency-Key"] != nil
+	return hasKey || slices.Contains(safe, r.Method)
 }
 
 // throughTunnel returns a transport to a local port of a sandbox, given one to its tool server.

@@ -40,6 +40,7 @@ func (r *response) WriteHeader(code int) {
 func (r *response) begin(code int, header http.Header) {
 	if r.code == 0 {
 		r.code = code
+		header.Del("Connection") // The SDK's keep-alive would replace the close of a gateway that is stopping.
 		maps.Copy(r.ResponseWriter.Header(), header)
 		if isStream(header) { // or nginx would hold progress and the heartbeat back
 			r.ResponseWriter.Header().Set("X-Accel-Buffering", "no")

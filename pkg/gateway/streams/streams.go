@@ -66,7 +66,9 @@ func (h *Handler) Register(mux *http.ServeMux) {
 		mux.Handle(pattern, edge.Counted(func(w http.ResponseWriter, r *http.Request) {
 			body := r.Body
 			err := h.serveStream(w, r)
-			drain(w, body, r.ContentLength)
+			if r.Header.Get("Expect") == "" { // or the read would ask for a body that is being refused
+				drain(w, body, r.ContentLength)
+			}
 			if err != nil {
 				refused := explain(err, core.ErrInvalidGrant)
 				var code any = refused.Status
