@@ -55,6 +55,7 @@ export class Response {
       const { value, done } = await this.#chunks.next().catch((cause) => {
         throw this.#signal?.aborted ? this.#signal.reason : interrupted(cause);
       });
+      this.#signal?.throwIfAborted(); // An abort discards the rest of the body, which then seems to have ended.
       if (done) return undefined;
       this.#pending = value;
     }
@@ -206,10 +207,12 @@ export class Front {
    * @param {string} method @param {string} path @param {Request} [request]
    */
   async open(method, path, { query, type = "application/json", ...request } = {}) {
+    // A missing path must not become the name "undefined".
+    const search = new URLSearchParams(Object.entries(query ?? {}).filter(([, value]) => value != null));
     const send = (/** @type {string} */ token) => {
       const headers = { "Content-Type": type, "Omnia-Accept-Notice": "true", "X-Access-Token": token };
       const idempotent = request.idempotent || method === "GET";
-      return this.#send(method, `${path}?${new URLSearchParams(query)}`, { ...request, headers, idempotent });
+      return this.#send(method, `${path}?${search}`, { ...request, headers, idempotent });
     };
     if (this.#token && isWhole(request.body) && Buffer.byteLength(request.body ?? "") <= maxRefusedBytes) {
       try {

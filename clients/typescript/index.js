@@ -8,7 +8,7 @@ import { SandboxError } from "./errors.js";
 import * as files from "./files.js";
 import { Front } from "./front.js";
 import * as gateway from "./gateway.js";
-import { checked, tolerated } from "./options.js";
+import { checked, tolerated, warnOnce } from "./options.js";
 import * as processes from "./process.js";
 import { run } from "./run.js";
 import * as transfer from "./transfer.js";
@@ -308,7 +308,9 @@ export class Commands {
    * @returns {Promise<CommandResult | processes.CommandHandle>}
    */
   async run(cmd, options = {}) {
-    const { background, stdin, ...rest } = tolerated("commands.run", options, runOptions);
+    const given = tolerated("commands.run", options, runOptions);
+    const { background, stdin, cwd, envs, timeout, onStdout, onStderr, signal } = given;
+    const rest = { cwd, envs, timeout, onStdout, onStderr, signal };
     if (background) return processes.run(this.#front, cmd, { ...rest, stdin });
     if (stdin === true) throw new TypeError("stdin: true needs background: true: otherwise give the input as a string");
     return run(this.#front, cmd, { ...rest, stdin: stdin || undefined });
@@ -354,7 +356,7 @@ export class Files {
     const given = tolerated("files.read", options, "format maxBytes timeout");
     const { format = "text", maxBytes = maxReadBytes, timeout } = given;
     if (format === "stream") return transfer.read(this.#front, path, maxBytes);
-    if (format !== "text" && format !== "bytes") throw new TypeError(`format is "${format}": give "text", "bytes" or "stream"`);
+    if (format !== "text" && format !== "bytes") warnOnce(`files.read: format is "${format}": give "text", "bytes" or "stream"`);
     const data = await files.read(this.#front, path, maxBytes, timeout);
     if (format === "bytes") return data;
     if (!isUtf8(data)) throw new SandboxError(`${path} is not UTF-8 text: read it with { format: "bytes" }`, "NotText");

@@ -28,12 +28,14 @@ export function checked(options, names) {
 export function tolerated(call, options, names) {
   // A method that serves as a callback gets any value.
   if (typeof options !== "object" || options === null) return {};
-  for (const complaint of complaints(options, names)) {
-    const warning = `${call}: ${complaint}`;
-    if (!warnings.has(warning)) process.emitWarning(warning, { code: "OMNIA_SANDBOX_UNKNOWN_OPTION" });
-    warnings.add(warning);
-  }
+  for (const complaint of complaints(options, names)) warnOnce(`${call}: ${complaint}`);
   return options;
+}
+
+/** @param {string} warning */
+export function warnOnce(warning) {
+  if (!warnings.has(warning)) process.emitWarning(warning, { code: "OMNIA_SANDBOX_UNKNOWN_OPTION" });
+  warnings.add(warning);
 }
 
 /**
@@ -41,10 +43,11 @@ export function tolerated(call, options, names) {
  * @param {string | readonly string[]} cmd @param {{cwd?: string, envs?: Record<string, string>}} options
  */
 export function processConfig(cmd, { cwd, envs }) {
+  const text = (/** @type {unknown} */ value) => (["number", "boolean"].includes(typeof value) ? String(value) : value);
   // Without a program, the class's shell runs.
-  const [program, ...args] = typeof cmd === "string" ? ["", "-c", cmd] : cmd.map(String);
+  const [program, ...args] = typeof cmd === "string" ? ["", "-c", cmd] : cmd.map(text);
   const given = Object.entries(envs ?? {}).filter(([, value]) => value !== undefined && value !== null);
-  return { cmd: program, args, cwd, envs: Object.fromEntries(given.map(([name, value]) => [name, String(value)])) };
+  return { cmd: program, args, cwd, envs: Object.fromEntries(given.map(([name, value]) => [name, text(value)])) };
 }
 
 /** Converts a timeout in seconds, where 0 means none. @param {number | undefined} seconds */

@@ -13,10 +13,10 @@ import { keptBytes } from "./tail.js";
 
 /** @param {Front} front @param {string | readonly string[]} cmd @param {RunOptions} options */
 export function run(front, cmd, options) {
-  const given = Number(options.timeout ?? Number.NaN);
+  const given = Number.parseFloat(String(options.timeout));
   const timeout = Number.isNaN(given) ? undefined : given;
   // Arguments often come from a model, and programs hand it the ToolErrors.
-  if (!cmd.length) throw new ToolError("cmd is empty: give a command line, or a list of arguments", "ToolError");
+  if (!cmd?.length) throw new ToolError("cmd is empty: give a command line, or a list of arguments", "ToolError");
   if (given < 0) throw new ToolError(`timeout is ${given}: give a number of seconds, or 0 for no limit`, "ToolError");
   if (timeout === 0) return runAsProcess(front, cmd, { ...options, timeout });
   const seconds = timeout === undefined ? callSeconds : timeout + slackSeconds;
@@ -50,7 +50,7 @@ async function runOnce(front, cmd, options) {
     // Without a callback, what the result cannot hold need not cross the network.
     tailBytes: onStdout || onStderr ? 0 : keptBytes,
   };
-  const messages = front.stream("/process.Process/Run", request, { input: stdin, signal, oneReason: true });
+  const messages = front.stream("/process.Process/Run", request, { input: stdin && String(stdin), signal, oneReason: true });
   let first;
   try {
     first = await messages.next();
@@ -60,23 +60,19 @@ async function runOnce(front, cmd, options) {
   }
   const output = new Output();
   let end;
-  for await (const { event } of afterStart(messages)) {
-    if (event?.data) await output.take(event.data, { onStdout, onStderr });
-    signal?.throwIfAborted();
-    end ??= event?.end;
+  let inCallback = false;
+  try {
+    for await (const { event } of messages) {
+      inCallback = true;
+      if (event?.data) await output.take(event.data, { onStdout, onStderr });
+      inCallback = false;
+      signal?.throwIfAborted();
+      end ??= event?.end;
+    }
+  } catch (error) {
+    // The command has started, so an error of its stream means that it may have run.
+    if (!end) throw error instanceof ToolError && !inCallback ? new Interrupted(error.message, "Interrupted") : error;
   }
   if (!end) throw interrupted("the stream ended early");
   return output.result(end, first.value?.notice);
-}
-
-/**
- * Once the command has started, an error of its stream means that it may have run.
- * @param {AsyncGenerator<any, void>} messages
- */
-async function* afterStart(messages) {
-  try {
-    yield* messages;
-  } catch (error) {
-    throw error instanceof ToolError ? new Interrupted(error.message, "Interrupted") : error;
-  }
 }

@@ -126,7 +126,8 @@ export class Target {
     const parent = parts.slice(0, -1).join("/");
     const isPlain = !name.includes("\0") && !parts.some((part) => ["", ".", ".."].includes(part));
     const hasParent = this.#folders.has(parent) || this.#skippedFolders.has(parent);
-    if (!isPlain || !hasParent || this.#links.has(name)) throw hostile(`the path ${quoted(name)}`);
+    const replacesLink = type === "Directory" && this.#links.has(name);
+    if (!isPlain || !hasParent || replacesLink) throw hostile(`the path ${quoted(name)}`);
     if (type !== "File" && (size || !["Directory", "SymbolicLink"].includes(type))) {
       throw hostile(`${quoted(name)}, which is not a file, a folder or a link`);
     }

@@ -49,7 +49,11 @@ export class Transport {
     await dropStaleConnections(agent);
     signal?.throwIfAborted();
     if (this.#closed) throw misconfigured("the Client is closed: close it after its sandboxes have been released");
-    const outgoing = (secure ? https : http).request(url, { method, headers, agent, timeout: connectMs, signal });
+    const outgoing = (secure ? https : http).request(url, { method, headers, agent, timeout: connectMs });
+    // With the option signal, an abort after the response has arrived can be an uncaught error of its socket.
+    const cancel = () => outgoing.destroy();
+    signal?.addEventListener("abort", cancel);
+    outgoing.on("close", () => signal?.removeEventListener("abort", cancel));
     let connected = false;
     const onConnect = () => {
       connected = true;

@@ -29,12 +29,13 @@ const hangUp = (response) => response.socket.destroy();
 
 /** Returns a sandbox at a server that gives these answers first, and then the usual ones. */
 async function serve(t) {
-  const seen = { answers: [], paths: [], bodies: [], sockets: [] };
+  const seen = { answers: [], paths: [], bodies: [], sockets: [], urls: [] };
   const usual = { mcp: json({ result: {} }), api: json({ token: "t" }), "process.Process": stream([start, end]) };
   const server = http.createServer(async (request, response) => {
     const { pathname } = new URL(request.url, "http://gateway");
     const route = pathname.split("/")[1];
     seen.paths.push(["mcp", "api"].includes(route) ? route : pathname);
+    seen.urls.push(request.url);
     seen.bodies.push(await buffer(request));
     (seen.answers.shift() ?? usual[route] ?? json({ entries: [] }))(response);
   });
@@ -126,6 +127,28 @@ test("an error is the tool's before the command has started, and an interruption
   await assert.rejects(sandbox.commands.run("x"), { name: "ToolError", reason: "ToolError", message: "why" });
   await assert.rejects(sandbox.commands.run("x"), { name: "Interrupted", message: "why" });
   await assert.rejects(sandbox.commands.run("x"), { name: "Interrupted", message: /ended early/ });
+});
+
+test("a break after the end does not lose the result", async (t) => {
+  const { sandbox, answers } = await serve(t);
+  answers.push((response) => response.end(Buffer.concat([frame(start), frame(end)])));
+  assert.equal((await sandbox.commands.run("x")).exitCode, 0);
+});
+
+test("an abort after the whole response has arrived rejects only the call", async (t) => {
+  const { sandbox, answers } = await serve(t);
+  const abort = new AbortController();
+  answers.push((response) => response.end('{"type":"stdout","text":"a"}\n{"type":"stdout","text":"b"}\n'));
+  const options = { signal: abort.signal, onStdout: () => abort.abort() };
+  await assert.rejects(sandbox.runCode("x", options), { name: "AbortError" });
+});
+
+test("options may be getters, and a missing path is not a name", async (t) => {
+  const { sandbox, bodies, urls } = await serve(t);
+  await sandbox.commands.run("x", new (class { get cwd() { return "/safe"; } })());
+  assert.match(String(bodies[0]), /"cwd":"\/safe"/);
+  await sandbox.files.write(undefined, "x");
+  assert.doesNotMatch(urls.at(-1), /path/);
 });
 
 test("the notice has the loss, and then the report of memory", async (t) => {

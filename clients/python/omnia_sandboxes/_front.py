@@ -115,7 +115,8 @@ class Front:
         deadline: float = math.inf, read_error: ReadError = tool_error,
     ) -> Response:
         """Sends a request to the sandbox, once. A body that is streamed or large gets a new token first."""
-        url = self._gateway + path + ("?" + urlencode(query, errors="surrogateescape") if query else "")
+        given = {name: value for name, value in (query or {}).items() if value is not None}
+        url = f"{self._gateway}{path}?{urlencode(given, errors='surrogateescape')}".rstrip("?")
 
         async def send(token: str) -> Response:
             headers = {"Content-Type": content_type, "X-Access-Token": token, "Omnia-Accept-Notice": "true"}
