@@ -28,11 +28,9 @@ func RequestOf(claim *v1alpha1.SandboxClaim) Request {
 	if mount.Role == v1alpha1.MountRoleSession {
 		mount.Path = mounts.SessionPath(claim.Name)
 	}
-	settings := SettingsOf(spec)
-	settings.PrivatePreviews = false // acquire decides that only after it has resolved the request
 	return Request{
 		Runtime: spec.AgentRuntimeRef, Sandbox: SandboxOf(spec.Handle), ClassRef: spec.ClassRef,
-		Mount: mount, TargetPath: spec.TargetPath, Connections: spec.Connections, Settings: settings,
+		Mount: mount, TargetPath: spec.TargetPath, Connections: spec.Connections, Settings: SettingsOf(spec),
 	}
 }
 
