@@ -2,6 +2,7 @@ package toolserver
 
 import (
 	"archive/tar"
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -139,6 +140,18 @@ func (s *sandbox) modTime(path string) time.Time {
 	info, err := os.Stat(s.files.Resolve(path))
 	require.NoError(s.t, err)
 	return info.ModTime()
+}
+
+func TestUpload_ThatIsRefused_IsAnsweredAtOnce_AndNotReset(t *testing.T) {
+	const size = 32 << 20 // more than the kernel buffers
+	conn := newSandbox(t).sendPart("/files?path=.", size, nil)
+	answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	require.NoError(t, err)
+	body, err := io.ReadAll(answer.Body)
+	require.NoError(t, err)
+	assert.Contains(t, string(body), "EISDIR")
+	_, err = conn.Write(make([]byte, size))
+	assert.NoError(t, err)
 }
 
 func TestUpload_SetsTheGivenTime(t *testing.T) {

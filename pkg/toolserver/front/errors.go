@@ -9,7 +9,9 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"strconv"
 	"syscall"
+	"time"
 
 	"connectrpc.com/connect"
 	"golang.org/x/sys/unix"
@@ -17,6 +19,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+)
+
+const (
+	// maxUnread is how much of a body net/http discards by itself.
+	maxUnread = 256 << 10
+	// discardTimeout is how long the rest of a refused upload is read.
+	discardTimeout = 10 * time.Second
 )
 
 // invalidError is a request that cannot succeed as it stands.
@@ -125,13 +134,28 @@ type errorBody struct {
 	Errno   string `json:"errno,omitempty"`
 }
 
-func writeError(w http.ResponseWriter, err error) {
+// writeError answers at once, and then discards the rest of a large upload. Otherwise the connection would be reset,
+// and a proxy that is still sending would report that instead of the answer.
+func writeError(w http.ResponseWriter, r *http.Request, err error) {
+	if r.ContentLength < 0 || r.ContentLength > maxUnread {
+		connection := http.NewResponseController(w)
+		_ = connection.EnableFullDuplex()
+		w.Header().Set("Connection", "close")
+		defer func() {
+			_ = connection.Flush()
+			_ = connection.SetReadDeadline(time.Now().Add(discardTimeout))
+			_, _ = io.Copy(io.Discard, r.Body)
+		}()
+	}
 	_, status := classify(err)
 	writeJSON(w, status, errorBody{Code: status, Message: err.Error(), Errno: errnoOf(err)})
 }
 
 func writeJSON(w http.ResponseWriter, status int, body any) {
+	data, _ := json.Marshal(body) // it has only strings, numbers and times that JSON can hold
+	data = append(data, '\n')
 	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Content-Length", strconv.Itoa(len(data)))
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the caller has gone
+	_, _ = w.Write(data) // the caller has gone
 }

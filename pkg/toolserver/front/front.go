@@ -78,7 +78,7 @@ func (f *Front) Register(mux *http.ServeMux) {
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := f.admit(r, func() error { return serve(w, r) }); err != nil {
-				writeError(w, err)
+				writeError(w, r, err)
 			}
 		})
 	}
