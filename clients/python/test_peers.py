@@ -1,5 +1,6 @@
 """A server that is not the gateway, or that misbehaves, causes an error and no hang."""
 
+import asyncio
 import io
 import json
 import struct
@@ -8,7 +9,7 @@ import unittest
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from unittest.mock import Mock, patch
 
-from omnia_sandboxes import Client, Interrupted, Sandbox, SandboxError
+from omnia_sandboxes import AsyncSandbox, Client, Interrupted, Sandbox, SandboxError
 
 
 def frame(message, flags=0):
@@ -50,6 +51,13 @@ class Peers(unittest.TestCase):
         url = f"http://127.0.0.1:{self.server.server_port}"
         self.sandbox = Sandbox(url + "/mcp/team/agent/s", "s", "")
         self.sandbox._front.client = Client(url, token="secret")
+
+    def test_calls_at_once_share_a_token(self):
+        async def main():
+            await asyncio.gather(*(AsyncSandbox(self.sandbox).code_contexts.restart() for _ in range(4)))
+
+        asyncio.run(main())
+        self.assertEqual(sum(path.startswith("/api/acquire/") for path in self.server.paths), 1)
 
     def test_json_that_is_no_result(self):
         self.assertRaises(Interrupted, self.sandbox.call, "any")

@@ -164,6 +164,8 @@ export class Front {
   #route;
   /** @type {string | undefined} */
   #token;
+  /** @type {Promise<string> | undefined} */
+  #renewal;
 
   /** @param {string} url The sandbox's URL for MCP. */
   constructor(url, transport = transportOf()) {
@@ -195,11 +197,22 @@ export class Front {
     this.#token = undefined;
   }
 
-  /** Also resumes a suspended sandbox. It never creates one. @param {AbortSignal} [signal] */
+  /**
+   * Resumes a suspended sandbox, and never creates one. Calls at once share a token, but not a failure.
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<string>}
+   */
   async #renewToken(signal) {
+    const shared = this.#renewal && (await untilAborted(this.#renewal, signal));
+    if (shared) return shared;
     const existing = new Front(mustExist(this.url), this.transport);
-    const { token } = await existing.api("acquire", { issueToken: true }, { signal });
-    return (this.#token = String(token));
+    const own = existing.api("acquire", { issueToken: true }, { signal }).then(({ token }) => String(token));
+    this.#renewal = own;
+    try {
+      return (this.#token = await own);
+    } finally {
+      this.#renewal = undefined;
+    }
   }
 
   /**
@@ -263,4 +276,17 @@ export class Front {
     if (Number(message.statusCode) >= 300) throw await refusal(message, path, request);
     return new Response(message, request.signal);
   }
+}
+
+/**
+ * Returns another call's result; undefined if that fails, or if the signal aborts first.
+ * @param {Promise<string>} other @param {AbortSignal} [signal]
+ * @returns {Promise<string | undefined>}
+ */
+function untilAborted(other, signal) {
+  return new Promise((resolve) => {
+    const giveUp = () => resolve(undefined);
+    signal?.addEventListener("abort", giveUp);
+    other.then(resolve, giveUp).then(() => signal?.removeEventListener("abort", giveUp));
+  });
 }

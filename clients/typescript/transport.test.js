@@ -104,6 +104,13 @@ test("a stale token is renewed, and a large request is not risked on one", async
   assert.deepEqual(paths, [run, "api", run, "api", run]);
 });
 
+test("calls at once share a token", async (t) => {
+  const { sandbox, paths } = await serve(t);
+  await sandbox.suspend();
+  await Promise.all([1, 2, 3].map(() => sandbox.commands.run("true")));
+  assert.deepEqual(paths, ["api", "api", run, run, run]);
+});
+
 test("a redirect is not followed", async (t) => {
   const { sandbox, answers, paths } = await serve(t);
   answers.push(json("", 307, { Location: "/elsewhere" }));

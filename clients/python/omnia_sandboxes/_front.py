@@ -93,6 +93,7 @@ class Front:
         self.client = client or Client()
         self._gateway, _, self._route = url.partition("/mcp/")
         self._token: str | None = None
+        self._renewals: dict[asyncio.AbstractEventLoop, asyncio.Future[str | None]] = {}
 
     async def api(
         self, action: str, body: Mapping[str, object], headers: Mapping[str, str] | None = None,
@@ -128,10 +129,24 @@ class Front:
             except SandboxError as error:
                 if error.reason not in STALE_TOKEN:
                     raise
-        # This resumes a suspended sandbox, and never creates one.
-        token = str((await self.api("acquire", {"issueToken": True}, deadline=deadline, must_exist=True))["token"])
-        self._token = token
-        return await send(token)
+        return await send(await self._renew_token(deadline))
+
+    async def _renew_token(self, deadline: float) -> str:
+        """Resumes a suspended sandbox, and never creates one. Calls at once share a token, but not a failure."""
+        loop = asyncio.get_running_loop()
+        if running := self._renewals.get(loop):
+            await asyncio.wait([running], timeout=None if deadline == math.inf else deadline - time.monotonic())
+            if running.done() and (shared := running.result()):
+                return shared
+        own = self._renewals[loop] = loop.create_future()
+        token = None
+        try:
+            token = str((await self.api("acquire", {"issueToken": True}, deadline=deadline, must_exist=True))["token"])
+            self._token = token
+            return token
+        finally:
+            self._renewals.pop(loop, None)
+            own.set_result(token)
 
     async def call(
         self, procedure: str, message: Mapping[str, object], *, deadline: float = math.inf,
