@@ -113,7 +113,9 @@ class Programs(unittest.TestCase):
     def test_ctrl_c_kills_the_command(self):
         with start("""
             try:
-                sandbox.commands.run("echo $$ >pid; echo begun; sleep 600", on_stdout=lambda text: print(text, end="", flush=True))
+                # The fake gateway notices a disconnect only when it writes.
+                command = "echo $$ >pid; echo begun; while echo >&2; do sleep 0.05; done"
+                sandbox.commands.run(command, on_stdout=lambda text: os.write(1, text.encode()))
             except KeyboardInterrupt:
                 print(sandbox.commands.run("while kill -0 $(cat pid); do sleep 0.02; done").timed_out)
         """) as program:

@@ -69,7 +69,7 @@ def wait(call: Coroutine[Any, Any, T]) -> T:
 
     loop.call_soon_threadsafe(start)
     try:
-        while job := jobs.get():
+        while job := _next_job(jobs):
             job()
     except BaseException:
         loop.call_soon_threadsafe(cancel)
@@ -78,6 +78,13 @@ def wait(call: Coroutine[Any, Any, T]) -> T:
                 job()
         raise
     return task.result()
+
+
+def _next_job(jobs: SimpleQueue[T]) -> T:
+    """An endless wait would miss a signal that arrives just before it or at another thread, and any on Windows."""
+    while True:
+        with suppress(Empty):
+            return jobs.get(timeout=0.5)
 
 
 def _ignore_error(task: asyncio.Future[Any]) -> None:
@@ -102,7 +109,7 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
         if not outcome.set_running_or_notify_cancel():
             return
         try:
-            outcome.set_result((action(), None))
+            result = action()
         except BaseException as error:
             # StopIteration cannot pass through a coroutine, and KeyboardInterrupt or SystemExit would stop the loop.
             passes = isinstance(error, Exception) and not isinstance(error, StopIteration)
@@ -110,6 +117,8 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
                 outcome.set_result((None, asyncio.CancelledError()))
                 raise
             outcome.set_result((None, error))
+        else:  # Within the try block, a Ctrl-C just after this would set the outcome twice.
+            outcome.set_result((result, None))
 
     if jobs:
         jobs.put(job)
