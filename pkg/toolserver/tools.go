@@ -30,7 +30,8 @@ func (s *server) tools(serving context.Context) *mcp.Server {
 		Name: "write_file", Description: "Write a file or append to it. Missing folders are created.",
 	}, tool(serving, s, s.writeFile))
 	toolschema.Add(tools, &mcp.Tool{
-		Name: "edit_file", Description: "Replace one exact piece of text in a file. It fails if the text is missing or occurs more than once.",
+		Name:        "edit_file",
+		Description: "Replace one exact piece of text in a file. It fails if the text is missing or occurs more than once.",
 	}, tool(serving, s, s.editFile))
 	toolschema.Add(tools, &mcp.Tool{
 		Name: "list_files", Annotations: readOnly, Description: "List a folder, or a single file.",
@@ -39,10 +40,12 @@ func (s *server) tools(serving context.Context) *mcp.Server {
 		Name: "remove_file", Description: "Remove a file or a folder.",
 	}, tool(serving, s, s.removeFile))
 	toolschema.Add(tools, &mcp.Tool{
-		Name: "start_process", Description: "Start a server or a long job in the background. It runs until it ends, you stop it, or the sandbox is idle.",
+		Name:        "start_process",
+		Description: "Start a server or a long job in the background. It runs until it ends, you stop it, or the sandbox is idle.",
 	}, tool(serving, s, s.startProcess))
 	toolschema.Add(tools, &mcp.Tool{
-		Name: "check_process", Description: "Get the new output and the exit code of a background process, or write to its input. Without a pid, list them.",
+		Name:        "check_process",
+		Description: "Get the new output and the exit code of a background process, or write to its input. Without a pid, list them.",
 	}, tool(serving, s, s.checkProcess))
 	toolschema.Add(tools, &mcp.Tool{
 		Name: "stop_process", Description: "Stop a background process and everything that it has started.",
@@ -81,7 +84,8 @@ func tool[In, Out any](serving context.Context, s *server, run toolFunc[In, Out]
 		out, err = run(ctx, c, in)
 		if attaches, ok := any(out).(attacher); ok && err == nil && len(attaches.attachments()) > 0 {
 			text, err := json.Marshal(out) // the SDK adds this only to a result without content
-			return &mcp.CallToolResult{Content: append([]mcp.Content{&mcp.TextContent{Text: string(text)}}, attaches.attachments()...)}, out, err
+			content := append([]mcp.Content{&mcp.TextContent{Text: string(text)}}, attaches.attachments()...)
+			return &mcp.CallToolResult{Content: content}, out, err
 		}
 		return nil, out, s.files.WithRemedy(err)
 	}

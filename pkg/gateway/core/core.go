@@ -34,8 +34,8 @@ type Config struct {
 	Previews preview.Domain
 	// Dialer reaches the pods of public previews. Without it, all previews are private.
 	Dialer sandboxclient.Dialer
-	// OwnSeal is set if API has a person's rights, and passes on no caller's token. The gateway then issues and verifies the tokens of
-	// sandboxes itself, and Authenticate verifies keys.
+	// OwnSeal is set if API has a person's rights, and passes on no caller's token. The gateway then issues and
+	// verifies the tokens of sandboxes itself, and Authenticate verifies keys.
 	OwnSeal *keys.Seal
 }
 

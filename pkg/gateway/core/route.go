@@ -32,9 +32,10 @@ const TransportSSE = "sse"
 
 // Validate refuses what no API server need be asked about.
 func (r Route) Validate() error {
+	if err := CheckNamespace(r.Namespace); err != nil {
+		return err
+	}
 	switch {
-	case !isName(r.Namespace):
-		return CheckNamespace(r.Namespace)
 	case r.Session == "" || len(content.IsLabelValue(r.Session)) > 0:
 		return fmt.Errorf("the session %q is not a valid label value: "+
 			"give at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends, such as a UUID", r.Session)
@@ -65,7 +66,9 @@ func (r Route) Handle() string {
 
 // AcquireSpec returns the acquire that finds or creates the route's sandbox.
 func (r Route) AcquireSpec() v1alpha1.SandboxAcquireSpec {
-	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: r.Runtime, SessionID: r.Session, Handle: r.Handle(), MustExist: r.MustExist, ResumeSession: true}
+	spec := v1alpha1.SandboxAcquireSpec{
+		AgentRuntime: r.Runtime, SessionID: r.Session, Handle: r.Handle(), MustExist: r.MustExist, ResumeSession: true,
+	}
 	if r.grant.UID != "" {
 		r.grant.Confine(&spec)
 	}
@@ -74,7 +77,10 @@ func (r Route) AcquireSpec() v1alpha1.SandboxAcquireSpec {
 
 // RouteOfGrant returns the route to the sandbox that a token opens.
 func RouteOfGrant(grant callertoken.Grant) Route {
-	return Route{Namespace: grant.Namespace, Runtime: grant.Runtime, Session: grant.Session, Sandbox: grant.Sandbox(), Instance: grant.Instance(), grant: grant}
+	return Route{
+		Namespace: grant.Namespace, Runtime: grant.Runtime, Session: grant.Session,
+		Sandbox: grant.Sandbox(), Instance: grant.Instance(), grant: grant,
+	}
 }
 
 func (r Route) sameSession(other Route) bool {

@@ -86,7 +86,8 @@ func (a Runtime) Find(ctx context.Context) (*v1alpha1.SandboxInfo, error) {
 }
 
 // Touch changes a sandbox's lifetime, suspends it, or gets a link to it.
-func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo, spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
+func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo,
+	spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
 	spec.UID = info.ClaimUID
 	var answer *v1alpha1.SandboxTouch
 	err := a.retry(ctx, func() (err error) {

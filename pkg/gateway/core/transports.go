@@ -38,8 +38,8 @@ type transports struct {
 	byKey *lru.Cache
 }
 
-// Run identifies a sandbox between two disruptions. A session ends with a suspension or another disruption, and not every server says so in a
-// way that allows sending the call again.
+// Run identifies a sandbox between two disruptions. A session ends with a suspension or another disruption, and not
+// every server says so in a way that allows sending the call again.
 type Run struct {
 	Namespace            string
 	Claim                types.UID
@@ -184,9 +184,11 @@ func openTunnel(ctx context.Context, toolServer http.RoundTripper, port int32) (
 	case http.StatusForbidden:
 		return nil, Refuse(metav1.StatusReasonForbidden, "port %d belongs to the tool server, and cannot be previewed", port)
 	case http.StatusTooManyRequests:
-		return nil, Refuse(metav1.StatusReasonTooManyRequests, "the previews of this sandbox have 256 connections open, which is the limit: close some")
+		return nil, Refuse(metav1.StatusReasonTooManyRequests,
+			"the previews of this sandbox have 256 connections open, which is the limit: close some")
 	case http.StatusBadGateway: // E2B's SDKs look for these words.
-		return nil, Refuse(v1alpha1.StatusReasonPortUnreachable, "the sandbox is running, but the port is not open: start a server on port %d", port)
+		return nil, Refuse(v1alpha1.StatusReasonPortUnreachable,
+			"the sandbox is running, but the port is not open: start a server on port %d", port)
 	}
 	return nil, Refuse(v1alpha1.StatusReasonPortUnreachable,
 		"the sandbox did not open a tunnel (status %d): if it was started before the last upgrade, create a new one", answer.StatusCode)

@@ -16,8 +16,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
-// The API server checks a credential again for every answer that is reused. So these times do not delay a revocation: they only say for how
-// long a caller counts against its namespace's limits, and not as a stranger.
+// The API server checks a credential again for every answer that is reused. So these times do not delay a revocation:
+// they only say for how long a caller counts against its namespace's limits, and not as a stranger.
 const (
 	keyVerifiedFor   = 10 * time.Second
 	grantVerifiedFor = 5 * time.Minute
@@ -28,9 +28,12 @@ const maxVerified = 8192
 
 // The refusals of credentials.
 var (
-	ErrPrivatePreview = apierrors.NewUnauthorized("this preview is private, or its sandbox is not running: open it with a link that has not expired")
-	ErrInvalidKey     = apierrors.NewUnauthorized("the key is wrong, has expired or was revoked: get one with kubectl sandbox key create")
-	ErrInvalidGrant   = apierrors.NewUnauthorized("the sandbox's token or link is missing or not valid, or the credential behind it has expired: ask for a new one")
+	ErrPrivatePreview = apierrors.NewUnauthorized(
+		"this preview is private, or its sandbox is not running: open it with a link that has not expired")
+	ErrInvalidKey = apierrors.NewUnauthorized(
+		"the key is wrong, has expired or was revoked: get one with kubectl sandbox key create")
+	ErrInvalidGrant = apierrors.NewUnauthorized(
+		"the sandbox's token or link is missing or not valid, or the credential behind it has expired: ask for a new one")
 )
 
 // Verify is an Authenticate for keys and the tokens of sandboxes, which only the API server can read. It leaves other
@@ -111,7 +114,8 @@ func (g *Gateway) VerifyPublic(ctx context.Context, uid string) (string, error) 
 func (g *Gateway) findPublic(ctx context.Context, uid types.UID) (v1alpha1.SandboxPreviewStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, renewTimeout)
 	defer cancel()
-	found, err := g.API.SandboxClaims(metav1.NamespaceDefault).Preview(ctx, string(uid), &v1alpha1.SandboxPreview{}, metav1.CreateOptions{})
+	found, err := g.API.SandboxClaims(metav1.NamespaceDefault).Preview(ctx, string(uid),
+		&v1alpha1.SandboxPreview{}, metav1.CreateOptions{})
 	if err != nil {
 		return v1alpha1.SandboxPreviewStatus{}, err
 	}

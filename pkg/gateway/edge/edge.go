@@ -49,7 +49,8 @@ func CredentialOf(r *http.Request) string {
 func (c *Callers) Admit(r *http.Request, namespace, runtime string) (_ *http.Request, caller string, done func(), _ error) {
 	credential := CredentialOf(r)
 	if _, isGrant := callertoken.ReadGrant(credential); isGrant {
-		return nil, "", nil, apierrors.NewUnauthorized("a sandbox's token gives access only to its processes, files and ports: send your own token or key")
+		return nil, "", nil, apierrors.NewUnauthorized(
+			"a sandbox's token gives access only to its processes, files and ports: send your own token or key")
 	}
 	caller, err := c.Identify(r, credential)
 	if err != nil {

@@ -38,8 +38,9 @@ func RouteOf(r *http.Request) (core.Route, error) {
 		}
 	}
 	route := core.Route{
-		Namespace: r.PathValue("namespace"), Runtime: r.PathValue("runtime"), Session: r.PathValue("session"), Sandbox: r.PathValue("sandbox"),
-		Instance: query.Get("instance"), Port: query.Get("port"), Path: query.Get("path"), Transport: query.Get("transport"),
+		Namespace: r.PathValue("namespace"), Runtime: r.PathValue("runtime"), Session: r.PathValue("session"),
+		Sandbox: r.PathValue("sandbox"), Instance: query.Get("instance"),
+		Port: query.Get("port"), Path: query.Get("path"), Transport: query.Get("transport"),
 		MountRole:       cmp.Or(r.Header.Get("Omnia-Mount-Role"), query.Get("mountRole")),
 		MountID:         cmp.Or(r.Header.Get("Omnia-Mount-Id"), query.Get("mountId")),
 		ReplacesSession: cmp.Or(r.Header.Get("Omnia-Replaces-Session"), query.Get("replacesSession")),
@@ -65,7 +66,8 @@ func RouteOf(r *http.Request) (core.Route, error) {
 func DecodeBody(r *http.Request, into any) error {
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBody))
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
-		return apierrors.NewRequestEntityTooLargeError("variables are limited to 32 KiB and metadata to 8 KiB: write larger values to a file in the sandbox")
+		return apierrors.NewRequestEntityTooLargeError(
+			"variables are limited to 32 KiB and metadata to 8 KiB: write larger values to a file in the sandbox")
 	}
 	if err == nil && len(body) > 0 {
 		decoder := json.NewDecoder(bytes.NewReader(body))

@@ -23,8 +23,8 @@ const (
 
 var errTooManyReviews = apierrors.NewTooManyRequests("too many new tokens from your address are waiting to be verified: call again", 1)
 
-// Reviews limits the TokenReviews that each address can cause. A token that was accepted before is exempt, so that strangers behind the same
-// address cannot lock its owner out.
+// Reviews limits the TokenReviews that each address can cause. A token that was accepted before is exempt, so that
+// strangers behind the same address cannot lock its owner out.
 type Reviews struct {
 	review   core.Authenticate
 	open     *fairshare.Limit[string] // those that run or wait, by address
@@ -36,7 +36,10 @@ type Reviews struct {
 
 // NewReviews lets maxOpen reviews run or wait.
 func NewReviews(review core.Authenticate, maxOpen int) *Reviews {
-	return &Reviews{review: review, open: fairshare.NewWithGuarantee[string](maxOpen, 1), accepted: lru.New(remembered), running: lru.New(remembered)}
+	return &Reviews{
+		review: review, open: fairshare.NewWithGuarantee[string](maxOpen, 1),
+		accepted: lru.New(remembered), running: lru.New(remembered),
+	}
 }
 
 // Identify verifies a request's credential, and returns the name under which its caller shares the limits.

@@ -91,7 +91,8 @@ func (s *sessions) join(key sessionKey) (*kept, error) {
 	k := s.kept[key]
 	if k == nil {
 		if !s.takePlace(key) {
-			return nil, core.Refuse(metav1.StatusReasonTooManyRequests, "the gateway has too many sessions with your sandboxes: call again when a call has ended")
+			return nil, core.Refuse(metav1.StatusReasonTooManyRequests,
+				"the gateway has too many sessions with your sandboxes: call again when a call has ended")
 		}
 		k = &kept{key: key, opening: make(chan struct{}, 1)}
 		s.kept[key] = k

@@ -184,8 +184,10 @@ func keepAliveInterval(header http.Header) time.Duration {
 	return maxKeepAlive
 }
 
-// relay sends what next returns, until that or ctx ends. After each silence of the interval that the caller asks for, it calls keepAlive.
-func relay[T any](ctx context.Context, header http.Header, next func(context.Context) (T, error), send func(T) error, keepAlive func() error) error {
+// relay sends what next returns, until that or ctx ends. After each silence of the interval that the caller asks for,
+// it calls keepAlive.
+func relay[T any](ctx context.Context, header http.Header, next func(context.Context) (T, error),
+	send func(T) error, keepAlive func() error) error {
 	interval := keepAliveInterval(header)
 	for ctx.Err() == nil {
 		waiting, cancel := context.WithTimeout(ctx, interval)
