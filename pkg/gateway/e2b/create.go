@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -29,7 +30,19 @@ const (
 // defaultTemplates are what the SDKs ask for if the program names none.
 var defaultTemplates = []string{"", "base", "code-interpreter-v1"}
 
+// size is what newer SDKs may ask for at a create or a resume.
+type size struct{ CPUCount, MemoryMB int }
+
+func (s size) checkSize() error {
+	if s != (size{}) {
+		return refuse(http.StatusBadRequest, "cpuCount and memoryMB are not supported: a sandbox has the resources of "+
+			"its class, so leave them out, or name a template whose class has that size")
+	}
+	return nil
+}
+
 type createRequest struct {
+	size
 	TemplateID          string
 	Timeout             *int32
 	EnvVars, Metadata   map[string]string
@@ -40,6 +53,8 @@ type createRequest struct {
 	Network             map[string]any
 	VolumeMounts        []any
 	MCP, IAM            map[string]any
+	// PausedRetentionSeconds is null if a paused sandbox is to be kept for ever.
+	PausedRetentionSeconds json.RawMessage
 	// Secure changes nothing, because a sandbox always needs its token.
 	Secure bool
 }
@@ -49,6 +64,8 @@ func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
 	switch {
 	case len(in.VolumeMounts) > 0:
 		return nil, refuse(http.StatusBadRequest, "volumeMounts: %s", noVolumes)
+	case in.PausedRetentionSeconds != nil:
+		return nil, refuse(http.StatusBadRequest, "pausedRetentionSeconds: %s", noRetention)
 	case len(in.IAM) > 0:
 		return nil, refuse(http.StatusBadRequest, "iam: workload tokens and %s", noSecrets)
 	case len(in.MCP) > 0:
@@ -119,14 +136,14 @@ func (x exchange) create() error {
 	if err := x.Decode(x.r, &in); err != nil {
 		return err
 	}
-	settings, ofSettings := in.settings()
-	timeout, ofTimeout := timeoutOf(in.Timeout)
-	if err := cmp.Or(ofSettings, checkTemplate(in.TemplateID), ofTimeout, x.checkMemory(in.AutoPauseMemory)); err != nil {
+	settings, settingsErr := in.settings()
+	timeout, timeoutErr := timeoutOf(in.Timeout)
+	err := cmp.Or(settingsErr, in.checkSize(), checkTemplate(in.TemplateID), timeoutErr, x.checkMemory(in.AutoPauseMemory))
+	if err != nil {
 		return err
 	}
 	spec := v1alpha1.SandboxAcquireSpec{SessionID: x.session(), Settings: settings}
 	var status v1alpha1.SandboxAcquireStatus
-	var err error
 	for _, sandbox := range sandboxesOf(in.TemplateID) {
 		spec.Handle = sandbox + "/default"
 		if status, err = x.start(spec, timeout); !v1alpha1.IsUnknownSandbox(err) {

@@ -62,6 +62,10 @@ func TestCreate_RefusesWhatItCannotHonourBeforeItAcquires(t *testing.T) {
 		`{"mcp": {"any": {}}}`:                  "MCP gateway",
 		`{"network": {"maskRequestHost": "a"}}`: "network.maskRequestHost",
 		`{"timeout": -1}`:                       "timeout is -1",
+		`{"cpuCount": 2}`:                       "resources of its class",
+		`{"memoryMB": 512}`:                     "resources of its class",
+		`{"pausedRetentionSeconds": 3600}`:      "--session-retention",
+		`{"pausedRetentionSeconds": null}`:      "--session-retention",
 		`{"newRestriction": true}`:              "newRestriction",
 	} {
 		f := newFixture(t)

@@ -65,13 +65,15 @@ const (
 	noVolumes   = "volumes are not supported: use a class with a workspace, whose files outlive a pause"
 	noSecrets   = "secrets are not supported: use a Connection, which adds a credential to requests without showing it to the sandbox, or envs"
 	noNetwork   = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
+	noRetention = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
 )
 
 // unsupported are the routes without a counterpart.
 var unsupported = map[string]string{
 	"/templates": noTemplates, "/templates/": noTemplates, "/v2/templates": noTemplates, "/v2/templates/": noTemplates,
 	"/v3/templates": noTemplates, "/snapshots": noTemplates, "/sandboxes/{id}/snapshots": noTemplates,
-	"/volumes": noVolumes, "/volumes/": noVolumes, "/secrets": noSecrets, "/secrets/": noSecrets, "/sandboxes/{id}/network": noNetwork,
+	"/volumes": noVolumes, "/volumes/": noVolumes, "/secrets": noSecrets, "/secrets/": noSecrets,
+	"/sandboxes/{id}/network": noNetwork, "/sandboxes/{id}/paused-retention": noRetention,
 	"/sandboxes/{id}/fork":    "forking is not supported: create another sandbox and copy the files, or mount the same project in both",
 	"/sandboxes/{id}/metrics": "the metrics of a sandbox are not served here: a sandbox is a pod, so use kubectl top pod or your cluster's monitoring",
 	"/sandboxes/":             "this route of E2B's API is not supported", "/v2/": "this route of E2B's API is not supported",

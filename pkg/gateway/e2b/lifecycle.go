@@ -68,13 +68,16 @@ type timeoutRequest struct {
 }
 
 func (x exchange) connect() error {
-	var in timeoutRequest
+	var in struct {
+		timeoutRequest
+		size
+	}
 	if err := x.Decode(x.r, &in); err != nil {
 		return err
 	}
-	timeout, ofTimeout := timeoutOf(in.Timeout)
+	timeout, timeoutErr := timeoutOf(in.Timeout)
 	info, err := x.find()
-	if err := cmp.Or(ofTimeout, err); err != nil {
+	if err := cmp.Or(timeoutErr, in.checkSize(), err); err != nil {
 		return err
 	}
 	spec := v1alpha1.SandboxAcquireSpec{SessionID: info.SessionID, Handle: info.Handle, MustExist: true, UID: info.ClaimUID}
@@ -127,7 +130,11 @@ func (x exchange) setTimeout() error {
 }
 
 func (x exchange) pause() error {
-	var in struct{ Memory bool }
+	var in struct {
+		Memory bool
+		// RequireHealthyGuest changes nothing, because a pause keeps the same files whatever state the sandbox is in.
+		RequireHealthyGuest bool
+	}
 	if err := x.Decode(x.r, &in); err != nil {
 		return err
 	}
