@@ -111,6 +111,10 @@ test-formats: test-cluster ## Open and use what earlier versions have stored
 test-browser: ## Test an enrolment's page and the browser's tools in real browsers, without a cluster (SCREENSHOTS=folder keeps a picture of each step)
 	$(SUITE) ./test/browser -screenshots=$(abspath $(SCREENSHOTS))
 
+.PHONY: test-e2b-python
+test-e2b-python: ## Test E2B's Python SDKs, and the frameworks that use them, without a cluster
+	$(SUITE) ./test/e2b/python
+
 .PHONY: test-gvisor
 test-gvisor: ## Test the tool server under gVisor, without a cluster
 	hack/install-interpreters.sh

@@ -30,6 +30,7 @@ jobs:
           - test-chaos
           - test-coding-agent
           - test-doctor
+          - test-e2b-python
           - test-gvisor
           - test-ha
           - test-install

@@ -1,0 +1,56 @@
+// Package python tests E2B's Python SDKs, and the frameworks that are built on them, against the real server, gateway
+// and tool server. It installs some 150 packages, so only make test-full runs it.
+package python
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
+)
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	// The harness runs this binary a second time, without a network. By then the script has nothing left to do.
+	if !testing.Short() {
+		if output, err := exec.Command("./install.sh").CombinedOutput(); err != nil {
+			fmt.Printf("install.sh: %v\n%s", err, output)
+			os.Exit(1)
+		}
+	}
+	os.Exit(harness.Main(m))
+}
+
+// pytest runs the environment $1 on the remaining arguments. No plugin is loaded unless pytest.ini names it.
+const pytest = `cd test/e2b/python; unset PYTHONPATH
+export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 LANGSMITH_TRACING=false HF_HUB_OFFLINE=1 HF_HUB_DISABLE_TELEMETRY=1
+"$ROOT/bin/python-e2b-$1/bin/python" -m pytest "${@:2}"`
+
+func TestPython(t *testing.T) {
+	for name, test := range map[string]struct {
+		// environment names a file in requirements/.
+		environment, image, file string
+	}{
+		"SDK":                               {"newest", harness.Image, "test_sdk.py"},
+		"CodeInterpreter":                   {"newest", harness.DataImage, "test_code.py"},
+		"Smolagents":                        {"newest", harness.DataImage, "test_smolagents.py"},
+		"Smolagents_WithoutIPython":         {"newest", harness.Image, "test_smolagents.py"},
+		"DeepagentsAndLangChainsOwnSuite":   {"newest", harness.DataImage, "test_deepagents.py"},
+		"OpenAIAgents_WithTheSDKThatItPins": {"openai", harness.Image, "test_openai_agents.py"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if test.image == harness.DataImage {
+				harness.RequireConda(t)
+			}
+			output := harness.NewNamespace(t, "--e2b", "--image", test.image).Run(pytest, test.environment, test.file)
+			t.Log(output)
+			assert.Regexp(t, `[1-9]\d* passed`, output)
+		})
+	}
+}
