@@ -63,6 +63,7 @@ func (a account) complete(env process.Environment) process.Environment {
 	}
 	env.Set("PATH", strings.Join(path, ":"))
 	trustRepositories(&env)
+	env.SetDefault("PYTHONUNBUFFERED", "1") // otherwise Python holds back what it prints to a pipe, and a kill loses it
 	if a.root {
 		// Without capabilities, root can neither become apt's own user nor give files to others.
 		if _, err := os.Stat(a.aptSettings); err == nil {

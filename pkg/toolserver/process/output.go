@@ -14,6 +14,9 @@ const (
 	BufferSize = 512 << 10
 	// chunkCost is counted for each chunk beside its data, so that many small writes take no more memory than few large ones.
 	chunkCost = 64
+	// mergeSize is the size up to which consecutive writes to one stream share a chunk. Otherwise chunkCost would leave
+	// a program that does not buffer its output only a small part of the buffer.
+	mergeSize = 4 << 10
 	// stallTimeout is how long a process waits for a reader that takes nothing.
 	stallTimeout = 30 * time.Second
 )
@@ -64,7 +67,12 @@ func (o *output) write(stream Stream, data []byte) {
 	for len(o.chunks) > 0 && int(o.end-o.start)+len(data)+chunkCost*len(o.chunks) > BufferSize {
 		o.dropOldest()
 	}
-	o.chunks = append(o.chunks, Chunk{stream, slices.Clone(data)})
+	last := len(o.chunks) - 1
+	if last >= 0 && o.chunks[last].Stream == stream && len(o.chunks[last].Data)+len(data) <= mergeSize {
+		o.chunks[last].Data = append(o.chunks[last].Data, data...) // readers hold only the bytes before these
+	} else {
+		o.chunks = append(o.chunks, Chunk{stream, slices.Clone(data)})
+	}
 	o.end += int64(len(data))
 	o.notify()
 }

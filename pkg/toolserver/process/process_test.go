@@ -88,6 +88,20 @@ func TestOutput_AnAttachedReaderGetsAll_AndALateOneIsToldWhatItMissed(t *testing
 	assert.Empty(t, readAll(t, p.Attach(Unread)))
 }
 
+func TestOutput_ManySmallWrites_AreAllKept_InTheirOrder(t *testing.T) {
+	o := newOutput()
+	for range BufferSize / 4 {
+		o.write(Stdout, []byte("ab"))
+	}
+	o.write(Stderr, []byte("c"))
+	o.write(Stdout, []byte("d"))
+	o.close()
+	assert.True(t, strings.Repeat("ab", BufferSize/4)+"cd" == readAll(t, o.attach(0)))
+	chunk, err := o.attach(BufferSize / 2).Next(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, Chunk{Stderr, []byte("c")}, chunk)
+}
+
 func TestKill_ReachesADescendantInAnotherSession(t *testing.T) {
 	p, reader := sh(t, newTable(t), `setsid sh -c 'echo $$; exec sleep 600' & wait`)
 	defer reader.Close()
