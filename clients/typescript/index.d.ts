@@ -161,7 +161,7 @@ export class Commands {
     connect(pid: number): Promise<processes.CommandHandle>;
     /** Returns the background processes that run. */
     list(): Promise<processes.ProcessInfo[]>;
-    /** Kills a background process with its descendants, and returns false if it has ended. @param {number} pid */
+    /** Kills a background process with its descendants, and returns false if all have ended. @param {number} pid */
     kill(pid: number): Promise<boolean>;
     /**
      * Starts a command in the background, once.

@@ -288,7 +288,7 @@ export class Commands {
     return retry(() => processes.list(this.#front));
   }
 
-  /** Kills a background process with its descendants, and returns false if it has ended. @param {number} pid */
+  /** Kills a background process with its descendants, and returns false if all have ended. @param {number} pid */
   kill(pid) {
     return new processes.CommandHandle(this.#front, pid).kill();
   }

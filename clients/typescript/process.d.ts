@@ -69,7 +69,11 @@ export class CommandHandle {
         rows: number;
         cols: number;
     }): Promise<void>;
-    /** Sends a signal, and returns false if the process has ended. SIGKILL reaches all its descendants, and any other its process group. */
+    /**
+     * Sends a signal, and returns false if the process and its descendants have ended. SIGKILL reaches all its
+     * descendants, and the call returns when they have ended. Any other signal reaches its process group, or after its
+     * end all that it has left running.
+     */
     kill(signal?: string): Promise<boolean>;
     #private;
 }

@@ -98,10 +98,14 @@ export class CommandHandle {
     await this.#call("Update", { pty: { size: checked(size, "rows cols") } });
   }
 
-  /** Sends a signal, and returns false if the process has ended. SIGKILL reaches all its descendants, and any other its process group. */
+  /**
+   * Sends a signal, and returns false if the process and its descendants have ended. SIGKILL reaches all its
+   * descendants, and the call returns when they have ended. Any other signal reaches its process group, or after its
+   * end all that it has left running.
+   */
   async kill(signal = "SIGKILL") {
     try {
-      await this.#call("SendSignal", { signal });
+      await this.#call("SendSignal", { signal, descendants: true });
       return true;
     } catch (error) {
       if (error instanceof ToolError && error.reason === "NotFound") return false;

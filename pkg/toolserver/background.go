@@ -54,11 +54,15 @@ type processResult struct {
 	Notice    string          `json:"sandbox_notice,omitempty"`
 
 	OutOfMemory bool `json:"out_of_memory,omitempty" jsonschema:"a process was killed at the memory limit"`
+
+	DescendantsRunning bool `json:"descendants_running,omitempty" jsonschema:"it has ended, but processes that it started still run; stop_process ends them"`
 }
 
 type listedProcess struct {
 	PID     int    `json:"pid"`
 	Command string `json:"command"`
+
+	DescendantsRunning bool `json:"descendants_running,omitempty" jsonschema:"it has ended, but processes that it started still run"`
 }
 
 func (s *server) startProcess(ctx context.Context, c call, in startInput) (*processResult, error) {
@@ -106,11 +110,19 @@ func (s *server) checkProcess(ctx context.Context, c call, in checkInput) (*proc
 func (s *server) listProcesses() *processResult {
 	result := &processResult{}
 	for _, p := range s.processes.Running() {
-		command := strings.Join(append([]string{p.Asked.Program}, p.Asked.Args...), " ")
-		result.Processes = append(result.Processes, listedProcess{p.PID, clip.Prefix(command, maxListedCommand)})
+		result.Processes = append(result.Processes, listedProcess{PID: p.PID, Command: listedCommand(p)})
 		result.Running = true
 	}
+	for _, p := range s.processes.Lingering() {
+		listed := listedProcess{PID: p.PID, Command: listedCommand(p), DescendantsRunning: true}
+		result.Processes = append(result.Processes, listed)
+	}
 	return result
+}
+
+func listedCommand(p *process.Job) string {
+	command := strings.Join(append([]string{p.Asked.Program}, p.Asked.Args...), " ")
+	return clip.Prefix(command, maxListedCommand)
 }
 
 func (s *server) stopProcess(ctx context.Context, c call, in stopInput) (*processResult, error) {
@@ -150,6 +162,7 @@ func (s *server) report(ctx context.Context, c call, p *process.Job, reader *pro
 	if !result.Running {
 		exit := p.Exit()
 		result.ExitCode = &exit.Code
+		result.DescendantsRunning = p.HasDescendants()
 		result.OutOfMemory = exit.OutOfMemory()
 		if result.OutOfMemory {
 			result.Notice = "A process was killed because " + s.memory.Cause()

@@ -51,7 +51,7 @@ class AsyncCommands:
         ]
 
     async def kill(self, pid: int) -> bool:
-        """Kills a background process with its descendants, and returns False if it has ended."""
+        """Kills a background process with its descendants, and returns False if all have ended."""
         return await AsyncCommandHandle(Process(self._front, pid)).kill()
 
     @overload

@@ -61,9 +61,10 @@ class CommandHandle:
         wait(AsyncCommandHandle(self).resize(rows, cols))
 
     def kill(self, signal: str = "SIGKILL") -> bool:
-        """Sends a signal, and returns False if the process has ended.
+        """Sends a signal, and returns False if the process and its descendants have ended.
 
-        SIGKILL reaches all its descendants, and any other signal its process group.
+        SIGKILL reaches all its descendants, and the call returns when they have ended. Any other signal reaches its
+        process group, or after its end all that it has left running.
         """
         return wait(AsyncCommandHandle(self).kill(signal))
 

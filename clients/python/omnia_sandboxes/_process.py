@@ -135,9 +135,9 @@ class AsyncCommandHandle:
         await self._process.call("Update", pty={"size": {"rows": rows, "cols": cols}})
 
     async def kill(self, signal: str = "SIGKILL") -> bool:
-        """Sends a signal, and returns False if the process has ended."""
+        """Sends a signal, and returns False if the process and its descendants have ended."""
         try:
-            await self._process.call("SendSignal", signal=signal)
+            await self._process.call("SendSignal", signal=signal, descendants=True)
         except ToolError as error:
             if error.reason == "NotFound":
                 return False

@@ -156,7 +156,7 @@ class Commands:
         return wait(self._async.list())
 
     def kill(self, pid: int) -> bool:
-        """Kills a background process with its descendants, and returns False if it has ended."""
+        """Kills a background process with its descendants, and returns False if all have ended."""
         return wait(self._async.kill(pid))
 
     @overload

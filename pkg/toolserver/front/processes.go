@@ -58,6 +58,9 @@ type processRequest struct {
 	Input  struct{ Stdin, PTY []byte }
 	PTY    *terminalConfig
 	Signal any // a name such as SIGNAL_SIGTERM, or a number
+	// Descendants is ours: if the process has ended, the signal goes to what it has left running. Without it, a caller
+	// of E2B's SDKs may kill a finished command to clean up, and expect the server that it started to stay.
+	Descendants bool
 }
 
 type processResponse struct {
@@ -268,5 +271,9 @@ func (f *Front) sendSignal(_ context.Context, in *processRequest) (*empty, error
 	if err != nil {
 		return nil, err
 	}
-	return &empty{}, p.Signal(signal)
+	err = p.Signal(signal)
+	if errors.Is(err, process.ErrNotFound) && in.Descendants {
+		err = p.SignalDescendants(signal)
+	}
+	return &empty{}, err
 }

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"maps"
 	"os"
 	"slices"
 	"syscall"
@@ -17,8 +18,8 @@ type mark uint64
 // noLeader is the leader of a family whose first process has ended, so that its ID may be another's by now.
 const noLeader = -1
 
-// killFamily kills a command that leads a session, and all its descendants.
-func killFamily(leader int, m mark) {
+// killFamily kills a command that leads a session, and all its descendants. It returns them, but does not wait.
+func killFamily(leader int, m mark) []int {
 	killed := map[int]bool{}
 	for range maxKillRounds {
 		before := len(killed)
@@ -30,9 +31,10 @@ func killFamily(leader int, m mark) {
 			_ = syscall.Kill(-leader, syscall.SIGKILL) // this needs no /proc, and no fork escapes it
 		}
 		if len(killed) == before {
-			return
+			break
 		}
 	}
+	return slices.Collect(maps.Keys(killed))
 }
 
 // findFamily returns the processes that have the mark or are in the leader's session, and their descendants.
@@ -50,6 +52,17 @@ func findFamily(leader int, m mark) []int {
 		family = append(family, others[family[i]]...)
 	}
 	return family
+}
+
+// liveMarks returns the marks of the commands of which any process runs.
+func liveMarks() map[mark]bool {
+	marks := map[mark]bool{}
+	for _, e := range otherProcesses() {
+		if e.mark != 0 && !e.ended {
+			marks[e.mark] = true
+		}
+	}
+	return marks
 }
 
 // Family is the processes of one command at one moment. The command may have ended and left them behind, or have come
@@ -149,19 +162,16 @@ func (f *Family) parentsFirst() []entry {
 	return ordered
 }
 
-// kill kills the processes that belong to the family now.
-func (id familyID) kill() {
+// kill kills the processes that belong to the family now, and returns them.
+func (id familyID) kill() []int {
 	leader := noLeader
 	if id.session > 1 { // kill(2) takes the other groups for this process's own, and for all processes
 		leader = id.session
 	}
-	killFamily(leader, id.mark)
+	return killFamily(leader, id.mark)
 }
 
 // Ended reports whether all members have ended, and so have released their memory.
 func (f *Family) Ended() bool {
-	return !slices.ContainsFunc(f.members, func(member entry) bool {
-		now, exists := readEntry(member.pid)
-		return exists && !now.ended
-	})
+	return !slices.ContainsFunc(f.members, func(member entry) bool { return !hasEnded(member.pid) })
 }

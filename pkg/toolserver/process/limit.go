@@ -76,7 +76,7 @@ func KillOffender(pid int) bool {
 			if families()[id] == nil { // it has ended, and its PID may be another command's by now
 				return false
 			}
-			id.kill()
+			awaitEnd(id.kill(), killWait)
 			return true
 		}
 	}

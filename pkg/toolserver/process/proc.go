@@ -39,15 +39,38 @@ func Alone() bool { return len(otherPIDs()) == 0 }
 // listing keeps many commands that are killed or refused at once from taking a thread each.
 var listing sync.Mutex
 
+// maxListings bounds how often otherProcesses looks for new processes.
+const maxListings = 4
+
+// otherProcesses looks again if a process has ended since it was listed. It may have forked first, as a daemon does,
+// and then neither it nor its child would be seen running.
 func otherProcesses() (entries []entry) {
 	listing.Lock()
 	defer listing.Unlock()
-	for _, pid := range otherPIDs() {
-		if e, exists := readEntry(pid); exists {
-			entries = append(entries, e)
+	seen := map[int]bool{}
+	for range maxListings {
+		complete := true
+		for _, pid := range otherPIDs() {
+			if seen[pid] {
+				continue
+			}
+			seen[pid] = true
+			e, exists := readEntry(pid)
+			if exists {
+				entries = append(entries, e)
+			}
+			complete = complete && exists && !e.ended
+		}
+		if complete {
+			break
 		}
 	}
 	return entries
+}
+
+func hasEnded(pid int) bool {
+	e, exists := readEntry(pid)
+	return !exists || e.ended
 }
 
 func readEntry(pid int) (_ entry, exists bool) {

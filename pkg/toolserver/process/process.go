@@ -155,22 +155,6 @@ func (p *Process) checkAlive() error {
 	}
 }
 
-// Kill kills the process and all its descendants, also those in another process group or session.
-func (p *Process) Kill() { killFamily(p.PID, p.mark) }
-
-// Signal sends a signal to the process's group. SIGKILL reaches all its descendants.
-func (p *Process) Signal(signal syscall.Signal) error {
-	if err := p.checkAlive(); err != nil {
-		return err
-	}
-	if signal == syscall.SIGKILL {
-		p.Kill()
-	} else {
-		_ = syscall.Kill(-p.PID, signal) // it may have ended just now
-	}
-	return nil
-}
-
 // Write writes to the process's input. It waits while the process does not read, until ctx ends.
 func (p *Process) Write(ctx context.Context, data []byte) error {
 	if err := p.checkAlive(); err != nil {

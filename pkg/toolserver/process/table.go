@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
-	"time"
 )
 
 const (
@@ -16,6 +14,8 @@ const (
 	MaxRunning = 64
 	// MaxFinished is how many that have ended are remembered.
 	MaxFinished = 32
+	// maxLingering is how many more are remembered because their descendants still run.
+	maxLingering = 64
 )
 
 var (
@@ -65,21 +65,6 @@ func (j *Job) Exit() Exit {
 	return j.exit
 }
 
-// Stop asks the process to end, and after it has or after the grace, kills all that is left of it and its descendants.
-func (j *Job) Stop(grace time.Duration) {
-	if j.Signal(syscall.SIGTERM) != nil {
-		killFamily(noLeader, j.mark)
-		return
-	}
-	timer := time.NewTimer(grace)
-	defer timer.Stop()
-	select {
-	case <-j.done:
-	case <-timer.C:
-	}
-	j.Kill()
-}
-
 // Table has the jobs of a sandbox.
 type Table struct {
 	Runner *Runner
@@ -103,8 +88,7 @@ func (t *Table) Start(spec Spec, asked Description) (*Job, *Reader, error) {
 		return nil, nil, err
 	}
 	job := &Job{Process: p, Asked: asked, output: output, done: make(chan struct{})}
-	t.all = append(slices.DeleteFunc(t.all, func(earlier *Job) bool { return earlier.PID == p.PID }), job)
-	t.forget()
+	t.add(job)
 	reader := job.Attach(0)
 	go func() {
 		job.exit = p.Wait(context.Background())
@@ -118,16 +102,48 @@ func (t *Table) running() []*Job {
 	return slices.DeleteFunc(slices.Clone(t.all), func(p *Job) bool { return !p.Running() })
 }
 
-// forget keeps MaxFinished processes that have ended. Those whose exit code somebody has got go first, so that a series of short commands does
-// not cost a job its result.
+// add lists a new job. An earlier one with the same PID stays only for the sake of its descendants: its tag still finds
+// it, and so does its PID once the new job is forgotten.
+func (t *Table) add(job *Job) {
+	t.all = slices.DeleteFunc(t.all, func(earlier *Job) bool {
+		return earlier.PID == job.PID && !earlier.HasDescendants()
+	})
+	t.all = append(t.all, job)
+	t.forget()
+}
+
+// forget keeps MaxFinished jobs that have ended, beside the newest maxLingering whose descendants run. Those whose exit
+// code somebody has got go first, so that a series of short commands does not cost a job its result.
 func (t *Table) forget() {
-	for len(t.all)-len(t.running()) > MaxFinished {
-		i := slices.IndexFunc(t.all, func(p *Job) bool { return p.collected.Load() })
-		if i < 0 {
-			i = slices.IndexFunc(t.all, func(p *Job) bool { return !p.Running() })
-		}
-		t.all = slices.Delete(t.all, i, i+1)
+	ended := slices.DeleteFunc(slices.Clone(t.all), (*Job).Running)
+	if len(ended) <= MaxFinished {
+		return
 	}
+	kept := t.lingering()
+	kept = kept[max(0, len(kept)-maxLingering):]
+	ended = slices.DeleteFunc(ended, func(job *Job) bool { return slices.Contains(kept, job) })
+	for len(ended) > MaxFinished {
+		i := max(0, slices.IndexFunc(ended, func(job *Job) bool { return job.collected.Load() }))
+		t.all = slices.DeleteFunc(t.all, func(job *Job) bool { return job == ended[i] })
+		ended = slices.Delete(ended, i, i+1)
+	}
+}
+
+func (t *Table) lingering() []*Job {
+	live := liveMarks()
+	return slices.DeleteFunc(slices.Clone(t.all), func(job *Job) bool { return job.Running() || !live[job.mark] })
+}
+
+// Lingering returns the jobs that have ended while their descendants run, oldest first. It leaves out a job whose PID
+// now means another.
+func (t *Table) Lingering() []*Job {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	byPID := map[int]*Job{}
+	for _, job := range t.all {
+		byPID[job.PID] = job
+	}
+	return slices.DeleteFunc(t.lingering(), func(job *Job) bool { return byPID[job.PID] != job })
 }
 
 // Running returns the processes that have not ended, oldest first.

@@ -1,0 +1,89 @@
+package process
+
+import (
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+)
+
+const (
+	// killWait bounds the wait for killed processes. One that is stuck in the kernel may never end.
+	killWait = 5 * time.Second
+	// maxPollInterval is the longest pause between two looks at processes that should end.
+	maxPollInterval = 20 * time.Millisecond
+)
+
+// Kill kills the process and all its descendants, also those in another process group or session. It returns when they
+// have ended, so that their ports and locks are free.
+func (p *Process) Kill() { killAndWait(p.PID, p.mark) }
+
+// Signal sends a signal to the process's group. SIGKILL works like Kill.
+func (p *Process) Signal(signal syscall.Signal) error {
+	if err := p.checkAlive(); err != nil {
+		return err
+	}
+	if signal == syscall.SIGKILL {
+		p.Kill()
+	} else {
+		_ = syscall.Kill(-p.PID, signal) // it may have ended just now
+	}
+	return nil
+}
+
+// HasDescendants reports whether a process that has ended has left others running.
+func (p *Process) HasDescendants() bool { return liveMarks()[p.mark] }
+
+// SignalDescendants sends a signal to all that a process has left running after its end. SIGKILL works like Kill.
+func (p *Process) SignalDescendants(signal syscall.Signal) error {
+	if !p.HasDescendants() {
+		return fmt.Errorf("%w: %d and its descendants have ended", ErrNotFound, p.PID)
+	}
+	if signal == syscall.SIGKILL {
+		killAndWait(noLeader, p.mark)
+	} else {
+		signalFamily(noLeader, p.mark, signal)
+	}
+	return nil
+}
+
+// Stop asks the process and its descendants to end, and kills those that remain after the grace. The process itself
+// may have ended long ago. Stop returns when all have ended.
+func (p *Process) Stop(grace time.Duration) {
+	leader := p.PID
+	if p.checkAlive() != nil {
+		leader = noLeader
+	}
+	awaitEnd(signalFamily(leader, p.mark, syscall.SIGTERM), grace)
+	killAndWait(leader, p.mark)
+}
+
+// signalFamily sends a signal once to each process of a command, and returns them.
+func signalFamily(leader int, m mark, signal syscall.Signal) []int {
+	family := findFamily(leader, m)
+	if leader != noLeader {
+		_ = syscall.Kill(-leader, signal) // all at once, or a shell could run its next command
+	}
+	for _, pid := range family {
+		if group, err := syscall.Getpgid(pid); err == nil && group != leader {
+			_ = syscall.Kill(pid, signal) // it may have ended
+		}
+	}
+	return family
+}
+
+func killAndWait(leader int, m mark) { awaitEnd(killFamily(leader, m), killWait) }
+
+// awaitEnd waits until these processes have ended, or for the timeout. It polls, because they need not be children.
+func awaitEnd(pids []int, timeout time.Duration) {
+	deadline := time.Now().Add(timeout)
+	for pause := time.Millisecond; time.Now().Before(deadline); pause = min(2*pause, maxPollInterval) {
+		listing.Lock()
+		pids = slices.DeleteFunc(pids, hasEnded)
+		listing.Unlock()
+		if len(pids) == 0 {
+			return
+		}
+		time.Sleep(pause)
+	}
+}
