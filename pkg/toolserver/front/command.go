@@ -13,11 +13,24 @@ import (
 // bash is the program that E2B's SDKs ask for, whatever the image has.
 const bash = "/bin/bash"
 
-// restorePath undoes what Debian's /etc/profile does to a login shell, which is to replace the image's PATH. Folders that a profile has put
-// before the system's stay first. It has no line break, so that the line numbers of a command stay right.
-const restorePath = `case ":$PATH:" in *":$SANDBOX_PATH:"*) ;; ` +
+// restorePath undoes what Debian's /etc/profile does to a login shell, which is to replace the image's PATH. Folders
+// that a profile has put before the system's stay first. It has no line break, so that the line numbers of a command
+// stay right.
+const restorePath = `{ case ":$PATH:" in *":$SANDBOX_PATH:"*) ;; ` +
 	`*:/usr/local/*) PATH=:$PATH; PATH=${PATH%%:/usr/local/*}:$SANDBOX_PATH:/usr/local/${PATH#*:/usr/local/}; PATH=${PATH#:};; ` +
-	`*) PATH=$SANDBOX_PATH:$PATH;; esac; unset SANDBOX_PATH; `
+	`*) PATH=$SANDBOX_PATH:$PATH;; esac; unset SANDBOX_PATH; }`
+
+// withRestoredPath puts restorePath before a command line, so that bash still replaces itself by the last program of
+// "cd app && server". That decides which process a deadline kills, and bash does not do it if a semicolon precedes such
+// a list. Other lines get a semicolon: an & would take restorePath into the background, and && cannot precede a comment.
+func withRestoredPath(line string) string {
+	isList := strings.Contains(line, "&&") || strings.Contains(line, "||")
+	hasAmpersand := strings.Contains(strings.ReplaceAll(line, "&&", ""), "&")
+	if isList && !hasAmpersand && !strings.HasPrefix(strings.TrimSpace(line), "#") {
+		return restorePath + " && " + line
+	}
+	return restorePath + "; " + line
+}
 
 // plainCommand builds the process for a request. Without a program, the class's shell gets the arguments.
 func (f *Front) plainCommand(asked processConfig) (*exec.Cmd, error) {
@@ -54,10 +67,11 @@ func (f *Front) e2bCommand(asked processConfig) (*exec.Cmd, error) {
 	path := "SANDBOX_PATH=" + process.Environment(cmd.Env).Get("PATH")
 	switch args := cmd.Args[1:]; {
 	case len(args) >= 3 && slices.Equal(args[:2], []string{"-l", "-c"}):
-		args[2] = restorePath + args[2]
+		args[2] = withRestoredPath(args[2])
 		cmd.Env = append(cmd.Env, path)
 	case slices.Equal(args, []string{"-i", "-l"}) && asked.Cmd == bash:
-		cmd.Env = append(cmd.Env, path, `PROMPT_COMMAND=if [ -n "$SANDBOX_PATH" ]; then `+restorePath+`export -n PROMPT_COMMAND; fi`)
+		const once = `if [ -n "$SANDBOX_PATH" ]; then ` + restorePath + `; export -n PROMPT_COMMAND; fi`
+		cmd.Env = append(cmd.Env, path, "PROMPT_COMMAND="+once)
 	}
 	return cmd, nil
 }

@@ -42,7 +42,8 @@ type startRequest struct {
 	Tag     string
 	// Stdin is true if it is left out, as for E2B's older SDKs.
 	Stdin *bool
-	// TimeoutMs is ours. Unlike Connect-Timeout-Ms it does not end the stream, so the caller gets the last output and the end event.
+	// TimeoutMs is ours. Unlike Connect-Timeout-Ms it also kills the descendants, and does not end the stream, so the
+	// caller gets the last output and the end event.
 	TimeoutMs int64
 }
 
@@ -120,9 +121,9 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 	}
 	spec := process.Spec{Cmd: cmd, Terminal: in.PTY.size(), Timeout: timeoutOf(in.TimeoutMs)}
 	spec.OpenInput = in.Stdin == nil || *in.Stdin
-	if deadline, limited := ctx.Deadline(); limited {
-		spec.Timeout = max(time.Until(deadline), time.Millisecond)
-	}
+	// E2B's SDKs send Connect-Timeout-Ms by default, also for a server in the background. Programs written for E2B rely
+	// on it ending only the process itself.
+	spec.Deadline, _ = ctx.Deadline()
 	p, reader, err := f.Processes.Start(spec, asked)
 	if err != nil {
 		return startError(cmd, err)
@@ -272,7 +273,8 @@ func (f *Front) sendSignal(_ context.Context, in *processRequest) (*empty, error
 		return nil, err
 	}
 	err = p.Signal(signal)
-	if errors.Is(err, process.ErrNotFound) && in.Descendants {
+	// A command that its deadline cut short has not finished, so a kill is meant for the rest of it.
+	if errors.Is(err, process.ErrNotFound) && (in.Descendants || p.Expired()) {
 		err = p.SignalDescendants(signal)
 	}
 	return &empty{}, err

@@ -32,8 +32,10 @@ type Spec struct {
 	// Stdin is the whole input of a process with pipes. Without it, OpenInput keeps the input open for Write.
 	Stdin     io.Reader
 	OpenInput bool
-	// Timeout is when the process is killed; zero means never.
+	// Timeout is when the process is killed with its descendants; zero means never.
 	Timeout time.Duration
+	// Deadline is when the process alone is killed; zero means never.
+	Deadline time.Time
 	// Output receives what the process writes, one call at a time, and must not keep the data. The process waits for it.
 	Output func(Stream, []byte)
 }
@@ -42,7 +44,7 @@ type Spec struct {
 type Exit struct {
 	// Code is 128 plus the signal's number if a signal ended the process.
 	Code int
-	// TimedOut is true if Wait killed the process, at its timeout or because the context ended.
+	// TimedOut is true if Wait killed the process, at its timeout or deadline, or because the context ended.
 	TimedOut bool
 	// KilledByGuard is true if Family.KillForMemory killed the process.
 	KilledByGuard bool
@@ -61,6 +63,9 @@ type Process struct {
 	reaped  chan struct{}
 	status  syscall.WaitStatus // set when reaped is closed
 	timeout time.Duration
+
+	deadline time.Time
+	expired  atomic.Bool
 
 	kernelKills       func() int
 	kernelKillsBefore atomic.Int64
@@ -81,6 +86,7 @@ func (r *Runner) Start(spec Spec) (*Process, error) {
 	p := &Process{
 		reaped:      make(chan struct{}),
 		timeout:     spec.Timeout,
+		deadline:    spec.Deadline,
 		kernelKills: r.KernelKills,
 		terminal:    spec.Terminal != nil,
 		stdin:       spec.Stdin,
@@ -110,12 +116,16 @@ func (r *Runner) Start(spec Spec) (*Process, error) {
 }
 
 // Wait feeds the process and delivers its output until it ends. At its timeout, or if ctx ends, Wait kills it with all
-// its descendants. After a normal end they keep running.
+// its descendants. After a normal end or its deadline they keep running.
 func (p *Process) Wait(ctx context.Context) Exit {
 	if p.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, p.timeout)
 		defer cancel()
+	}
+	if !p.deadline.IsZero() {
+		timer := time.AfterFunc(time.Until(p.deadline), p.expire)
+		defer timer.Stop()
 	}
 	if p.stdin != nil {
 		go p.feed()
@@ -127,6 +137,7 @@ func (p *Process) Wait(ctx context.Context) Exit {
 	var exit Exit
 	select {
 	case <-p.reaped:
+		exit.TimedOut = p.Expired()
 	case <-ctx.Done():
 		exit.TimedOut = true
 		p.Kill()

@@ -31,6 +31,19 @@ func (p *Process) Signal(signal syscall.Signal) error {
 	return nil
 }
 
+// expire kills the process alone. The lock keeps it from being reaped, after which its PID could be another's.
+func (p *Process) expire() {
+	children.Lock()
+	defer children.Unlock()
+	if p.checkAlive() == nil {
+		p.expired.Store(true)
+		_ = syscall.Kill(p.PID, syscall.SIGKILL)
+	}
+}
+
+// Expired reports whether the process was killed at its Spec's Deadline.
+func (p *Process) Expired() bool { return p.expired.Load() }
+
 // HasDescendants reports whether a process that has ended has left others running.
 func (p *Process) HasDescendants() bool { return liveMarks()[p.mark] }
 
