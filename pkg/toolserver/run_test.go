@@ -289,7 +289,7 @@ func TestRun_Refused_SaysWhatToDo(t *testing.T) {
 		`envs has the name "A=B"`:        {"process": object{"cmd": "true", "envs": object{"A=B": ""}}},
 		`no program "none" in PATH`:      {"process": object{"cmd": "none"}},
 		"permission denied: check the":   {"process": object{"cmd": os.DevNull}},
-		"too long: pass long text throu": shell(strings.Repeat("x", 3<<20)),
+		"too long: pass long text throu": {"process": object{"cmd": "true", "args": []string{strings.Repeat("x", 3<<20)}}},
 	} {
 		got := s.begin(message).finish()
 		assert.Zero(t, got.pid, want)
@@ -305,7 +305,7 @@ func TestRun_LeavesTheTableOfBackgroundProcessesAlone(t *testing.T) {
 	s := newSandbox(t)
 	t.Cleanup(s.stop)
 	start := func(line string) *commandStream {
-		return s.stream("/process.Process/Start", bytes.NewReader(envelope(t, shell(line))))
+		return s.start(shell(line))
 	}
 	job := start("exit 7").finish()
 	for range process.MaxFinished + 1 {

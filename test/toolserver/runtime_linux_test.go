@@ -41,6 +41,9 @@ func TestRuntime(t *testing.T) {
 			got := s.call("run_command", object{"command": "cat; echo $PPID; exit 3", "stdin": "parent "})
 			assert.Equal(t, result{ExitCode: 3, Stdout: "parent 1\n"}, got)
 		},
+		"a command line that is too long for an argument": func(t *testing.T, s *sandbox) {
+			assert.Equal(t, result{Stdout: "140001\n"}, s.run("wc -c <<END\n"+strings.Repeat("x", 140_000)+"\nEND"))
+		},
 		"a program's foreground command, with its input in a temporary file": func(t *testing.T, s *sandbox) {
 			events := s.stream("/process.Process/Run", object{
 				"process": object{"args": []string{"-c", "wc -c; exit 3"}}, "tailBytes": 100,

@@ -126,7 +126,7 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 	spec.Deadline, _ = ctx.Deadline()
 	p, reader, err := f.Processes.Start(spec, asked)
 	if err != nil {
-		return startError(cmd, err)
+		return startError(cmd, f.Files.WithRemedy(err))
 	}
 	defer reader.Close()
 	return follow(ctx, request.Header(), stream, p, reader, processEvent{Start: &startEvent{PID: p.PID}})

@@ -27,11 +27,18 @@ func Started() <-chan struct{} { return started }
 // start starts the command in a new session, which leaves it no terminal to wait at unless it is given one.
 func (p *Process) start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr.Setsid = true
-	err := p.startListed(cmd)
-	if errors.Is(err, syscall.EAGAIN) {
-		return processLimitError()
-	}
+	childEnd, err := p.pipeLongLine(cmd)
 	if err != nil {
+		return err
+	}
+	err = p.startListed(cmd)
+	_ = childEnd.Close() // it may be nil
+	switch {
+	case errors.Is(err, syscall.EAGAIN):
+		return processLimitError()
+	case errors.Is(err, syscall.E2BIG):
+		return explainTooLong(cmd, err)
+	case err != nil:
 		return err
 	}
 	select {

@@ -59,6 +59,7 @@ func (p *Process) feed() {
 
 // releasePipes keeps the children of a process that has ended from holding up Wait.
 func (p *Process) releasePipes() {
+	_ = p.line.Close() // it may be nil, or closed
 	deadline := time.Now().Add(OutputGrace)
 	for _, pipe := range p.outputs {
 		_ = pipe.file.SetReadDeadline(deadline)

@@ -76,6 +76,8 @@ type Process struct {
 	input    *os.File      // nil if it has none
 	writing  chan struct{} // full during a write, so that the inputs of two callers are not mixed
 
+	line *os.File // the pipe of a long command line; nil if it has none
+
 	outputs []outputPipe
 	reading sync.Mutex // held while output is read and delivered
 	deliver func(Stream, []byte)

@@ -87,7 +87,7 @@ func (t *Table) Start(spec Spec, asked Description) (*Job, *Reader, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	job := &Job{Process: p, Asked: asked, output: output, done: make(chan struct{})}
+	job := &Job{Process: p, Asked: asked.abridged(), output: output, done: make(chan struct{})}
 	t.add(job)
 	reader := job.Attach(0)
 	go func() {
