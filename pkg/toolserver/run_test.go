@@ -279,6 +279,7 @@ func TestRun_RequestBreaksOff_StartsNothing(t *testing.T) {
 
 func TestRun_Refused_SaysWhatToDo(t *testing.T) {
 	s := newSandbox(t)
+	long := strings.Repeat("x", 3<<20)
 	for want, message := range map[string]object{
 		"neither cmd nor args":           {},
 		"timeoutMs is negative":          shell("true", "timeoutMs", -1),
@@ -289,7 +290,7 @@ func TestRun_Refused_SaysWhatToDo(t *testing.T) {
 		`envs has the name "A=B"`:        {"process": object{"cmd": "true", "envs": object{"A=B": ""}}},
 		`no program "none" in PATH`:      {"process": object{"cmd": "none"}},
 		"permission denied: check the":   {"process": object{"cmd": os.DevNull}},
-		"too long: pass long text throu": {"process": object{"cmd": "true", "args": []string{strings.Repeat("x", 3<<20)}}},
+		"too long: pass long text throu": {"process": object{"cmd": "true", "args": []string{long}}},
 	} {
 		got := s.begin(message).finish()
 		assert.Zero(t, got.pid, want)

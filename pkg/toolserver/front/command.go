@@ -22,7 +22,8 @@ const restorePath = `{ case ":$PATH:" in *":$SANDBOX_PATH:"*) ;; ` +
 
 // withRestoredPath puts restorePath before a command line, so that bash still replaces itself by the last program of
 // "cd app && server". That decides which process a deadline kills, and bash does not do it if a semicolon precedes such
-// a list. Other lines get a semicolon: an & would take restorePath into the background, and && cannot precede a comment.
+// a list. Other lines get a semicolon: an & would take restorePath into the background, and a comment alone cannot
+// follow &&.
 func withRestoredPath(line string) string {
 	isList := strings.Contains(line, "&&") || strings.Contains(line, "||")
 	hasAmpersand := strings.Contains(strings.ReplaceAll(line, "&&", ""), "&")

@@ -145,7 +145,7 @@ func (f *Family) KillForMemory() {
 	for _, member := range f.parentsFirst() {
 		_ = syscall.Kill(member.pid, syscall.SIGKILL) // it may have ended
 	}
-	f.kill()
+	killFamily(f.leader(), f.mark) // the guard does its own waiting
 }
 
 func (f *Family) parentsFirst() []entry {
@@ -162,13 +162,14 @@ func (f *Family) parentsFirst() []entry {
 	return ordered
 }
 
-// kill kills the processes that belong to the family now, and returns them.
-func (id familyID) kill() []int {
-	leader := noLeader
-	if id.session > 1 { // kill(2) takes the other groups for this process's own, and for all processes
-		leader = id.session
+// kill kills the processes that belong to the family now, and waits for their end.
+func (id familyID) kill() { killAndWait(id.leader(), id.mark) }
+
+func (id familyID) leader() int {
+	if id.session <= 1 { // kill(2) takes these groups for this process's own, and for all processes
+		return noLeader
 	}
-	return killFamily(leader, id.mark)
+	return id.session
 }
 
 // Ended reports whether all members have ended, and so have released their memory.

@@ -76,7 +76,7 @@ func KillOffender(pid int) bool {
 			if families()[id] == nil { // it has ended, and its PID may be another command's by now
 				return false
 			}
-			awaitEnd(id.kill(), killWait)
+			id.kill()
 			return true
 		}
 	}

@@ -43,6 +43,10 @@ type Job struct {
 	collected atomic.Bool // somebody has been told its exit code
 	done      chan struct{}
 	exit      Exit // set when done is closed
+
+	// checked is true once the table has looked for descendants after the job's end, and lingers if it found any the
+	// last time. The table's lock guards both.
+	checked, lingers bool
 }
 
 // Attach returns a reader that begins at an offset, or at Unread.
@@ -112,26 +116,43 @@ func (t *Table) add(job *Job) {
 	t.forget()
 }
 
-// forget keeps MaxFinished jobs that have ended, beside the newest maxLingering whose descendants run. Those whose exit
-// code somebody has got go first, so that a series of short commands does not cost a job its result.
+// forget keeps MaxFinished jobs that have ended, beside the newest maxLingering whose descendants run.
 func (t *Table) forget() {
-	ended := slices.DeleteFunc(slices.Clone(t.all), (*Job).Running)
-	if len(ended) <= MaxFinished {
-		return
+	for next := t.nextToForget(); next != nil; next = t.nextToForget() {
+		if next.checked {
+			t.all = slices.DeleteFunc(t.all, func(job *Job) bool { return job == next })
+		} else {
+			t.checkDescendants()
+		}
 	}
-	kept := t.lingering()
-	kept = kept[max(0, len(kept)-maxLingering):]
-	ended = slices.DeleteFunc(ended, func(job *Job) bool { return slices.Contains(kept, job) })
-	for len(ended) > MaxFinished {
-		i := max(0, slices.IndexFunc(ended, func(job *Job) bool { return job.collected.Load() }))
-		t.all = slices.DeleteFunc(t.all, func(job *Job) bool { return job == ended[i] })
-		ended = slices.Delete(ended, i, i+1)
+}
+
+// nextToForget returns nil if there is room. Jobs whose exit code somebody has got go first, so that a series of short
+// commands does not cost a job its result.
+func (t *Table) nextToForget() *Job {
+	lingering := t.lingering()
+	kept := lingering[max(0, len(lingering)-maxLingering):]
+	ended := slices.DeleteFunc(slices.Clone(t.all), func(job *Job) bool {
+		return job.Running() || slices.Contains(kept, job)
+	})
+	if len(ended) <= MaxFinished {
+		return nil
+	}
+	return ended[max(0, slices.IndexFunc(ended, func(job *Job) bool { return job.collected.Load() }))]
+}
+
+// checkDescendants checks all jobs that have ended at once, because reading /proc is too slow to do for each command.
+func (t *Table) checkDescendants() {
+	ended := slices.DeleteFunc(slices.Clone(t.all), (*Job).Running)
+	live := liveMarks()
+	for _, job := range ended {
+		job.checked = true
+		job.lingers = live[job.mark]
 	}
 }
 
 func (t *Table) lingering() []*Job {
-	live := liveMarks()
-	return slices.DeleteFunc(slices.Clone(t.all), func(job *Job) bool { return job.Running() || !live[job.mark] })
+	return slices.DeleteFunc(slices.Clone(t.all), func(job *Job) bool { return !job.lingers })
 }
 
 // Lingering returns the jobs that have ended while their descendants run, oldest first. It leaves out a job whose PID
@@ -139,6 +160,7 @@ func (t *Table) lingering() []*Job {
 func (t *Table) Lingering() []*Job {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.checkDescendants()
 	byPID := map[int]*Job{}
 	for _, job := range t.all {
 		byPID[job.PID] = job
