@@ -23,14 +23,18 @@ var markResource = sync.OnceValue(func() int {
 // markNextChild sets the limit of this process, so that its next child has it from the start. The caller holds the lock
 // of children.
 func markNextChild() mark {
-	limit := unix.Rlimit{Cur: firstMark + rand.Uint64N(firstMark), Max: unix.RLIM_INFINITY}
+	limit := unix.Rlimit{Cur: firstMark + rand.Uint64N(firstMark)&^uint64(callBits), Max: unix.RLIM_INFINITY}
 	if unix.Setrlimit(markResource(), &limit) != nil {
 		return 0
 	}
 	return mark(limit.Cur)
 }
 
-func markOf(pid int) mark {
+// markOf returns the mark of the command that a process belongs to.
+func markOf(pid int) mark { return callMarkOf(pid) &^ callBits }
+
+// callMarkOf returns the mark with the number of a Call.
+func callMarkOf(pid int) mark {
 	var limit unix.Rlimit
 	if unix.Prlimit(pid, markResource(), nil, &limit) != nil || limit.Cur/firstMark != 1 {
 		return 0

@@ -7,3 +7,7 @@ package process
 func markNextChild() mark { return 0 }
 
 func markOf(int) mark { return 0 }
+
+func callMarkOf(int) mark { return 0 }
+
+func markResource() int { return 0 }

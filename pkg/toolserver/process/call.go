@@ -1,0 +1,117 @@
+package process
+
+import (
+	"slices"
+	"syscall"
+)
+
+// callBits are the bits of a mark that number a Call. They are zero in the mark of a command.
+const callBits mark = 1<<24 - 1
+
+// Call is one request to a process that serves many, such as an interpreter. It tells the descendants that the process
+// starts for this request from those that it has started for earlier ones.
+type Call struct {
+	process *Process
+	mark    mark // zero if the process has none
+}
+
+// CallMark tells a process how to mark the descendants of a Call: it sets its own soft limit of Resource to During when
+// the call begins, and to After when it has ended. The tool server cannot do that for it, because the command may be a
+// wrapper script, and the process that serves the call its child.
+type CallMark struct {
+	Resource int    `json:"resource"`
+	During   uint64 `json:"during"`
+	After    uint64 `json:"after"`
+}
+
+// Call returns the call with this number. Each call of a process needs another one.
+func (p *Process) Call(number int) Call {
+	if p.mark == 0 {
+		return Call{process: p}
+	}
+	return Call{process: p, mark: p.mark + 1 + mark(number)%callBits}
+}
+
+// Mark returns nil if this system has no marks. Then calls cannot be told apart.
+func (c Call) Mark() *CallMark {
+	if c.mark == 0 {
+		return nil
+	}
+	return &CallMark{Resource: markResource(), During: uint64(c.mark), After: uint64(c.process.mark)}
+}
+
+// Interrupt sends SIGINT to the process and to the descendants of this call.
+func (c Call) Interrupt() {
+	if c.mark == 0 {
+		_ = c.process.Signal(syscall.SIGINT) // it may have ended
+		return
+	}
+	// The process goes first, or it would take the end of a child for that child's own failure.
+	for _, pid := range c.withProcess() {
+		_ = syscall.Kill(pid, syscall.SIGINT) // it may have ended
+	}
+}
+
+// KillDescendants kills the descendants of a call that has ended.
+func (c Call) KillDescendants() {
+	if c.mark != 0 {
+		killAll(c.descendants)
+	}
+}
+
+// KillWithProcess kills the process and the descendants of this call. It returns a function that kills the descendants
+// of earlier calls; nil if there are none.
+func (c Call) KillWithProcess() (killRest func()) {
+	if c.mark == 0 {
+		c.process.Kill()
+		return nil
+	}
+	killed := killAll(c.withProcess)
+	family := familyID{mark: c.process.mark}
+	if !slices.ContainsFunc(findFamily(noLeader, family.mark), func(pid int) bool { return !killed[pid] }) {
+		return nil
+	}
+	return family.kill
+}
+
+func (c Call) withProcess() []int {
+	if c.process.checkAlive() != nil { // its ID may be another's by now
+		return c.descendants()
+	}
+	return append([]int{c.process.PID}, c.descendants()...)
+}
+
+// descendants returns the processes that have the call's mark, and those below them that have lost theirs.
+func (c Call) descendants() []int {
+	var found []int
+	unmarked := map[int][]int{} // by their parents
+	for _, e := range otherProcesses() {
+		switch {
+		case e.pid == c.process.PID:
+		case e.mark == 0:
+			unmarked[e.parent] = append(unmarked[e.parent], e.pid)
+		case e.mark == c.process.mark && callMarkOf(e.pid) == c.mark:
+			found = append(found, e.pid)
+		}
+	}
+	for i := 0; i < len(found); i++ {
+		found = append(found, unmarked[found[i]]...)
+	}
+	return found
+}
+
+// killAll kills what find returns, until that finds nothing new.
+func killAll(find func() []int) (killed map[int]bool) {
+	killed = map[int]bool{}
+	for range maxKillRounds {
+		before := len(killed)
+		for _, pid := range find() {
+			killed[pid] = true
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+		}
+		if len(killed) == before {
+			break
+		}
+	}
+	return killed
+}
