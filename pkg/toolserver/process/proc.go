@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // entry is a process as /proc shows it.
@@ -37,16 +38,30 @@ func otherPIDs() (pids []int) {
 func Alone() bool { return len(otherPIDs()) == 0 }
 
 // listing keeps many commands that are killed or refused at once from taking a thread each.
-var listing sync.Mutex
+var listing struct {
+	sync.Mutex
+	begun  atomic.Int64 // how many listings have begun
+	latest []entry
+}
 
-// maxListings bounds how often otherProcesses looks for new processes.
-const maxListings = 4
-
-// otherProcesses looks again if a process has ended since it was listed. It may have forked first, as a daemon does,
-// and then neither it nor its child would be seen running.
-func otherProcesses() (entries []entry) {
+// otherProcesses returns a listing that has begun after the call, and must not be changed. Callers that wait at the
+// same time share one, or killing many commands at once would take quadratic time.
+func otherProcesses() []entry {
+	before := listing.begun.Load()
 	listing.Lock()
 	defer listing.Unlock()
+	if listing.begun.CompareAndSwap(before, before+1) {
+		listing.latest = readEntries()
+	}
+	return listing.latest
+}
+
+// maxListings bounds how often readEntries looks for new processes.
+const maxListings = 4
+
+// readEntries looks again if a process has ended since it was listed. It may have forked first, as a daemon does,
+// and then neither it nor its child would be seen running.
+func readEntries() (entries []entry) {
 	seen := map[int]bool{}
 	for range maxListings {
 		complete := true
