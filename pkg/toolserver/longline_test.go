@@ -41,6 +41,12 @@ func TestLongCommandLine_IsListedByItsBeginning(t *testing.T) {
 	assert.Regexp(t, `"cat .*\[\.\.\. \d+ bytes are left out\]"`, string(list))
 }
 
+func TestLongCommandLine_PastTheRequestLimit_IsRefusedWithTheRemedy(t *testing.T) {
+	got := newSandbox(t).start(shell(strings.Repeat("x", 4<<20))).finish().err
+	assert.Equal(t, "invalid_argument", got.Code)
+	assert.Contains(t, got.Message, "more than 4 MiB: pass long text through stdin")
+}
+
 func TestLongVariable_IsRefusedWithTheRemedy(t *testing.T) {
 	s := newSandbox(t)
 	long := strings.Repeat("x", 3<<20)

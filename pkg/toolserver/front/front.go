@@ -96,7 +96,7 @@ func (f *Front) procedures() map[string]http.Handler {
 	const processes, files = "/process.Process/", "/filesystem.Filesystem/"
 	all := map[string]http.Handler{}
 	all[runProcedure] = http.HandlerFunc(f.run)
-	addStream(all, processes+"Start", f.start)
+	addStream(all, processes+"Start", f.start, connect.WithInterceptors(explainTooLarge{}))
 	addStream(all, processes+"Connect", f.attach)
 	addUnary(all, processes+"List", f.listProcesses)
 	addUnary(all, processes+"SendInput", f.sendInput)
@@ -170,10 +170,10 @@ func addUnary[In, Out any](to map[string]http.Handler, procedure string, serve f
 }
 
 func addStream[In, Out any](to map[string]http.Handler, procedure string,
-	serve func(context.Context, *connect.Request[In], *connect.ServerStream[Out]) error) {
+	serve func(context.Context, *connect.Request[In], *connect.ServerStream[Out]) error, more ...connect.HandlerOption) {
 	to[procedure] = connect.NewServerStreamHandler(procedure, func(ctx context.Context, in *connect.Request[In], out *connect.ServerStream[Out]) error {
 		return rpcError(serve(ctx, in, out))
-	}, rpcOptions...)
+	}, append(more, rpcOptions...)...)
 }
 
 // keepAliveInterval returns the longest silence that a caller accepts on a stream.
