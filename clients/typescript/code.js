@@ -54,6 +54,7 @@ export async function runCode(front, code, options) {
   const { context, language, envs, timeout = 60, onStdout, onStderr, onResult, signal } = checked(
     options, "context language envs timeout onStdout onStderr onResult signal",
   );
+  // Without timeout_ms, the sandbox would give results in the form that E2B's SDKs expect.
   const body = JSON.stringify({ code, context_id: context, language, env_vars: envs, timeout_ms: milliseconds(timeout) });
   const response = await front.open("POST", "/execute", { body, signal });
   const [stdout, stderr] = [new Tail(), new Tail()];

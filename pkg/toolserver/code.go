@@ -12,6 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
 
 const (
@@ -19,12 +20,22 @@ const (
 	maxImages, maxImageBytes = 8, 4 << 20
 
 	describeRunCode = "Run Python code, as in a notebook. Variables and imports stay from one call to the next. " +
-		"You get its output, the value of its last expression, and matplotlib figures as images."
+		"You get its output, the value of its last expression, and matplotlib figures as images. " +
+		"!command and %pip install work."
 )
 
 type codeInput struct {
 	Code           string  `json:"code" jsonschema:"Python code"`
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty" jsonschema:"seconds until the code is interrupted, which keeps its variables; at most 3600"`
+	Restart        bool    `json:"restart,omitempty" jsonschema:"first restart Python, which drops its variables and ends its processes"`
+}
+
+// Rewrite lets a call that only restarts leave the code out.
+func (*codeInput) Rewrite(arguments toolschema.Arguments) error {
+	if arguments["restart"] != nil && arguments["code"] == nil {
+		arguments["code"] = ""
+	}
+	return nil
 }
 
 type codeResult struct {
@@ -61,7 +72,8 @@ func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult
 	shown, failure := &output{send: silent, limit: limit}, &output{send: silent, limit: limit}
 	result := &codeResult{}
 	timeout := cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.defaultTimeout)
-	err = s.interpreter.Run(ctx, interpreter.Request{Code: in.Code, Timeout: timeout}, func(event interpreter.Event) {
+	request := interpreter.Request{Code: in.Code, Timeout: timeout, Restart: in.Restart}
+	err = s.interpreter.Run(ctx, request, func(event interpreter.Event) {
 		switch event.Type {
 		case interpreter.EventStdout:
 			stdout.add(event.Text)

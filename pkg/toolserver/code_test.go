@@ -1,7 +1,10 @@
 package toolserver
 
 import (
+	"encoding/json"
 	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -11,12 +14,18 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
-func TestRunCode(t *testing.T) {
+func newPythonSandbox(t *testing.T) *sandbox {
+	t.Helper()
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("this needs python3")
 	}
 	s := newSandbox(t)
 	t.Cleanup(s.stop)
+	return s
+}
+
+func TestRunCode(t *testing.T) {
+	s := newPythonSandbox(t)
 	run := func(code string) codeResult { return succeed[codeResult](s, "run_code", codeInput{Code: code}) }
 
 	assert.Equal(t, codeResult{Stdout: "é\nchild\n", Result: "42\n"}, run("import os; x = 20; print('é'); os.system('echo child'); x + 22"))
@@ -30,6 +39,79 @@ func TestRunCode(t *testing.T) {
 
 	assert.Contains(t, run("os._exit(3)").Error, "exit code 3, and the context's variables are gone")
 	assert.Contains(t, run("x").Error, "NameError")
+}
+
+func TestRunCode_Restart_DropsTheVariablesFirst(t *testing.T) {
+	s := newPythonSandbox(t)
+	run := func(in any) codeResult { return succeed[codeResult](s, "run_code", in) }
+
+	run(codeInput{Code: "x = 1"})
+	assert.Equal(t, "False\n", run(codeInput{Code: "y = 1; 'x' in dir()", Restart: true}).Result)
+	s.refusal("run_code", codeInput{Restart: true, TimeoutSeconds: -1})
+	assert.Equal(t, "1\n", run(codeInput{Code: "y"}).Result, "a refused call does not restart")
+	assert.Equal(t, codeResult{}, run(map[string]any{"restart": true}))
+	assert.Contains(t, run(codeInput{Code: "y"}).Error, "NameError")
+}
+
+func TestRunCode_HugeException_IsBounded(t *testing.T) {
+	result := succeed[codeResult](newPythonSandbox(t), "run_code", codeInput{Code: "raise ValueError('x' * (4 << 20))"})
+	assert.LessOrEqual(t, len(result.Error), 256<<10)
+	assert.True(t, result.Truncated || strings.Contains(result.Error, "characters are left out"))
+}
+
+// execute returns the lines of the answer to /execute that are between its first and its last.
+func (s *sandbox) execute(request map[string]any) []string {
+	s.t.Helper()
+	body, err := json.Marshal(request)
+	require.NoError(s.t, err)
+	front := *s
+	front.url = "http://" + s.address + "/execute"
+	_, answer, _ := front.post(string(body), nil)
+	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(answer), "\n"), func(line string) bool {
+		return strings.HasPrefix(line, `{"type":"keepalive"`)
+	})
+	return lines[1 : len(lines)-1]
+}
+
+func TestExecute_OnlyE2BsSDKsGetTheirFormsOfAResult(t *testing.T) {
+	s := newPythonSandbox(t)
+	s.execute(map[string]any{"code": `import datetime
+class Shown:
+    def __repr__(self): return "shown"
+    def _repr_mimebundle_(self, **_): return {"a/json": {"b": 1}, "image/gif": b"gif", "type": "other"}
+loop = []
+loop.append(loop)`})
+	const extra = `"a/json": {"b": 1}, "image/gif": "Z2lm"`
+	for code, want := range map[string]struct{ ours, e2b string }{
+		`"hi"`:    {`"'hi'"`, `"hi", "extra": {}`},
+		`"it's"`:  {`"\"it's\""`, `"it's", "extra": {}`},
+		`""`:      {`"''"`, `"", "extra": {}`},
+		`[1, ()]`: {`"[1, ()]"`, `"[1, ()]", "json": [1, []], "extra": {}`},
+		`{1: float("nan"), "d": datetime.date(2020, 1, 2)}`: {
+			`"{1: nan, 'd': datetime.date(2020, 1, 2)}"`,
+			`"{1: nan, 'd': datetime.date(2020, 1, 2)}", "json": {"1": null, "d": "2020-01-02"}, "extra": {}`,
+		},
+		`[Shown()]`: {`"[shown]"`, `"[shown]", "extra": {}`},
+		`loop`:      {`"[[...]]"`, `"[[...]]", "extra": {}`},
+		`Shown()`:   {`"shown"`, `"shown", ` + extra + `, "extra": {"type": "other", ` + extra + `}`},
+	} {
+		const start = `{"type": "result", "is_main_result": true, "text": `
+		assert.JSONEq(t, start+want.e2b+"}", s.execute(map[string]any{"code": code})[0], code)
+		for _, timeout := range []any{nil, 0} {
+			ours := s.execute(map[string]any{"code": code, "timeout_ms": timeout})
+			assert.JSONEq(t, start+want.ours+"}", ours[0], code)
+		}
+	}
+	assert.Contains(t, s.execute(map[string]any{"code": `{"z": 2**63 + 1, "a": 0}`})[0],
+		`"json":{"z":9223372036854775809,"a":0}`)
+
+	large := s.execute(map[string]any{"code": `["x" * (5 << 20)]`})
+	require.Len(t, large, 2)
+	assert.Contains(t, large[0], "The form 'json' of a result was left out")
+	assert.Greater(t, len(large[1]), 5<<20, "the result keeps its text")
+
+	failed := s.execute(map[string]any{"code": `raise ValueError("<" * (6 << 20))`, "timeout_ms": 0})
+	assert.InDelta(t, 6<<20, len(failed[0]), 1<<20, "our packages refuse a line of more than 32 MiB")
 }
 
 func TestRunCode_WithoutPython_IsNotListed_AndSaysWhy(t *testing.T) {

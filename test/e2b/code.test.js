@@ -13,7 +13,7 @@ test("state, output and the last expression", async () => {
   const first = await run("import os, sys; x = 20; print('é'); print('err', file=sys.stderr)", { onStdout: ({ line }) => printed.push(line) });
   assert.deepEqual([first.logs.stdout.join(""), first.logs.stderr.join(""), printed.join("")], ["é\n", "err\n", "é\n"]);
   assert.equal((await run("x + 22")).text, "42");
-  assert.equal((await run("os.environ['OWN'] + os.environ['ONCE']", { envs: { ONCE: "!" } })).text, "'value!'");
+  assert.equal((await run("os.environ['OWN'] + os.environ['ONCE']", { envs: { ONCE: "!" } })).text, "value!");
   assert.equal((await run("'ONCE' in os.environ")).text, "False");
 });
 
@@ -35,6 +35,33 @@ test("a table is HTML, and a figure PNG", async () => {
   assert.deepEqual(figure.results.map(({ png }) => Buffer.from(png, "base64").toString("latin1", 1, 4)), ["PNG"]);
 });
 
+test("a string has no quotes, a dict has json, and other types are in extra", async () => {
+  assert.equal((await run('"hi"')).text, "hi");
+  const dict = await run("import numpy as np; {'a': np.arange(2), 'b': [np.float32('nan'), np.int64(1)]}");
+  assert.deepEqual(dict.results[0].json, { a: [0, 1], b: [null, 1] });
+  const shown = await run("display({'application/vnd.example+json': {'a': 1}}, raw=True); display([1])");
+  assert.deepEqual(shown.results[0].extra, { "application/vnd.example+json": { a: 1 } });
+  assert.deepEqual([shown.results[1].json, shown.results[1].extra], [[1], {}]);
+});
+
+test("a table has data, unless that is too large", async () => {
+  const table = await run(`pd.DataFrame({
+    'z': [1.5, np.inf], 'when': pd.to_datetime(['2020-01-02', None]), 'n': pd.array([1, None], dtype='Int64'),
+    'span': pd.to_timedelta([1, None], unit='D'), ('a', 1): ['x', None]})`);
+  assert.deepEqual(Object.entries(table.results[0].data), [
+    ["z", [1.5, null]], ["when", ["2020-01-02T00:00:00", null]], ["n", [1, null]],
+    ["span", ["1 days 00:00:00", null]], ["('a', 1)", ["x", null]],
+  ]);
+  const large = await run("pd.DataFrame({'a': ['x' * 1000] * 100_000})");
+  assert.equal(large.results[0].data, undefined);
+  assert.match(large.results[0].html, /<table/);
+  assert.match(large.logs.stderr.join(""), /'data' of a result was left out/);
+});
+
+test("an exception's value may be as large as a result", async () => {
+  assert.equal((await run("raise ValueError('x' * 2_000_000)")).error.value.length, 2_000_000);
+});
+
 test("a timeout interrupts the code, and keeps the context", async () => {
   await assert.rejects(run("while True: pass", { timeoutMs: 500 }), TimeoutError);
   assert.equal((await run("x")).text, "20");
@@ -42,7 +69,7 @@ test("a timeout interrupts the code, and keeps the context", async () => {
 
 test("contexts", async () => {
   const context = await sandbox.createCodeContext({ cwd: "/tmp" });
-  assert.equal((await run("import os; y = os.getcwd(); y", { context })).text, "'/tmp'");
+  assert.equal((await run("import os; y = os.getcwd(); y", { context })).text, "/tmp");
   assert.equal((await run("y")).error.name, "NameError");
   await sandbox.restartCodeContext(context);
   assert.equal((await run("y", { context })).error.name, "NameError");

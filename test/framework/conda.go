@@ -64,6 +64,11 @@ func (c *Cluster) InstallDataPython(ctx context.Context) (string, error) {
 	return c.condaEnvironment(ctx, "python=3.12", "ipython", "pandas", "matplotlib-base")
 }
 
+// InstallNewestPython installs the newest Python, without libraries, and returns its folder.
+func (c *Cluster) InstallNewestPython(ctx context.Context) (string, error) {
+	return c.condaEnvironment(ctx, "python=3.14", "pip")
+}
+
 // packPython writes what the Python of the environment $1 needs to run into the archive $2, below /opt/python.
 const packPython = `tar -cf "$2" -C "$1" --transform='s,^,opt/python/,S' --owner=0 --group=0 --exclude=tests --exclude='*.a' bin lib`
 

@@ -1,12 +1,14 @@
 package front
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 	"unicode/utf16"
@@ -25,7 +27,19 @@ type codeRequest struct {
 	EnvVars   map[string]string `json:"env_vars"`
 	Cwd       string
 	// TimeoutMs is ours. E2B's SDKs close the connection instead, which interrupts the code too.
-	TimeoutMs int64 `json:"timeout_ms"`
+	TimeoutMs codeTimeout `json:"timeout_ms"`
+}
+
+// codeTimeout also tells the callers apart: every release of our packages sends the field, if only as null, and none of
+// E2B's SDKs does. A header would not do, because released packages send none, and released gateways pass none on.
+type codeTimeout struct {
+	milliseconds int64
+	present      bool
+}
+
+func (t *codeTimeout) UnmarshalJSON(data []byte) error {
+	t.present = true
+	return json.Unmarshal(data, &t.milliseconds)
 }
 
 func readCodeRequest(w http.ResponseWriter, r *http.Request) (in codeRequest, _ error) {
@@ -50,9 +64,12 @@ func (f *Front) execute(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	out := &eventWriter{w: w, failed: cancel}
+	out := &eventWriter{w: w, failed: cancel, e2b: !in.TimeoutMs.present}
 	defer out.keepAlive()()
-	request := interpreter.Request{Code: in.Code, Context: in.ContextID, Env: in.EnvVars, Timeout: timeoutOf(in.TimeoutMs)}
+	request := interpreter.Request{
+		Code: in.Code, Context: in.ContextID, Env: in.EnvVars,
+		Timeout: timeoutOf(in.TimeoutMs.milliseconds), E2B: out.e2b,
+	}
 	if err := interpreter.CheckLanguage(in.Language); err != nil {
 		out.refuse("UnsupportedLanguage", err)
 	} else if err := f.Interpreter.Run(ctx, request, out.write); err != nil {
@@ -67,16 +84,20 @@ type eventWriter struct {
 	mu     sync.Mutex
 	w      http.ResponseWriter
 	failed func()
+	e2b    bool // the caller is one of E2B's SDKs
 }
 
 func (e *eventWriter) write(event interpreter.Event) {
-	line, _ := json.Marshal(wireEvent{Event: event, Timestamp: time.Now().UnixNano()}) // all of it came from JSON
+	var line bytes.Buffer
+	encoder := json.NewEncoder(&line)
+	encoder.SetEscapeHTML(false)        // escapes could make a line six times as long, and too long for our packages
+	_ = encoder.Encode(e.onWire(event)) // all of it came from JSON
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	connection := http.NewResponseController(e.w)
 	e.w.Header().Set("Content-Type", "application/x-ndjson")
 	_ = connection.SetWriteDeadline(time.Now().Add(codeWriteTimeout))
-	_, err := e.w.Write(append(asASCII(line), '\n'))
+	_, err := e.w.Write(asASCII(line.Bytes()))
 	if errors.Join(err, connection.Flush()) != nil {
 		e.failed()
 	}
@@ -103,28 +124,43 @@ func (e *eventWriter) keepAlive() (stop func()) {
 	return func() { stopped <- struct{}{} }
 }
 
-// wireEvent is an event with what E2B's Python SDK demands of its type.
-type wireEvent struct {
-	interpreter.Event
-	Timestamp int64
+// onWire returns an event with what E2B's Python SDK demands of its type.
+func (e *eventWriter) onWire(event interpreter.Event) any {
+	switch {
+	case event.Type == interpreter.EventStdout, event.Type == interpreter.EventStderr:
+		return map[string]any{"type": event.Type, "text": event.Text, "timestamp": time.Now().UnixNano()}
+	case event.Type == interpreter.EventError:
+		return map[string]any{
+			"type": event.Type, "name": event.Name, "value": event.Value, "traceback": event.Traceback,
+			"timed_out": event.TimedOut, "out_of_memory": event.OutOfMemory,
+		}
+	case event.Type == interpreter.EventResult && e.e2b:
+		return resultForE2B(event)
+	}
+	return event
 }
 
-func (e wireEvent) MarshalJSON() ([]byte, error) {
-	switch e.Type {
-	case interpreter.EventStdout, interpreter.EventStderr:
-		return json.Marshal(map[string]any{"type": e.Type, "text": e.Text, "timestamp": e.Timestamp})
-	case interpreter.EventError:
-		return json.Marshal(map[string]any{
-			"type": e.Type, "name": e.Name, "value": e.Value, "traceback": e.Traceback,
-			"timed_out": e.TimedOut, "out_of_memory": e.OutOfMemory,
-		})
+// resultForE2B returns the fields of a result as E2B's SDKs expect them.
+func resultForE2B(result interpreter.Event) map[string]json.RawMessage {
+	var fields map[string]json.RawMessage
+	encoded, _ := json.Marshal(result) // all of it came from JSON
+	_ = json.Unmarshal(encoded, &fields)
+	// E2B removes the quotes around any text, and leaves the escapes in it.
+	if text := result.Text; len(text) > 1 && text[0] == text[len(text)-1] && (text[0] == '\'' || text[0] == '"') {
+		fields["text"], _ = json.Marshal(text[1 : len(text)-1])
 	}
-	return json.Marshal(e.Event)
+	// The Python SDK reads the field extra. The JavaScript SDK ignores it, and collects the fields it does not know.
+	for mimeType, value := range result.Extra {
+		if strings.Contains(mimeType, "/") {
+			fields[mimeType] = value
+		}
+	}
+	return fields
 }
 
 // asASCII escapes all other characters of a JSON text, because E2B's SDK decodes each piece of the answer by itself.
 func asASCII(text []byte) []byte {
-	out := make([]byte, 0, len(text)+1)
+	out := make([]byte, 0, len(text))
 	for _, r := range string(text) {
 		if r < utf8.RuneSelf {
 			out = append(out, byte(r))

@@ -2,6 +2,7 @@ package interpreter
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -48,7 +49,10 @@ type Event struct {
 	PDF        string `json:"pdf,omitempty"`
 	LaTeX      string `json:"latex,omitempty"`
 	JavaScript string `json:"javascript,omitempty"`
-	JSON       any    `json:"json,omitempty"`
+	// These stay encoded, which keeps the order of keys and the precision of numbers. Extra is by MIME type.
+	JSON  json.RawMessage            `json:"json,omitempty"`
+	Data  json.RawMessage            `json:"data,omitempty"`
+	Extra map[string]json.RawMessage `json:"extra,omitzero"`
 
 	Name      string `json:"name,omitempty"`
 	Value     string `json:"value,omitempty"`
@@ -74,14 +78,16 @@ type Context struct {
 
 	mu     sync.Mutex
 	kernel *kernel // nil until code is run, and after a restart
-	closed bool
+	// killSurvivors kill what earlier code has started in kernels that have died.
+	killSurvivors []func()
+	closed        bool
 }
 
 func (in *Interpreter) newContext(id, dir string) *Context {
 	return &Context{ID: id, Dir: dir, interpreter: in, turn: make(chan struct{}, 1)}
 }
 
-// Restart drops the context's state, and ends the code that runs in it.
+// Restart drops the context's state, and ends the code that runs in it and all processes that its code has started.
 func (c *Context) Restart() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,6 +95,23 @@ func (c *Context) Restart() {
 		c.kernel.kill()
 		c.kernel = nil
 	}
+	for _, kill := range c.killSurvivors {
+		kill()
+	}
+	c.killSurvivors = nil
+}
+
+// dropKernel ends a kernel that has died or does not respond. What earlier code has started keeps running.
+func (c *Context) dropKernel() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.kernel == nil { // it was restarted
+		return
+	}
+	if kill := c.kernel.killLastCall(); kill != nil {
+		c.killSurvivors = append(c.killSurvivors, kill)
+	}
+	c.kernel = nil
 }
 
 func (c *Context) close() {
@@ -129,10 +152,10 @@ func (c *Context) run(ctx context.Context, request Request, emit func(Event)) er
 		return err
 	}
 	if !k.execute(limited, request, emit) {
-		c.Restart()
+		c.dropKernel()
 		died := failure(ErrorDied, "Python ended with exit code %d, and the context's variables are gone. The next code runs in an empty context. %s",
 			k.exit().Code, k.likelyCause())
-		died.TimedOut = errors.Is(context.Cause(limited), errTimeout)
+		died.TimedOut = hasTimedOut(limited)
 		died.OutOfMemory = k.outOfMemory()
 		emit(died)
 	}

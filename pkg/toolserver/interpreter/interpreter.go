@@ -67,7 +67,7 @@ func (in *Interpreter) python(dir string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	return in.runner.Command(process.Command{Args: []string{program, "-c", bootstrap, kernelSource}, Dir: dir})
+	return in.runner.Command(process.Command{Args: []string{program, "-"}, Dir: dir})
 }
 
 // CheckLanguage refuses every language but Python. An empty one means Python.
@@ -138,6 +138,10 @@ type Request struct {
 	Env map[string]string
 	// Timeout is when the code is interrupted. It includes the wait for earlier code of the context. Zero means never.
 	Timeout time.Duration
+	// E2B adds the forms that only E2B's SDKs get to results: JSON for a dict or a list, Data and Extra.
+	E2B bool
+	// Restart restarts the context first, without waiting for the code that runs in it.
+	Restart bool
 }
 
 // Run runs code after the earlier code of its context, and calls emit for each event, one at a time. If ctx ends or the timeout passes, it
@@ -146,6 +150,9 @@ func (in *Interpreter) Run(ctx context.Context, request Request, emit func(Event
 	c, err := in.Find(request.Context)
 	if err != nil {
 		return err
+	}
+	if request.Restart {
+		c.Restart()
 	}
 	return c.run(ctx, request, emit)
 }

@@ -3,11 +3,11 @@ package interpreter
 import (
 	"bufio"
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,30 +19,26 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
-//go:embed kernel.py
-var kernelSource string
-
-// bootstrap keeps the working folder out of Python's path while the kernel imports its modules, so that a user's json.py cannot break it.
-const bootstrap = `import sys; sys.path[:] = filter(None, sys.path); exec(compile(sys.argv.pop(), "<kernel>", "exec"))`
-
-// maxEvent is more than kernel.py lets one event have.
+// maxEvent is more than sandbox_kernel lets one event have.
 const maxEvent = 9 << 20
 
 // killedCode is the exit code after SIGKILL.
 const killedCode = 128 + int(syscall.SIGKILL)
 
-// kernel is a Python process that runs kernel.py. It reads requests from file descriptor 3, and writes events to 4. Its stdout and stderr are
-// pipes, so that the output of C libraries and of subprocesses is seen too.
+// kernel is a Python process that runs sandbox_kernel. It reads requests from file descriptor 3, and writes events to
+// 4. Its stdout and stderr are pipes, so that the output of C libraries and of subprocesses is seen too.
 type kernel struct {
 	process  *process.Process
 	memory   *memory.Watch
 	requests *os.File
 	events   chan Event // closed when no more can be read
-	killed   chan struct{}
-	kill     func()
+	closed   chan struct{}
+	close    func()
 	exit     func() process.Exit // waits until Python has ended
 
-	ignoredInterrupt bool // only the caller of execute uses it
+	// Only the caller of execute uses these.
+	calls            int
+	ignoredInterrupt bool
 
 	mu      sync.Mutex  // held while an event is emitted
 	emit    func(Event) // nil between executions
@@ -56,12 +52,12 @@ func (in *Interpreter) startKernel(dir string) (*kernel, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &kernel{memory: in.memory, events: make(chan Event), killed: make(chan struct{})}
+	k := &kernel{memory: in.memory, events: make(chan Event), closed: make(chan struct{})}
 	requestsIn, requestsOut, requestsErr := os.Pipe()
 	eventsIn, eventsOut, eventsErr := os.Pipe()
 	cmd.ExtraFiles = []*os.File{requestsIn, eventsOut}
 	if err = errors.Join(requestsErr, eventsErr); err == nil {
-		k.process, err = in.runner.Start(process.Spec{Cmd: cmd, Output: k.output})
+		k.process, err = in.runner.Start(process.Spec{Cmd: cmd, Stdin: strings.NewReader(bootstrap), Output: k.output})
 	}
 	closeAll(cmd.ExtraFiles...)
 	if err != nil {
@@ -69,9 +65,8 @@ func (in *Interpreter) startKernel(dir string) (*kernel, error) {
 		return nil, fmt.Errorf("starting Python: %w", err)
 	}
 	k.requests = requestsOut
-	k.kill = sync.OnceFunc(func() {
-		close(k.killed)
-		k.process.Kill()
+	k.close = sync.OnceFunc(func() {
+		close(k.closed)
 		closeAll(requestsOut, eventsIn)
 	})
 	k.exit = sync.OnceValue(func() process.Exit { return k.process.Wait(context.Background()) })
@@ -81,6 +76,19 @@ func (in *Interpreter) startKernel(dir string) (*kernel, error) {
 		_ = eventsIn.SetReadDeadline(time.Now().Add(process.OutputGrace))
 	}()
 	return k, nil
+}
+
+// kill ends Python and all its descendants.
+func (k *kernel) kill() {
+	k.process.Kill()
+	k.close()
+}
+
+// killLastCall ends Python and what its last execution has started. It returns a function that kills what earlier ones
+// have started; nil if nothing is left.
+func (k *kernel) killLastCall() (killRest func()) {
+	defer k.close()
+	return k.process.Call(k.calls).KillWithProcess()
 }
 
 func closeAll(files ...*os.File) {
@@ -100,7 +108,7 @@ func (k *kernel) readEvents(from *os.File) {
 		}
 		select {
 		case k.events <- event:
-		case <-k.killed:
+		case <-k.closed:
 			return
 		}
 	}
@@ -131,9 +139,18 @@ func (k *kernel) setEmit(emit func(Event)) {
 func (k *kernel) execute(ctx context.Context, request Request, emit func(Event)) bool {
 	k.setEmit(emit)
 	defer k.setEmit(nil)
-	go func() { // If it fails, the events end too.
-		_ = json.NewEncoder(k.requests).Encode(map[string]any{"code": request.Code, "env": request.Env})
+	k.calls++
+	call := k.process.Call(k.calls)
+	messages := []any{map[string]any{"code": request.Code, "env": request.Env, "e2b": request.E2B, "mark": call.Mark()}}
+	if k.calls == 1 {
+		messages = slices.Insert(messages, 0, any(kernelSources()))
+	}
+	go func() {
+		for _, message := range messages {
+			_ = json.NewEncoder(k.requests).Encode(message) // If it fails, the events end too.
+		}
 	}()
+	var interrupted, failed bool
 	var interrupt <-chan struct{} // An interrupt would be lost, or end Python, before the code has begun.
 	var giveUp <-chan time.Time
 	for ended := ctx.Done(); ; {
@@ -144,14 +161,21 @@ func (k *kernel) execute(ctx context.Context, request Request, emit func(Event))
 			}
 			if event.Type == eventDone {
 				k.process.IgnoreEarlierKills()
+				if interrupted {
+					call.KillDescendants()
+				}
+				if interrupted && !failed && hasTimedOut(ctx) { // the code has caught the interrupt, as os.system does
+					k.pass(interruptedByTimeout("", request.Timeout))
+				}
 				return true
 			}
 			if event.Type == EventBegun {
 				interrupt, giveUp = ctx.Done(), nil
 			}
-			if event.Name == "KeyboardInterrupt" && errors.Is(context.Cause(ctx), errTimeout) {
-				event = interruptedByTimeout(event, request.Timeout)
+			if event.Type == EventError && interrupted && hasTimedOut(ctx) {
+				event = interruptedByTimeout(event.Traceback+"\n", request.Timeout)
 			}
+			failed = failed || event.Type == EventError
 			k.pass(event)
 		case <-ended: // This bounds a Python that never begins.
 			ended = nil
@@ -161,7 +185,8 @@ func (k *kernel) execute(ctx context.Context, request Request, emit func(Event))
 		case <-interrupt:
 			interrupt, ended = nil, nil
 			giveUp = time.After(interruptGrace)
-			_ = syscall.Kill(-k.process.PID, syscall.SIGINT) // as Ctrl-C does, so it reaches subprocesses
+			interrupted = true
+			call.Interrupt()
 		case <-giveUp:
 			k.ignoredInterrupt = true
 			return false
@@ -182,9 +207,11 @@ func (k *kernel) pass(event Event) {
 	k.emit(event)
 }
 
-func interruptedByTimeout(interrupt Event, timeout time.Duration) Event {
+func hasTimedOut(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errTimeout) }
+
+func interruptedByTimeout(traceback string, timeout time.Duration) Event {
 	event := timedOut(failure(ErrorTimeout, "the code was interrupted after %s; the context keeps its variables", timeout))
-	event.Traceback = interrupt.Traceback + "\n" + event.Traceback
+	event.Traceback = traceback + event.Traceback
 	return event
 }
 

@@ -41,6 +41,8 @@ type programs struct {
 	Root, Kubectl, Nginx string
 	// Node and DataPython come from conda-forge. They are empty on a machine without micromamba.
 	Node, DataPython string
+	// NewestPython does too.
+	NewestPython string
 }
 
 // bin returns a path in the folder of the product's programs.
@@ -144,6 +146,9 @@ func install(ctx context.Context) (programs, error) {
 			return err
 		}
 		p.Node = node
+		if p.NewestPython, err = repository.InstallNewestPython(ctx); err != nil {
+			return err
+		}
 		p.DataPython, err = repository.InstallDataPython(ctx)
 		return err
 	})

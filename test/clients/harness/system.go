@@ -47,6 +47,9 @@ const (
 	DataImage  = framework.DataImage
 	toolsImage = "sandbox.omnia/sandbox-tools:dev"
 
+	// NewestPythonImage has the newest Python, without libraries. A test that uses it calls RequireConda.
+	NewestPythonImage = "sandbox.omnia/python:dev"
+
 	// Patience bounds every wait, so that a test fails instead of hanging.
 	Patience = 5 * time.Minute
 )
@@ -118,6 +121,9 @@ func (s *system) images() map[string]kubelet.Image {
 	return map[string]kubelet.Image{
 		Image:     machine,
 		DataImage: {Path: "/opt/python/bin:" + path, Files: map[string]string{"/opt/python": s.DataPython}},
+		NewestPythonImage: {
+			Path: "/opt/python/bin:" + path, Files: map[string]string{"/opt/python": s.NewestPython},
+		},
 		toolsImage: {
 			Entrypoint: []string{"/sandbox-tools"}, Files: map[string]string{"/sandbox-tools": s.bin("sandbox-tools")},
 		},

@@ -99,6 +99,7 @@ test("entries and their changes", async () => {
 test("code", async () => {
   assert.equal((await sandbox.runCode("x = 20; print('set')")).stdout, "set\n");
   assert.equal((await sandbox.runCode("x + 22")).text, "42");
+  assert.equal((await sandbox.runCode("'hi'", { timeout: 0 })).text, "'hi'");
   assert.equal((await sandbox.runCode("x", { context: await sandbox.codeContexts.create() })).error.name, "NameError");
 });
 
