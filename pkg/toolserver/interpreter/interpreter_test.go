@@ -38,7 +38,7 @@ func newPython(t *testing.T) python {
 	watch := memory.NewWatch(fstest.MapFS{})
 	in := New(&process.Runner{
 		Files:       &filesystem.Files{Workdir: t.TempDir()},
-		Env:         append(os.Environ(), "PYTHONUSERBASE="+t.TempDir(), "SHELL="),
+		Env:         append(os.Environ(), "PYTHONUSERBASE="+t.TempDir(), "SHELL=", "PYTHONUNBUFFERED=1"),
 		Variables:   func() (process.Environment, error) { return nil, nil },
 		KernelKills: watch.KernelKills,
 	}, watch)
@@ -131,6 +131,15 @@ func TestKernel_FilesNamedLikeStandardModules_DoNotBreakIt(t *testing.T) {
 		require.NoError(t, os.WriteFile(p.runner.Files.Resolve(name+".py"), []byte("1 / 0"), 0o600))
 	}
 	assert.Equal(t, "hello\n", p.succeed("!echo hello"))
+}
+
+func TestPrint_ThatSignalsInterrupt_ArrivesWhole(t *testing.T) {
+	printed := newPython(t).succeed(`import signal
+signal.signal(signal.SIGALRM, lambda *_: None)
+signal.setitimer(signal.ITIMER_REAL, 0.0001, 0.0001)
+print("x" * 3_000_000, end="")
+signal.setitimer(signal.ITIMER_REAL, 0);`)
+	assert.Equal(t, 3_000_000, strings.Count(printed, "x"))
 }
 
 func TestError_WithALargeValue_IsWholeOrSaysWhatIsMissing(t *testing.T) {

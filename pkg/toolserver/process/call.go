@@ -1,9 +1,6 @@
 package process
 
-import (
-	"slices"
-	"syscall"
-)
+import "syscall"
 
 // callBits are the bits of a mark that number a Call. They are zero in the mark of a command.
 const callBits mark = 1<<24 - 1
@@ -55,7 +52,7 @@ func (c Call) Interrupt() {
 // KillDescendants kills the descendants of a call that has ended.
 func (c Call) KillDescendants() {
 	if c.mark != 0 {
-		killAll(c.descendants)
+		awaitEnd(killAll(noLeader, c.descendants), killWait)
 	}
 }
 
@@ -66,12 +63,11 @@ func (c Call) KillWithProcess() (killRest func()) {
 		c.process.Kill()
 		return nil
 	}
-	killed := killAll(c.withProcess)
-	family := familyID{mark: c.process.mark}
-	if !slices.ContainsFunc(findFamily(noLeader, family.mark), func(pid int) bool { return !killed[pid] }) {
+	awaitEnd(killAll(noLeader, c.withProcess), killWait)
+	if !c.process.HasDescendants() {
 		return nil
 	}
-	return family.kill
+	return familyID{mark: c.process.mark}.kill
 }
 
 func (c Call) withProcess() []int {
@@ -98,20 +94,4 @@ func (c Call) descendants() []int {
 		found = append(found, unmarked[found[i]]...)
 	}
 	return found
-}
-
-// killAll kills what find returns, until that finds nothing new.
-func killAll(find func() []int) (killed map[int]bool) {
-	killed = map[int]bool{}
-	for range maxKillRounds {
-		before := len(killed)
-		for _, pid := range find() {
-			killed[pid] = true
-			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
-		}
-		if len(killed) == before {
-			break
-		}
-	}
-	return killed
 }

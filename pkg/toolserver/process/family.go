@@ -20,10 +20,15 @@ const noLeader = -1
 
 // killFamily kills a command that leads a session, and all its descendants. It returns them, but does not wait.
 func killFamily(leader int, m mark) []int {
+	return killAll(leader, func() []int { return findFamily(leader, m) })
+}
+
+// killAll kills the leader's group and what find returns, until that finds nothing new.
+func killAll(leader int, find func() []int) []int {
 	killed := map[int]bool{}
 	for range maxKillRounds {
 		before := len(killed)
-		for _, pid := range findFamily(leader, m) {
+		for _, pid := range find() {
 			killed[pid] = true
 			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
 		}

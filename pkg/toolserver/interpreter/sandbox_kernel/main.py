@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib.util
-import io
 import json
 import os
 import resource
@@ -90,12 +89,18 @@ def execute(run: Callable[[str, int], None], sites: imports.Sites, request: dict
                 os.environ[name] = value
 
 
+def reopen(name: str, descriptor: int) -> None:
+    """Gives a standard stream a line buffer. With PYTHONUNBUFFERED it has none, and a signal cuts a long write short."""
+    stream = open(descriptor, "w", buffering=1, encoding="utf-8", errors="backslashreplace", closefd=False)
+    setattr(sys, name, stream)
+    setattr(sys, f"__{name}__", stream)
+
+
 def serve(requests: Iterable[bytes]) -> None:
     for descriptor in (3, 4):
         os.set_inheritable(descriptor, False)
-    for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(encoding="utf-8", errors="backslashreplace", line_buffering=True, write_through=False)
+    reopen("stdout", 1)
+    reopen("stderr", 2)
     sys.modules["sandbox_kernel.bootstrap"] = sys.modules["__main__"]  # the runner replaces it
     imports.patch("matplotlib.pyplot", replace_show)
     imports.patch("multiprocessing.context", fork_by_default)
