@@ -45,7 +45,8 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	case egress != nil:
 		alsoPrepare(&pod.Spec, image, &toolsMount, "--canary="+hostPort(network.ProxyIP, rules.CanaryPort),
 			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint, "--bundle="+v1alpha1.ToolsPath)
-		pod.Spec.Containers[0].Env = withOwnAddress(environment(slices.Concat(s.Spec.Class.Env, egress.Env, proxyVariables(s, pod.Name, network))))
+		variables := slices.Concat(variablesOf(&s.Spec.Class), egress.Env, proxyVariables(s, pod.Name, network))
+		pod.Spec.Containers[0].Env = withOwnAddress(environment(variables))
 		if hosts := patterns.Exact(connections.Hosts(egress)); len(hosts) > 0 { // for programs that know no proxy
 			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
 		}

@@ -119,7 +119,7 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 			ImagePullPolicy: class.ImagePullPolicy,
 			Args:            slices.Clone(class.Args),
 			WorkingDir:      class.WorkingDir,
-			Env:             environment(class.Env),
+			Env:             environment(variablesOf(class)),
 			Ports:           containerPorts(class.Ports),
 			Resources:       resources(class, volumes),
 			ReadinessProbe:  readiness(class),

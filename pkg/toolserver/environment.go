@@ -8,11 +8,13 @@ import (
 	"os/user"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
@@ -48,7 +50,9 @@ func commandEnvironment(workdir string) process.Environment {
 	if entry, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil {
 		who.name = entry.Username
 	}
-	return who.complete(os.Environ())
+	env := who.complete(os.Environ())
+	limitWorkers(&env, cpuLimit(cgroup.Open(os.DirFS("/")), env), runtime.NumCPU())
+	return env
 }
 
 func (a account) complete(env process.Environment) process.Environment {

@@ -30,6 +30,8 @@ const (
 // limits are those of a container. Zero means no limit.
 type limits struct {
 	memoryMiB int
+	// cpuPercent is of one core. It cannot be combined with another limit.
+	cpuPercent int
 	// pids is the limit of a cgroup that the container cannot see, like that of its pod. nproc is RLIMIT_NPROC.
 	pids, nproc int
 }
@@ -98,10 +100,14 @@ func startContainer(t *testing.T, limit limits) *sandbox {
 	env := []string{"PROGRAM=" + program, "DISK=" + disk, "ID=" + strconv.Itoa(1<<30+mathrand.IntN(1<<29))}
 
 	var cgroup, mount string
-	if limit.memoryMiB > 0 {
+	switch {
+	case limit.memoryMiB > 0:
 		cgroup, mount = newCgroup(t, "memory")
 		limitMemory(t, cgroup, limit.memoryMiB)
-	} else {
+	case limit.cpuPercent > 0:
+		cgroup, mount = newCgroup(t, "cpu")
+		limitCPU(t, cgroup, limit.cpuPercent)
+	default:
 		cgroup, _ = newCgroup(t, "pids")
 		mount = cgroup
 	}

@@ -22,23 +22,23 @@ const (
 // itself, the kernel would kill the whole container, because the kubelet sets memory.oom.group on cgroup v2. A cgroup
 // announces only that it is full, which cached files make it all the time, so Guard has to poll.
 func (w *Watch) Guard(ctx context.Context) {
-	g := guard{lowest: w.cgroup.unreclaimable()}
+	g := guard{lowest: w.cgroup.Unreclaimable()}
 	for ctx.Err() == nil {
 		if process.Alone() {
 			select {
 			case <-process.Started():
-				g.lowest = w.cgroup.unreclaimable() // an upload may have filled a memory-backed volume
+				g.lowest = w.cgroup.Unreclaimable() // an upload may have filled a memory-backed volume
 			case <-time.After(maxPause): // for kubectl exec
 				continue
 			case <-ctx.Done():
 			}
 		}
-		g.limit = w.cgroup.limit() // a pod can be resized
+		g.limit = w.cgroup.MemoryLimit() // a pod can be resized
 		for until := time.Now().Add(maxPause); time.Now().Before(until); {
-			used := w.cgroup.unreclaimable()
+			used := w.cgroup.Unreclaimable()
 			if g.mustKill(used) {
 				w.killLargest()
-				g.lowest = w.cgroup.unreclaimable()
+				g.lowest = w.cgroup.Unreclaimable()
 			}
 			time.Sleep(g.pause(used))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
@@ -16,7 +17,7 @@ import (
 const mib = 1 << 20
 
 func files(texts map[string]string) fstest.MapFS {
-	root := fstest.MapFS{"proc/meminfo": {Data: []byte("SwapTotal:     9 kB\nSwapFree:      3 kB\n")}}
+	root := fstest.MapFS{}
 	for name, text := range texts {
 		root["sys/fs/cgroup/"+name] = &fstest.MapFile{Data: []byte(text)}
 	}
@@ -47,34 +48,13 @@ func TestReport_AKillIsReportedOnce_WithTheLimit(t *testing.T) {
 	}
 }
 
-func TestUnreclaimable_CgroupV2(t *testing.T) {
-	const stat = "anon 9000\nfile 700000\nkernel_stack 10\npagetables 20\npercpu 30\nsock 5\nshmem 1000\n" +
-		"inactive_anon 6000\nactive_anon 4000\ninactive_file 699000\nunevictable 200\n" +
-		"slab_reclaimable 50000\nslab_unreclaimable 40\n"
-	for name, tt := range map[string]struct {
-		more, swapMax string
-		want          int64
-	}{
-		"cached files and inodes do not count": {more: "kernel 50700\n", swapMax: "0\n", want: 10905},
-		"an older kernel":                      {want: 10305},
-		"swap":                                 {swapMax: "1500\n", want: 10305 - 1000},
-		"more swap than the node has":          {swapMax: "max\n", want: 10305 - 3072},
-	} {
-		root := files(map[string]string{
-			"memory.events": "", "memory.stat": stat + tt.more,
-			"memory.swap.max": tt.swapMax, "memory.swap.current": "500\n",
-		})
-		assert.Equal(t, tt.want, openCgroup(root).unreclaimable(), name)
-	}
-}
-
 func TestLimit_WithoutOne_NothingIsKilled(t *testing.T) {
 	for _, texts := range []map[string]string{
 		nil,
 		{"memory.events": "", "memory.max": "max\n"},
 		{"memory/memory.limit_in_bytes": "9223372036854771712\n"},
 	} {
-		g := guard{limit: openCgroup(files(texts)).limit()}
+		g := guard{limit: cgroup.Open(files(texts)).MemoryLimit()}
 		assert.False(t, g.mustKill(1<<40), texts)
 		assert.Equal(t, maxPause, g.pause(1<<40), texts)
 	}

@@ -8,12 +8,13 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 // Watch follows the memory of this container.
 type Watch struct {
-	cgroup cgroup
+	cgroup cgroup.Cgroup
 	// guardKills counts the commands that Guard has killed.
 	guardKills atomic.Int64
 
@@ -25,13 +26,13 @@ type Watch struct {
 
 // NewWatch returns a Watch that reads /sys and /proc below this root.
 func NewWatch(root fs.FS) *Watch {
-	w := &Watch{cgroup: openCgroup(root)}
+	w := &Watch{cgroup: cgroup.Open(root)}
 	w.reportedKernelKills = w.KernelKills()
 	return w
 }
 
 // KernelKills returns how many processes the kernel has killed so far; zero if that is not known.
-func (w *Watch) KernelKills() int { return w.cgroup.kills() }
+func (w *Watch) KernelKills() int { return w.cgroup.MemoryKills() }
 
 // Report returns whether a command may have lost a process, and a notice of any kill that no result has reported.
 // Commands run side by side, so after a kill by the kernel, one that failed is told even if another was told first.
@@ -59,7 +60,7 @@ func (w *Watch) Report(exit process.Exit) (outOfMemory bool, notice string) {
 
 // Cause completes a sentence that ends with "was killed because".
 func (w *Watch) Cause() string {
-	limit := w.cgroup.limit()
+	limit := w.cgroup.MemoryLimit()
 	if limit == 0 {
 		return "the sandbox's node ran out of memory."
 	}
