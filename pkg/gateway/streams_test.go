@@ -53,6 +53,19 @@ func TestStream_ASandboxCannotSpeakForTheGateway(t *testing.T) {
 	assert.Regexp(t, "^502 .*which is not passed on", w.send(http.MethodGet, "/files?redirect", "", "X-Access-Token", sandboxToken))
 }
 
+func TestStream_NamesTheSandboxAndItsTemplate_OnlyForE2BsSDKs(t *testing.T) {
+	w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(out, "<%s|%s>", r.Header.Get("E2b-Sandbox-Id"), r.Header.Get("E2b-Template-Id"))
+	})
+	get := func(id string) string {
+		return w.send(http.MethodGet, "/files", "",
+			"X-Access-Token", sandboxToken, "E2b-Sandbox-Id", id, "E2b-Template-Id", "other")
+	}
+	assert.Contains(t, get("1"), "<1|shell>")
+	assert.Contains(t, get(""), "<|>")
+	assert.Regexp(t, "^401 ", get("2"))
+}
+
 func TestStream_ThatBreaksOff_IsNotTakenForWhole(t *testing.T) {
 	w := streamsWorld(t, func(out http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(out, "a part")

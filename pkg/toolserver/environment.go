@@ -38,10 +38,14 @@ type account struct {
 }
 
 // newRunner returns what builds the commands of a sandbox.
-func newRunner(workdir string, variables func() (process.Environment, error)) *process.Runner {
+func newRunner(workdir string, ofClaim, ofE2B *variables) *process.Runner {
 	env := commandEnvironment(workdir)
 	files := &filesystem.Files{Workdir: workdir, Home: env.Get("HOME")}
-	return &process.Runner{Files: files, Env: env, Variables: variables}
+	added := func() (process.Environment, error) {
+		own, err := ofClaim.get()
+		return slices.Concat(ofE2B.missingFrom(env), own), err
+	}
+	return &process.Runner{Files: files, Env: env, Variables: added}
 }
 
 // commandEnvironment is the environment of this process, with what common programs need to work in a sandbox.
@@ -124,8 +128,9 @@ func Exec(args []string) error {
 	if err != nil {
 		return err
 	}
+	runner := newRunner(workdir, loadVariables(variablesFile, false), loadVariables(e2bVariablesFile, false))
 	// Runner.Command would refuse a folder that this process is in, but could not enter by its path.
-	env, _ := newRunner(workdir, loadVariables(variablesFile, false).get).Environment() // they are not awaited
+	env, _ := runner.Environment() // they are not awaited
 	program, err := process.LookPath(args[0], env.Get("PATH"), workdir)
 	if err != nil {
 		return err

@@ -68,6 +68,7 @@ type server struct {
 	saved          *filesystem.SavedOutputs
 	memory         *memory.Watch
 	variables      *variables
+	e2bVariables   *variables
 	processes      *process.Table
 	interpreter    *interpreter.Interpreter
 	// calls holds a token for each running call, and largeMessage one for the request whose turn it is.
@@ -142,12 +143,9 @@ func newServer(o Options) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making the working folder: %w: give --workdir a folder on a writable volume", err)
 	}
-	storedIn := ""
-	if os.Getpid() == 1 { // outside a sandbox, the file would be shared with other servers
-		storedIn = variablesFile
-	}
 	s := &server{
-		variables:      loadVariables(storedIn, o.AwaitVariables),
+		variables:      loadVariables(onlyInSandbox(variablesFile), o.AwaitVariables),
+		e2bVariables:   loadVariables(onlyInSandbox(e2bVariablesFile), false),
 		defaultTimeout: cmp.Or(o.DefaultTimeout, defaultTimeout),
 		maxOutput:      min(max(o.MaxOutput, 0), maxContent),
 		heartbeat:      heartbeatInterval,
@@ -156,13 +154,21 @@ func newServer(o Options) (*server, error) {
 		calls:          make(chan struct{}, maxCalls),
 		largeMessage:   make(chan struct{}, 1),
 	}
-	s.runner = newRunner(workdir, s.variables.get)
+	s.runner = newRunner(workdir, s.variables, s.e2bVariables)
 	s.runner.Shell = s.runner.FindShell(o.Shell)
 	s.runner.KernelKills = s.memory.KernelKills
 	s.files = s.runner.Files
 	s.processes = &process.Table{Runner: s.runner}
 	s.interpreter = interpreter.New(s.runner, s.memory)
 	return s, nil
+}
+
+// onlyInSandbox returns no file outside a sandbox, where it would be shared with other servers.
+func onlyInSandbox(file string) string {
+	if os.Getpid() != 1 {
+		return ""
+	}
+	return file
 }
 
 func (s *server) handler(serving context.Context) http.Handler {
@@ -177,5 +183,5 @@ func (s *server) handler(serving context.Context) http.Handler {
 		Files: s.files, Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		DefaultTimeout: s.defaultTimeout, Serving: serving,
 	}).Register(mux)
-	return refuseWebPages(mux)
+	return refuseWebPages(noteE2B(s.e2bVariables, mux))
 }

@@ -22,6 +22,10 @@ test("IPython's syntax, with the image's PATH", async () => {
   assert.equal((await sandbox.commands.run("which python3")).stdout, "/opt/python/bin/python3\n");
 });
 
+test("code has E2B's variables", async () => {
+  assert.equal((await run(`os.environ['E2B_SANDBOX_ID'] == '${sandbox.sandboxId}'`)).text, "True");
+});
+
 test("an error has a traceback", async () => {
   const { error } = await run("def half(n):\n    return n / 0\nhalf(1)");
   assert.deepEqual([error.name, error.value], ["ZeroDivisionError", "division by zero"]);

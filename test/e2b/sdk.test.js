@@ -16,6 +16,8 @@ const sandbox = await Sandbox.create({ envs: { OWN: "value" }, metadata, timeout
 const { commands, files, pty, git, sandboxId } = sandbox;
 const prints = async (command, options) => (await commands.run(command, options)).stdout.trim();
 const listed = async (query) => (await Sandbox.list({ query }).nextItems()).map((info) => info.sandboxId);
+const printIdentity = "echo $E2B_SANDBOX $E2B_SANDBOX_ID $E2B_TEMPLATE_ID";
+const identity = `true ${sandboxId} ${(await sandbox.getInfo()).templateId}`;
 after(() => sandbox.kill());
 
 test("commands.run", async () => {
@@ -27,6 +29,16 @@ test("commands.run", async () => {
   assert.deepEqual(pieces.sort(), ["err\n", "out\n"]);
   await assert.rejects(commands.run("sleep 60", { timeoutMs: 300 }), TimeoutError);
   await assert.rejects(commands.run("true", { user: "root" }), /runs everything as user/);
+});
+
+test("E2B's variables name the sandbox, unless the caller sets them", async () => {
+  assert.equal(await prints(printIdentity), identity);
+  assert.equal(await prints("echo $E2B_SANDBOX_ID", { envs: { E2B_SANDBOX_ID: "own" } }), "own");
+  let screen = "";
+  const terminal = await pty.create({ cols: 80, rows: 24, onData: (data) => (screen += Buffer.from(data)) });
+  await pty.sendInput(terminal.pid, Buffer.from(`${printIdentity}\n`));
+  await until("the terminal shows them", () => screen.includes(identity));
+  await pty.kill(terminal.pid);
 });
 
 test("commands.list, sendStdin, closeStdin, connect and kill", async () => {
@@ -178,7 +190,16 @@ test("a pause keeps files and variables, and not processes", async () => {
   await sandbox.connect({ requestTimeoutMs: 120_000 });
   assert.equal(await sandbox.isRunning(), true);
   assert.equal(await prints("echo $(cat kept) $OWN"), "kept value");
+  assert.equal(await prints(printIdentity), identity);
   assert.deepEqual(await commands.list(), []);
+});
+
+test("the variables outlive a restart of the container", async () => {
+  const server = "cut -d' ' -f22 /proc/1/stat"; // when it started
+  const before = await prints(server);
+  await assert.rejects(commands.run("kill 1; sleep 600"));
+  await until("it has restarted", async () => (await prints(server).catch(() => before)) !== before);
+  assert.equal(await prints(`${printIdentity} $OWN`), `${identity} value`);
 });
 
 test("kill", async () => {

@@ -30,6 +30,12 @@ var streamPatterns = []string{
 	"POST /execute", "GET /contexts", "POST /contexts", "DELETE /contexts/{name}", "POST /contexts/{name}/restart",
 }
 
+// E2B's SDKs send the first header with every request. The tool server gets both, and sets E2B's variables from them.
+const (
+	e2bSandboxHeader  = "E2b-Sandbox-Id"
+	e2bTemplateHeader = "E2b-Template-Id"
+)
+
 var (
 	plainName = regexp.MustCompile(`^[\w-]*$`)
 
@@ -103,7 +109,7 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 	token := cmp.Or(r.Header.Get(preview.AccessHeader), r.Header.Get(preview.TrafficHeader))
 	grant, isGrant := callertoken.ReadGrant(token)
 	_, queryErr := url.ParseQuery(r.URL.RawQuery)
-	switch id := r.Header.Get("E2b-Sandbox-Id"); {
+	switch id := r.Header.Get(e2bSandboxHeader); {
 	case token == "" && r.URL.Query().Has("signature"):
 		return apierrors.NewBadRequest("signed URLs for files are not supported: use files.read and files.write")
 	case !isGrant, grant.IsLink(), grant.Renewal, id != "" && id != callertoken.SandboxID(grant.UID):
@@ -143,7 +149,7 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 
 // send returns the tool server's answer, if that may be passed on.
 func send(s *stream, c *core.Call, r *http.Request) (*http.Response, error) {
-	answer, err := c.Send(s.ctx, 0, requestToFront(r), s.cut)
+	answer, err := c.Send(s.ctx, 0, requestToFront(r, c.Route), s.cut)
 	if broken, ok := errors.AsType[*core.Refusal](err); ok && broken.Reason == core.ReasonInterrupted {
 		return nil, core.Refuse(broken.Reason, "%s", strings.TrimSpace(explainBreak(s.ctx, c)+" "+broken.Message))
 	}
@@ -189,14 +195,19 @@ func (h *Handler) admitStream(w http.ResponseWriter, r *http.Request, by *edge.R
 	return &stream{ctx: ctx, cut: cut, done: func() { cut(); h.open.Return(caller) }}, nil
 }
 
-func requestToFront(r *http.Request) *http.Request {
+func requestToFront(r *http.Request, route core.Route) *http.Request {
 	query := r.URL.Query()
 	if user, _, given := r.BasicAuth(); given { // the API server's proxy would drop the header
 		query.Add("username", user)
 	}
+	header := only(r.Header, headersToSandbox)
+	if id := r.Header.Get(e2bSandboxHeader); id != "" { // serveStream has compared it with the token
+		header.Set(e2bSandboxHeader, id)
+		header.Set(e2bTemplateHeader, route.Sandbox)
+	}
 	return &http.Request{
 		Method: r.Method, URL: &url.URL{Scheme: "http", Host: "sandbox", Path: r.URL.Path, RawQuery: query.Encode()},
-		Header: only(r.Header, headersToSandbox), Body: r.Body, GetBody: r.GetBody, ContentLength: r.ContentLength,
+		Header: header, Body: r.Body, GetBody: r.GetBody, ContentLength: r.ContentLength,
 	}
 }
 

@@ -1,0 +1,45 @@
+package toolserver
+
+import (
+	"net/http"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+)
+
+const printE2B = "echo $E2B_SANDBOX $E2B_SANDBOX_ID $E2B_TEMPLATE_ID"
+
+// runAsE2B runs a command with the headers that the gateway adds for E2B's SDKs, and returns the answer.
+func (s *sandbox) runAsE2B(line string) string {
+	body, header := plainCall("", line)
+	header.Set("E2b-Sandbox-Id", "0123")
+	header.Set("E2b-Template-Id", "shell")
+	status, answer, _ := s.post(body, header)
+	require.Equal(s.t, http.StatusOK, status)
+	return answer
+}
+
+func TestE2BVariables_AreSetFromTheFirstRequestOfAnSDKOn(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "e2b")
+	s := newSandbox(t, func(s *server) { s.e2bVariables.file = file })
+	assert.Equal(t, "\n", s.sh(printE2B))
+	assert.Contains(t, s.runAsE2B(printE2B), "true 0123 shell")
+	assert.Equal(t, "true 0123 shell\n", s.sh(printE2B))
+
+	restarted, err := newRunner(t.TempDir(), &variables{}, loadVariables(file, false)).Environment()
+	require.NoError(t, err)
+	assert.Equal(t, "0123", restarted.Get("E2B_SANDBOX_ID"))
+}
+
+func TestE2BVariables_YieldToTheImageAndTheCaller(t *testing.T) {
+	t.Setenv("E2B_TEMPLATE_ID", "image")
+	s := newSandbox(t)
+	s.variables.set(process.Environment{"E2B_SANDBOX_ID=claim"})
+	assert.Contains(t, s.runAsE2B(printE2B), "true claim image")
+	own := commandInput{Command: printE2B, Env: []string{"E2B_SANDBOX=command"}}
+	assert.Equal(t, "command claim image\n", succeed[commandResult](s, "run_command", own).Stdout)
+}
