@@ -48,6 +48,12 @@ class SandboxTest(unittest.TestCase):
         script()
 
     @scripted
+    def test_metrics_need_a_newer_gateway(self):
+        with self.assertRaisesRegex(SandboxError, "too old for this call") as raised:
+            self.sandbox.metrics()
+        self.assertEqual(raised.exception.reason, "Unsupported")
+
+    @scripted
     def test_read_has_a_maximum(self):
         self.command("truncate -s 1T sparse; printf 12345 > five")
         self.addCleanup(self.command, "rm sparse five")

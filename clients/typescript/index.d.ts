@@ -34,6 +34,18 @@ export { CodeContexts } from "./code.js";
  * @property {Date} [keepUntil]
  * @property {Date} [endAt]
  */
+/**
+ * @typedef {object} Metrics CPU is in cores, and the rest in bytes. A figure is missing if the sandbox cannot tell it,
+ *   or has no such limit.
+ * @property {Date} time
+ * @property {number} [cpuUsed] The average of the last few seconds.
+ * @property {number} [cpuLimit]
+ * @property {number} [memoryUsed] It does not include memoryCached.
+ * @property {number} [memoryCached] The content of files.
+ * @property {number} [memoryLimit]
+ * @property {number} [diskUsed] The disk is the volume that holds the working folder.
+ * @property {number} [diskLimit]
+ */
 /** @typedef {{name: string, type: "create" | "write" | "remove" | "rename" | "chmod"}} FileEvent */
 /** @typedef {{stop: () => void, done: Promise<void>}} Watch done is rejected if the watch ends for another reason than stop. */
 /**
@@ -110,6 +122,11 @@ export class Sandbox {
     readonly codeContexts: import("./code.js").CodeContexts;
     /** Describes the sandbox. It does not count as use. */
     getInfo(): Promise<SandboxInfo>;
+    /**
+     * Returns the current use of CPU, memory and disk. It does not count as use, and resumes no sandbox.
+     * @returns {Promise<Metrics>}
+     */
+    metrics(): Promise<Metrics>;
     /**
      * Returns a link that opens a port of the sandbox in a browser, for expiresIn seconds: by default an hour, and at most a day.
      * @param {number} port @param {{expiresIn?: number}} [options]
@@ -346,6 +363,32 @@ export type SandboxInfo = {
     createdAt: Date;
     keepUntil?: Date | undefined;
     endAt?: Date | undefined;
+};
+/**
+ * CPU is in cores, and the rest in bytes. A figure is missing if the sandbox cannot tell it,
+ *   or has no such limit.
+ */
+export type Metrics = {
+    time: Date;
+    /**
+     * The average of the last few seconds.
+     */
+    cpuUsed?: number | undefined;
+    cpuLimit?: number | undefined;
+    /**
+     * It does not include memoryCached.
+     */
+    memoryUsed?: number | undefined;
+    /**
+     * The content of files.
+     */
+    memoryCached?: number | undefined;
+    memoryLimit?: number | undefined;
+    /**
+     * The disk is the volume that holds the working folder.
+     */
+    diskUsed?: number | undefined;
+    diskLimit?: number | undefined;
 };
 export type FileEvent = {
     name: string;

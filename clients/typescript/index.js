@@ -66,6 +66,19 @@ const runOptions = "cwd envs stdin timeout onStdout onStderr signal background";
  * @property {Date} [endAt]
  */
 
+/**
+ * @typedef {object} Metrics CPU is in cores, and the rest in bytes. A figure is missing if the sandbox cannot tell it,
+ *   or has no such limit.
+ * @property {Date} time
+ * @property {number} [cpuUsed] The average of the last few seconds.
+ * @property {number} [cpuLimit]
+ * @property {number} [memoryUsed] It does not include memoryCached.
+ * @property {number} [memoryCached] The content of files.
+ * @property {number} [memoryLimit]
+ * @property {number} [diskUsed] The disk is the volume that holds the working folder.
+ * @property {number} [diskLimit]
+ */
+
 /** @typedef {{name: string, type: "create" | "write" | "remove" | "rename" | "chmod"}} FileEvent */
 
 /** @typedef {{stop: () => void, done: Promise<void>}} Watch done is rejected if the watch ends for another reason than stop. */
@@ -193,6 +206,15 @@ export class Sandbox {
   /** Describes the sandbox. It does not count as use. */
   async getInfo() {
     return infoOf(await retry(() => this.#front.api("info", {})));
+  }
+
+  /**
+   * Returns the current use of CPU, memory and disk. It does not count as use, and resumes no sandbox.
+   * @returns {Promise<Metrics>}
+   */
+  async metrics() {
+    const sample = await retry(() => this.#front.api("metrics", {}));
+    return { ...sample, time: new Date(sample.time) };
   }
 
   /**

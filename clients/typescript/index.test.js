@@ -27,6 +27,10 @@ test("the example runs", () => {
   assert.equal(String(output), `${os.type()}\nAda\nGrace\nstarted\ndone\n`);
 });
 
+scripted("metrics need a newer gateway", async () => {
+  await assert.rejects(sandbox.metrics(), { reason: "Unsupported", message: /too old for this call/ });
+});
+
 scripted("read has a maximum", async () => {
   await commands.run("truncate -s 1T sparse; printf 12345 > five");
   await script();

@@ -240,6 +240,13 @@ func (c *Client) sandbox(spec v1alpha1.SandboxAcquireSpec, s v1alpha1.SandboxAcq
 	}
 }
 
+// Found returns the Sandbox of a search result of this AgentRuntime. Unlike Acquire it makes no call, so the sandbox is
+// neither used nor resumed, and has no Addresses.
+func (c *Client) Found(runtime string, info *v1alpha1.SandboxInfo) *Sandbox {
+	return c.sandbox(v1alpha1.SandboxAcquireSpec{AgentRuntime: runtime, SessionID: info.SessionID},
+		v1alpha1.SandboxAcquireStatus{ClaimName: info.ClaimName, ClaimUID: info.ClaimUID})
+}
+
 // notReady returns ctx's error if ctx was cancelled, and otherwise last, because a deadline has passed.
 func (c *Client) notReady(ctx context.Context, last NotReadyError, began time.Time) error {
 	if errors.Is(ctx.Err(), context.Canceled) {

@@ -57,6 +57,7 @@ type world struct {
 	afterRefusal func()
 	renewalToken string
 	pod          string
+	found        v1alpha1.SandboxInfo              // by a search
 	refusals     map[string]*apierrors.StatusError // by subresource
 	asked        []string                          // each a subresource, its delegation token and its body
 
@@ -71,6 +72,7 @@ func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler) *world {
 		t: t, clock: clocktesting.NewFakeClock(time.Now()), refusals: map[string]*apierrors.StatusError{},
 		running: make(chan struct{}, 10), cancelled: make(chan struct{}, 10),
 	}
+	w.found = v1alpha1.SandboxInfo{ClaimName: "claim", SessionID: "s", Handle: "shell/default"}
 	w.serves = serve(w.tools())
 	w.sandbox = httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		assert.NotContains(t, fmt.Sprint(r.Header), goodToken)
@@ -140,8 +142,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 			w.afterRefusal()
 		}
 	} else if action == "search" {
-		found := []v1alpha1.SandboxInfo{{ClaimName: "claim", SessionID: "s", Handle: "shell/default"}}
-		answer = v1alpha1.SandboxSearch{Status: v1alpha1.SandboxSearchStatus{Items: found}}
+		answer = v1alpha1.SandboxSearch{Status: v1alpha1.SandboxSearchStatus{Items: []v1alpha1.SandboxInfo{w.found}}}
 	} else if action == "release" {
 		answer = struct{}{}
 	} else if action == "acquire" {

@@ -121,11 +121,12 @@ func TestPod_WithAToolServer(t *testing.T) {
 	assert.Equal(t, main.Resources, prepare.Resources)
 	assert.Equal(t, []corev1.VolumeMount{{Name: "sandbox-tools", MountPath: "/.omnia"}}, prepare.VolumeMounts)
 	assert.Contains(t, main.VolumeMounts, corev1.VolumeMount{Name: "sandbox-tools", MountPath: "/.omnia", ReadOnly: true})
-	assert.Equal(t, []string{"/.omnia/sandbox-tools", "serve", "--addr=:8080", "--workdir=/tmp", "--max-saved-bytes=67108864"}, main.Command)
+	assert.Equal(t, []string{"/.omnia/sandbox-tools", "serve", "--addr=:8080", "--workdir=/tmp", "--max-saved-bytes=67108864",
+		"--disk=/tmp", "--disk-limit=536870912"}, main.Command)
 
 	s.Spec.Class = everything()
 	s.Spec.Class.ToolServer, s.Spec.Class.Readiness = &v1alpha1.ToolServer{Port: "view"}, nil
-	assert.Equal(t, []string{"--addr=:9090", "--workdir=/cache", "--max-saved-bytes=2097152"}, newPod(s).Spec.Containers[0].Command[2:])
+	assert.Equal(t, []string{"--addr=:9090", "--workdir=/cache", "--max-saved-bytes=2097152"}, newPod(s).Spec.Containers[0].Command[2:5])
 	assert.Equal(t, "GET /healthz at port view", DescribeProbe(&s.Spec.Class))
 }
 

@@ -1,8 +1,13 @@
 package hostobjects
 
 import (
+	"fmt"
+	"path"
 	"slices"
 	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
@@ -19,4 +24,26 @@ func variablesOf(class *v1alpha1.SandboxClassSpec) []v1alpha1.EnvVar {
 	}
 	told := v1alpha1.EnvVar{Name: cpuLimitVariable, Value: strconv.FormatInt(limit.MilliValue(), 10)}
 	return append(slices.Clone(class.Env), told)
+}
+
+// describeDisk tells a pod's tool server which volume holds the working folder, for its metrics. If none does, the
+// metrics have no disk.
+func describeDisk(pod *corev1.PodSpec) {
+	main := &pod.Containers[0]
+	var name, at string
+	for _, mount := range main.VolumeMounts {
+		folder := path.Clean(mount.MountPath)
+		if strings.HasPrefix(path.Clean(main.WorkingDir)+"/", folder+"/") && len(folder) > len(at) {
+			name = mount.Name
+			at = folder
+		}
+	}
+	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == name })
+	if i < 0 {
+		return
+	}
+	main.Command = append(main.Command, "--disk="+literal(at))
+	if dir := pod.Volumes[i].EmptyDir; dir != nil && dir.Medium == corev1.StorageMediumDefault {
+		main.Command = append(main.Command, fmt.Sprintf("--disk-limit=%d", dir.SizeLimit.Value()))
+	}
 }

@@ -1,6 +1,8 @@
 package hostobjects
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -24,4 +26,26 @@ func TestCPULimit_IsInTheEnvironment_OnlyWithARuntimeClass(t *testing.T) {
 	s.Spec.Egress = &v1alpha1.SandboxEgress{}
 	Connect(pod, s, Network{ServerIP: "10.96.0.5"})
 	assert.Contains(t, pod.Spec.Containers[0].Env, told, "Connections replace the environment")
+}
+
+func TestDisk_IsTheVolumeOfTheWorkingFolder(t *testing.T) {
+	s := boxOf(plain())
+	s.Spec.Class.ToolServer = &v1alpha1.ToolServer{}
+	s.Spec.Class.Filesystem = &v1alpha1.Filesystem{Scratch: []v1alpha1.ScratchVolume{
+		{Name: "inner", MountPath: "/work/inner/", SizeLimit: resource.MustParse("2k")},
+		{Name: "work", MountPath: "/work", SizeLimit: resource.MustParse("1k")},
+		{Name: "fast", MountPath: "/fast", SizeLimit: resource.MustParse("3k"), Medium: v1alpha1.ScratchMediumMemory},
+	}}
+	for workdir, want := range map[string][]string{
+		"/work/a":     {"--disk=/work", "--disk-limit=1000"},
+		"/work/inner": {"--disk=/work/inner", "--disk-limit=2000"},
+		"/fast":       {"--disk=/fast"},
+		"/workshop":   {},
+	} {
+		s.Spec.Class.WorkingDir = workdir
+		flags := slices.DeleteFunc(newPod(s).Spec.Containers[0].Command, func(flag string) bool {
+			return !strings.HasPrefix(flag, "--disk")
+		})
+		assert.Equal(t, want, flags, workdir)
+	}
 }

@@ -1,7 +1,9 @@
 package toolserver
 
 import (
+	"cmp"
 	"math"
+	"runtime"
 	"strconv"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
@@ -44,4 +46,10 @@ func limitWorkers(env *process.Environment, limit float64, nodeCPUs int) {
 	for _, name := range workerVariables {
 		env.SetDefault(name, strconv.Itoa(workers))
 	}
+}
+
+// usableCores returns how many cores the sandbox can keep busy.
+func usableCores(own cgroup.Cgroup, env process.Environment) float64 {
+	node := float64(runtime.NumCPU())
+	return min(cmp.Or(cpuLimit(own, env), node), node)
 }

@@ -22,10 +22,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/metrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
@@ -53,6 +55,9 @@ type Options struct {
 	MaxOutput int
 	// MaxSaved limits the bytes of all files with saved output together.
 	MaxSaved int64
+	// Disk and DiskLimit are the Path and the Limit of the metrics.Disk.
+	Disk      string
+	DiskLimit int64
 	// Canary and ControlHash configure a canary.Gate. Without a canary, the server serves at once.
 	Canary, ControlHash string
 	// AwaitVariables refuses commands until the API server has sent the claim's variables.
@@ -67,6 +72,7 @@ type server struct {
 	heartbeat      time.Duration
 	saved          *filesystem.SavedOutputs
 	memory         *memory.Watch
+	metrics        *metrics.Recorder
 	variables      *variables
 	e2bVariables   *variables
 	processes      *process.Table
@@ -102,6 +108,7 @@ func (o Options) Run(ctx context.Context) error {
 			configureApt(aptSettingsFile(), aptSettingsOfImage)
 		}
 	}
+	go s.metrics.Run(ctx)
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.files.Workdir)
 	defer s.stop()
 	return graceful.Serve(ctx, web, listener, shutdownTimeout)
@@ -160,6 +167,9 @@ func newServer(o Options) (*server, error) {
 	s.files = s.runner.Files
 	s.processes = &process.Table{Runner: s.runner}
 	s.interpreter = interpreter.New(s.runner, s.memory)
+	own := cgroup.Open(os.DirFS("/"))
+	cores := func() float64 { return usableCores(own, s.runner.Env) }
+	s.metrics = metrics.NewRecorder(own, cores, &metrics.Disk{Path: o.Disk, Limit: o.DiskLimit})
 	return s, nil
 }
 
@@ -181,7 +191,7 @@ func (s *server) handler(serving context.Context) http.Handler {
 	mux.Handle("PUT /variables", s.variables)
 	front.New(front.Config{
 		Files: s.files, Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
-		DefaultTimeout: s.defaultTimeout, Serving: serving,
+		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
 	}).Register(mux)
 	return refuseWebPages(noteE2B(s.e2bVariables, mux))
 }

@@ -55,6 +55,7 @@ test("one sandbox", async (t) => {
   await t.test("for another tenant it is 404", async () => {
     await assert.rejects(Sandbox.getInfo(sandboxId, stranger), NotFoundError);
     await assert.rejects(Sandbox.connect(sandboxId, stranger), NotFoundError);
+    await assert.rejects(Sandbox.getMetrics(sandboxId, stranger), NotFoundError);
     assert.equal(await Sandbox.kill(sandboxId, stranger), false);
   });
 

@@ -158,8 +158,17 @@ test("getInfo, list, setTimeout and connect", async () => {
   assert.ok((await endsIn()) < 902, "setTimeout does");
 });
 
+test("getMetrics", async () => {
+  await until("there is a history", async () => (await sandbox.getMetrics()).length > 1);
+  const [first, ...later] = await sandbox.getMetrics();
+  assert.ok(first.cpuCount >= 1 && first.diskUsed > 0 && first.diskTotal > first.diskUsed, JSON.stringify(first));
+  assert.ok(later.every(({ timestamp }) => timestamp >= first.timestamp));
+  const range = await Sandbox.getMetrics(sandboxId, { start: first.timestamp, end: first.timestamp });
+  assert.deepEqual(range[0], first);
+  assert.deepEqual(await sandbox.getMetrics({ end: new Date(first.timestamp - 1000) }), []);
+});
+
 test("what is not supported says what to use", async () => {
-  await assert.rejects(sandbox.getMetrics(), /kubectl top/);
   await assert.rejects(sandbox.createSnapshot(), /SandboxClass/);
   await assert.rejects(sandbox.listSnapshots().nextItems(), /SandboxClass/);
   await assert.rejects(Sandbox.deleteSnapshot("any"), /SandboxClass/);
@@ -184,6 +193,7 @@ test("a pause keeps files and variables, and not processes", async () => {
   await files.write("kept", "kept");
   await (await commands.run("sleep 600", { background: true, timeoutMs: 0 })).disconnect();
   assert.deepEqual([await sandbox.pause(), await sandbox.betaPause()], [true, false]);
+  assert.deepEqual(await sandbox.getMetrics(), []);
   assert.deepEqual(await listed({ metadata, state: ["paused"] }), [sandboxId]);
   await until("it does not run", async () => !(await sandbox.isRunning()));
 

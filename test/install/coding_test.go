@@ -39,6 +39,7 @@ func TestCodingAgent(t *testing.T) {
 		"busybox, and a long silent command": coder.worksInBusybox,
 		"is told what it lost":               coder.losesItsSandbox,
 		"is told of limits":                  coder.exceedsLimits,
+		"knows its limits":                   coder.knowsItsLimits,
 		"all public hosts":                   coder.reachesOnlyPublicHosts,
 		"a class without the new fields":     coder.usesAnEarlierClass,
 		"the page":                           coder.usesThePage,
@@ -236,6 +237,18 @@ func (c coder) exceedsLimits() {
 	one.prints("dd if=/dev/zero of=large bs=1M count=16")
 	c.sees("Evicted (", "kubectl sandbox ls -n $NS")
 	other.isTold(`evicted .*volume "work" at /work exceeds the limit "8Mi"`, one)
+}
+
+func (c coder) knowsItsLimits() {
+	c.inits(framework.DebianImage, "--memory 256Mi --disk 64Mi")
+	agent := c.withToken().connects()
+	assert.Equal(c.t, "1", agent.prints("head -c 16M /dev/urandom >file; nproc"))
+	assert.Equal(c.t, "1", c.does("kubectl sandbox run -n $NS -- nproc 2>&1 | tail -1"))
+	assert.Equal(c.t, "1 256 64 16 True True", c.does(agent.exports()+`PYTHONPATH="$ROOT/bin/python" python3 -Bc "$1"`,
+		`from omnia_sandboxes import *
+m = Sandbox.connect("my-agent", "s").metrics()
+print(m.cpu_limit, m.memory_limit >> 20, m.disk_limit >> 20, m.disk_used >> 20,
+      m.cpu_used is not None, 0 < m.memory_used < m.memory_limit)`))
 }
 
 // The played hosts have an address that is not public, so the proxy's own tests show that a public one is reached.

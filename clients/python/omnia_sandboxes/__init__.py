@@ -10,6 +10,7 @@ from ._code import Execution, ExecutionError, Result
 from ._errors import Ended, Forbidden, Interrupted, Limit, NotReady, SandboxError, ToolError
 from ._handles import CodeContexts, CommandHandle, Pty, Watch
 from ._info import SandboxInfo
+from ._metrics import Metrics
 from ._process import AsyncCommandHandle
 from ._results import FileEvent, ProcessInfo
 from ._sandbox import CommandResult, Commands, Disruption, Entry, Files, Sandbox
@@ -18,5 +19,5 @@ __all__ = [
     "CommandResult", "Commands", "Disruption", "Ended", "Entry", "Files", "Forbidden", "Interrupted", "Limit", "NotReady",
     "Sandbox", "SandboxError", "ToolError",
     "AsyncCommandHandle", "AsyncSandbox", "CodeContexts", "CommandHandle", "Execution", "ExecutionError", "FileEvent", "ProcessInfo", "Pty",
-    "Result", "SandboxInfo", "Watch", "Client",
+    "Result", "SandboxInfo", "Watch", "Client", "Metrics",
 ]

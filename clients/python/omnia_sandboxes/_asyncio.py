@@ -20,6 +20,7 @@ from ._files import AsyncFiles
 from ._front import Front, retry
 from ._http import after
 from ._info import SandboxInfo
+from ._metrics import Metrics, metrics_of
 from ._output import OnText
 from ._results import Disruption, parse_time
 
@@ -113,6 +114,10 @@ class AsyncSandbox:
     async def get_info(self) -> SandboxInfo:
         """Describes the sandbox. It does not count as use."""
         return _info.info_of(await self._api("info"))
+
+    async def metrics(self) -> Metrics:
+        """Returns the current use of CPU, memory and disk. It does not count as use, and resumes no sandbox."""
+        return metrics_of(await self._api("metrics"))
 
     async def get_url(self, port: int, expires_in: int = 3600) -> str:
         """Returns a link that opens a port of the sandbox in a browser, for this many seconds and at most a day."""

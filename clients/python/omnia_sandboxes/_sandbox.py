@@ -17,6 +17,7 @@ from ._files import FILE_SECONDS, MAX_DOWNLOAD_BYTES, MAX_DOWNLOAD_ENTRIES, MAX_
 from ._front import Front
 from ._handles import CodeContexts, CommandHandle, Pty, Watch, blocking_handle, pieces_of
 from ._info import SandboxInfo
+from ._metrics import Metrics
 from ._output import OnText
 from ._process import AsyncCommandHandle
 from ._results import CommandResult as CommandResult
@@ -87,6 +88,10 @@ class Sandbox:
     def get_info(self) -> SandboxInfo:
         """Describes the sandbox. It does not count as use."""
         return wait(self._async.get_info())
+
+    def metrics(self) -> Metrics:
+        """Returns the current use of CPU, memory and disk. It does not count as use, and resumes no sandbox."""
+        return wait(self._async.metrics())
 
     def get_url(self, port: int, expires_in: int = 3600) -> str:
         """Returns a link that opens a port of the sandbox in a browser, for this many seconds and at most a day."""

@@ -29,6 +29,8 @@ const (
 	ReasonInterrupted metav1.StatusReason = "Interrupted"
 	// ReasonPreviewsDisabled says that the gateway has no domain for previews.
 	ReasonPreviewsDisabled metav1.StatusReason = "PreviewsDisabled"
+	// ReasonUnsupported says that the sandbox's tool server is too old for the call.
+	ReasonUnsupported metav1.StatusReason = "Unsupported"
 	// ReasonCancelled says that the caller has gone, or has lost its access.
 	ReasonCancelled metav1.StatusReason = "Cancelled"
 )

@@ -62,10 +62,14 @@ type transportKey struct {
 
 func newTransports() *transports {
 	return &transports{byKey: lru.NewWithEvictionFunc(maxTransports, func(_ lru.Key, transport any) {
-		if closer, ok := transport.(interface{ CloseIdleConnections() }); ok {
-			closer.CloseIdleConnections()
-		}
+		closeIdle(transport.(http.RoundTripper))
 	})}
+}
+
+func closeIdle(transport http.RoundTripper) {
+	if closer, ok := transport.(interface{ CloseIdleConnections() }); ok {
+		closer.CloseIdleConnections()
+	}
 }
 
 func (t *transports) get(key transportKey, create func() http.RoundTripper) http.RoundTripper {

@@ -14,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
+	"github.com/altairalabs/omnia-sandboxes/pkg/sandboxmetrics"
 )
 
 // Runtime is what the routes use of core.Runtime. Its calls have the credential of their context.
@@ -22,6 +23,8 @@ type Runtime interface {
 	Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, waiting func(v1alpha1.SandboxAcquireStatus)) (v1alpha1.SandboxAcquireStatus, error)
 	Search(context.Context, v1alpha1.SandboxSearchSpec) (v1alpha1.SandboxSearchStatus, error)
 	Touch(context.Context, *v1alpha1.SandboxInfo, v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error)
+	// Metrics does not count as use.
+	Metrics(ctx context.Context, info *v1alpha1.SandboxInfo, history bool) ([]sandboxmetrics.Sample, error)
 	// End releases a sandbox without grace.
 	End(ctx context.Context, session, handle string) error
 }
@@ -74,9 +77,8 @@ var unsupported = map[string]string{
 	"/v3/templates": noTemplates, "/snapshots": noTemplates, "/sandboxes/{id}/snapshots": noTemplates,
 	"/volumes": noVolumes, "/volumes/": noVolumes, "/secrets": noSecrets, "/secrets/": noSecrets,
 	"/sandboxes/{id}/network": noNetwork, "/sandboxes/{id}/paused-retention": noRetention,
-	"/sandboxes/{id}/fork":    "forking is not supported: create another sandbox and copy the files, or mount the same project in both",
-	"/sandboxes/{id}/metrics": "the metrics of a sandbox are not served here: a sandbox is a pod, so use kubectl top pod or your cluster's monitoring",
-	"/sandboxes/":             "this route of E2B's API is not supported", "/v2/": "this route of E2B's API is not supported",
+	"/sandboxes/{id}/fork": "forking is not supported: create another sandbox and copy the files, or mount the same project in both",
+	"/sandboxes/":          "this route of E2B's API is not supported", "/v2/": "this route of E2B's API is not supported",
 }
 
 // Register adds the routes to a mux, each wrapped by wrap.
@@ -86,6 +88,7 @@ func Register(mux *http.ServeMux, config Config, wrap func(http.HandlerFunc) htt
 		"GET /sandboxes": exchange.list, "GET /v2/sandboxes": exchange.list, "GET /sandboxes/{id}": exchange.get,
 		"POST /sandboxes/{id}/connect": exchange.connect, "POST /v2/sandboxes/{id}/connect": exchange.connect,
 		"POST /sandboxes/{id}/timeout": exchange.setTimeout, "POST /sandboxes/{id}/pause": exchange.pause, "DELETE /sandboxes/{id}": exchange.kill,
+		"GET /sandboxes/{id}/metrics": exchange.metrics,
 	}
 	for pattern, message := range unsupported {
 		routes[pattern] = func(exchange) error { return refuse(http.StatusNotImplemented, "%s", message) }

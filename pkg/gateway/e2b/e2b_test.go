@@ -166,7 +166,7 @@ func TestRoutes_NeedAValidKey(t *testing.T) {
 	for _, route := range []string{
 		"POST /sandboxes", "POST /v2/sandboxes", "GET /sandboxes", "GET /v2/sandboxes", "GET " + sandboxURL,
 		"POST " + sandboxURL + "/connect", "POST /v2" + sandboxURL + "/connect", "POST " + sandboxURL + "/timeout",
-		"POST " + sandboxURL + "/pause", "DELETE " + sandboxURL, "GET /templates",
+		"POST " + sandboxURL + "/pause", "DELETE " + sandboxURL, "GET /templates", metricsRoute,
 	} {
 		assertRefused(t, f.send(route, "{}"), http.StatusUnauthorized, "kubectl sandbox key create")
 	}

@@ -31,6 +31,7 @@ var statuses = map[metav1.StatusReason][E2B + 1]int{
 	core.ReasonNotReady:                  {Native: http.StatusServiceUnavailable, E2B: http.StatusGatewayTimeout},
 	core.ReasonUnreachable:               {Native: http.StatusServiceUnavailable},
 	core.ReasonInterrupted:               {Native: http.StatusBadGateway},
+	core.ReasonUnsupported:               {Native: http.StatusNotImplemented},
 	core.ReasonCancelled:                 {E2B: http.StatusServiceUnavailable},
 	metav1.StatusReasonUnauthorized:      {Native: http.StatusUnauthorized},
 	metav1.StatusReasonForbidden:         {Native: http.StatusForbidden},

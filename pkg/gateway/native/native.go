@@ -26,6 +26,7 @@ var actions = map[string]action{
 	"suspend":  onSandbox(suspend),
 	"link":     onSandbox(link),
 	"end":      onSandbox(end),
+	"metrics":  onSandbox(metrics),
 }
 
 // Register adds the routes to a mux.
@@ -168,6 +169,18 @@ func link(ctx context.Context, runtime core.Runtime, request linkRequest) (any, 
 
 func end(ctx context.Context, runtime core.Runtime, _ emptyRequest) (any, error) {
 	return struct{}{}, runtime.End(ctx, runtime.Route.Session, runtime.Route.Handle())
+}
+
+func metrics(ctx context.Context, runtime core.Runtime, _ struct{}) (any, error) {
+	found, err := runtime.Find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	samples, err := runtime.Metrics(ctx, found, false)
+	if err != nil {
+		return nil, err
+	}
+	return samples[len(samples)-1], nil
 }
 
 // touch touches the sandbox of the route.

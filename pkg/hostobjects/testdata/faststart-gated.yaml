@@ -30,6 +30,8 @@ spec:
     - --addr=:8080
     - --workdir=/tmp
     - --max-saved-bytes=67108864
+    - --disk=/tmp
+    - --disk-limit=536870912
     - --canary=10.96.0.5:8084
     - --control-hash=2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b
     env:

@@ -37,6 +37,7 @@ spec:
     - --addr=:8080
     - --workdir=/workspace
     - --max-saved-bytes=67108864
+    - --disk=/workspace
     env:
     - name: KUBERNETES_SERVICE_HOST
     - name: KUBERNETES_SERVICE_PORT

@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/metrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
@@ -41,6 +42,7 @@ type Config struct {
 	Processes   *process.Table
 	Interpreter *interpreter.Interpreter
 	Memory      *memory.Watch
+	Metrics     *metrics.Recorder
 	// DefaultTimeout is for foreground commands that set none. They are also killed when Serving ends.
 	DefaultTimeout time.Duration
 	Serving        context.Context
@@ -74,7 +76,7 @@ func (f *Front) Register(mux *http.ServeMux) {
 		"GET /archive": f.downloadFolder, "POST /archive": f.uploadFolder,
 		"POST /execute": f.execute, "GET /contexts": f.listContexts, "POST /contexts": f.createContext,
 		"DELETE /contexts/{id}": f.removeContext, "POST /contexts/{id}/restart": f.restartContext,
-		tunnelPattern: tunnel,
+		"GET /metrics": f.samples, tunnelPattern: tunnel,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := f.admit(r, func() error { return serve(w, r) }); err != nil {

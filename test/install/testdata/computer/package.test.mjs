@@ -41,6 +41,11 @@ test("a callback may disconnect", async () => {
   assert.equal((await job.wait({ onStdout: undefined })).stdout, "ready\ndone\n");
 });
 
+test("metrics", async () => {
+  const { time, cpuLimit, diskLimit } = await sandbox.metrics();
+  assert.ok(time instanceof Date && time > 0 && cpuLimit > 0 && diskLimit > 1 << 20);
+});
+
 test("a terminal", async () => {
   const terminal = await sandbox.pty.create({ cmd: "read -r; stty size" });
   await terminal.resize({ rows: 50, cols: 132 });

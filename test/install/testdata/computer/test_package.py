@@ -101,6 +101,15 @@ class Package(unittest.TestCase):
         with self.assertRaisesRegex(SandboxError, "settings.variables"):
             Sandbox.create("my-agent", envs={"A": "a" * 40_000})
 
+    def test_metrics(self):
+        async def of_asyncio():
+            return await (await AsyncSandbox.connect("my-agent", "python")).metrics()
+
+        for metrics in self.sandbox.metrics(), asyncio.run(of_asyncio()):
+            self.assertGreaterEqual(metrics.time, self.sandbox.get_info().created_at.replace(microsecond=0))
+            self.assertGreater(metrics.cpu_limit, 0)
+            self.assertGreater(metrics.disk_limit, 1 << 20)
+
     def test_asyncio(self):
         async def both():
             sandbox = await AsyncSandbox.connect("my-agent", "python")

@@ -1,0 +1,142 @@
+package metrics
+
+import (
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	// patience is how long a sample waits for a measurement. After that it has the result of the one before, if any.
+	patience = 2 * time.Second
+	// pauseFactor times the duration of a measurement passes before the next, so that requests cannot keep a CPU busy.
+	pauseFactor = 10
+	// maxAge is how long the history reuses a measurement, because each may be a request to a file server.
+	maxAge = time.Minute
+	// blockSize is the unit of Stat_t.Blocks.
+	blockSize = 512
+)
+
+// Disk is the volume that holds the working folder. One measurement runs at a time, so a volume that hangs blocks
+// only one thread.
+type Disk struct {
+	// Path is where it is mounted; empty if there is none.
+	Path string
+	// Limit is set for a volume that is only a folder on the node's disk. The file system would report the figures of
+	// that whole disk, so the files are added up instead, as the kubelet does.
+	Limit int64
+
+	mu         sync.Mutex
+	running    chan struct{} // closed when the running measurement ends; nil if none runs
+	last       diskUse
+	measuredAt time.Time
+	took       time.Duration
+}
+
+// diskUse is in bytes, as in a sample.
+type diskUse struct {
+	used  *int64
+	limit int64
+}
+
+// forHistory never adds up files, which would be too much work for an idle sandbox.
+func (d *Disk) forHistory() diskUse {
+	if d.Limit > 0 {
+		return diskUse{limit: d.Limit}
+	}
+	return d.use(maxAge)
+}
+
+// use returns the figures. It measures them again if they are at least this old.
+func (d *Disk) use(age time.Duration) diskUse {
+	if ended := d.measureIfDue(age); ended != nil {
+		select {
+		case <-ended:
+		case <-time.After(patience):
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return diskUse{used: d.last.used, limit: max(d.last.limit, d.Limit)}
+}
+
+// measureIfDue returns a channel that is closed when the running measurement ends; nil if none runs.
+func (d *Disk) measureIfDue(age time.Duration) <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.Path != "" && d.running == nil && time.Since(d.measuredAt) >= max(age, pauseFactor*d.took) {
+		d.running = make(chan struct{})
+		go d.measure()
+	}
+	return d.running
+}
+
+func (d *Disk) measure() {
+	began := time.Now()
+	read := useOfFileSystem
+	if d.Limit > 0 {
+		read = useOfFolder
+	}
+	use := read(d.Path)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.last = use
+	d.measuredAt = time.Now()
+	d.took = min(d.measuredAt.Sub(began), maxAge) // a volume may have hung for hours
+	close(d.running)
+	d.running = nil
+}
+
+func useOfFileSystem(path string) diskUse {
+	var stat syscall.Statfs_t
+	if syscall.Statfs(path, &stat) != nil || stat.Blocks == 0 {
+		return diskUse{}
+	}
+	size := uint64(stat.Bsize)
+	used := int64((stat.Blocks - stat.Bfree) * size)
+	limit := used + int64(stat.Bavail*size) // without the blocks that are reserved for root
+	if used < 0 {
+		return diskUse{}
+	}
+	return diskUse{used: &used, limit: max(limit, 0)} // An elastic file system reports a size that may overflow.
+}
+
+func useOfFolder(path string) diskUse {
+	var root syscall.Stat_t
+	if syscall.Stat(path, &root) != nil {
+		return diskUse{}
+	}
+	return diskUse{used: new(sizeBelow(path, &root))}
+}
+
+// sizeBelow returns the space that a folder's content takes on the device of root. It leaves out what it cannot read.
+// Unlike filepath.WalkDir, it never holds all names of a folder in memory.
+func sizeBelow(path string, root *syscall.Stat_t) (total int64) {
+	folder, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = folder.Close() }()
+	for err == nil {
+		var names []string
+		names, err = folder.Readdirnames(256)
+		for _, name := range names {
+			total += sizeOf(filepath.Join(path, name), root)
+		}
+	}
+	return total
+}
+
+func sizeOf(path string, root *syscall.Stat_t) int64 {
+	var stat syscall.Stat_t
+	if syscall.Lstat(path, &stat) != nil || stat.Dev != root.Dev {
+		return 0
+	}
+	size := stat.Blocks * blockSize
+	if stat.Mode&syscall.S_IFMT == syscall.S_IFDIR {
+		return size + sizeBelow(path, root)
+	}
+	return size / max(int64(stat.Nlink), 1) // each hard link counts for its share
+}
