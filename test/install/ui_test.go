@@ -129,6 +129,7 @@ sandbox.commands.run(sys.argv[2], background=True)`,
 	p.opensSandbox(claim)
 	allow := "kubectl sandbox allow " + doubles.ForgeHost + " --port 8443 -n " + p.namespace + " --runtime my-agent --sandbox shell"
 	p.shows("sandbox", "GET "+doubles.PackagesHost+"/simple/", "HostNotAllowed", allow, "sleep 600; echo '"+markup, ":7083")
+	p.Sees("Limit 1.00 cores")
 	p.Resizes(1000, 1300, "light")
 	p.Looks("ui-sandbox-whole")
 
@@ -196,6 +197,7 @@ func (p page) changesNothing(admin page, claim string) {
 	p.Sees("needs the right create on projectversions/undo")
 	p.opensSandbox(claim)
 	p.shows("viewer", "needs the right acquire on AgentRuntime shop", "sandboxclaims/proxy", ":7083")
+	p.Sees("To see its use of CPU, memory and disk, you need the right")
 	assert.Equal(p.t, "0", p.Reads("String(document.forms.length)"))
 
 	version := admin.does("kubectl get sbclaim -n $NS $1 -o jsonpath={.status.lastSyncedVersion}", claim)

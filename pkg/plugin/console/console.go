@@ -106,7 +106,7 @@ func (c *Console) newMux() *http.ServeMux {
 	for pattern, load := range map[string]loader{
 		"/{$}": c.overview, "/sandboxes": c.claimList, "/sessions": c.sessionList, "/projects": c.projects, "/reviews/{id}": c.showReview,
 		claim: c.claimPage, claim + "/log": c.claimLog, claim + "/reached": c.reached, claim + "/processes": c.processes,
-		session: c.sessionPage, session + "/log": c.sessionLog,
+		claim + "/metrics": c.metrics, session: c.sessionPage, session + "/log": c.sessionLog,
 	} {
 		mux.HandleFunc("GET "+pattern, c.show(load))
 	}

@@ -56,7 +56,10 @@ func (c *Console) claimPage(r *http.Request) (view, error) {
 		row: claimRow(claim, c.Clock.Now()), Why: explain.Claim(facts), Problem: describe(errors.Join(factsErr, eventsErr)),
 		Timeline: timeline(claimMoments(claim, versions), facts.Events, events),
 	}
-	page.Panels = []panel{{"What it reached", page.Path + "/reached"}, {"Processes", page.Path + "/processes"}, {"Log", page.Path + "/log"}}
+	page.Panels = []panel{
+		{"Resources", page.Path + "/metrics"}, {"What it reached", page.Path + "/reached"},
+		{"Processes", page.Path + "/processes"}, {"Log", page.Path + "/log"},
+	}
 	if claim.DeletionTimestamp == nil && claim.Spec.Enrolment == nil {
 		c.addClaimButtons(ctx, page, facts)
 	}

@@ -23,6 +23,7 @@ var (
 	mayAcquire = right{"create", "sandboxclaims/acquire"}
 	mayRelease = right{"create", "sandboxclaims/release"}
 	mayTouch   = right{"create", "sandboxclaims/touch"}
+	mayProxy   = right{"create", "sandboxclaims/proxy"}
 	maySync    = right{"create", "sandboxclaims/sync"}
 	mayUndo    = right{"create", "projectversions/undo"}
 	mayRetry   = right{"create", "projectversions/retry"}
