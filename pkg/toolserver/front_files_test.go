@@ -60,8 +60,8 @@ func TestListDir_GoesToItsDepth_AndRefusesTooMany(t *testing.T) {
 		Entries []struct{ Path, Type, SymlinkTarget string }
 	}
 	require.NoError(t, json.Unmarshal([]byte(s.mustFileCall("ListDir", `{"depth":2}`)), &list))
-	assert.Equal(t, "[{/a FILE_TYPE_DIRECTORY } {/a/b FILE_TYPE_DIRECTORY } {/dangling FILE_TYPE_SYMLINK none} "+
-		"{/link FILE_TYPE_DIRECTORY a} {/z FILE_TYPE_FILE }]",
+	assert.Equal(t, "[{/a FILE_TYPE_DIRECTORY } {/a/b FILE_TYPE_DIRECTORY } {/dangling FILE_TYPE_SYMLINK /dangling} "+
+		"{/link FILE_TYPE_DIRECTORY /a} {/z FILE_TYPE_FILE }]",
 		strings.ReplaceAll(fmt.Sprint(list.Entries), s.files.Workdir, ""))
 
 	owners := strings.Fields(s.sh("ls -l z"))[2:4]
@@ -74,6 +74,34 @@ func TestListDir_GoesToItsDepth_AndRefusesTooMany(t *testing.T) {
 	s.mustFileCall("ListDir", `{"path":"a/b/c"}`)
 	_, answer := s.fileCall("ListDir", `{"path":"a/b","depth":2}`)
 	assert.Contains(t, answer, "has more than 10000 entries")
+}
+
+func TestStat_OfALink_HasTheModeOfItsTarget_OnlyForE2B(t *testing.T) {
+	s := newSandbox(t)
+	s.sh("touch file; chmod 600 file; ln -s file link")
+	assert.Contains(t, s.mustFileCall("Stat", `{"path":"link"}`), fmt.Sprintf(`"mode":%d,`, 0o777))
+	header := http.Header{"Content-Type": {"application/json"}, "E2b-Sandbox-Id": {"id"}}
+	response := s.request(http.MethodPost, "/filesystem.Filesystem/Stat", header, strings.NewReader(`{"path":"link"}`))
+	answer, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	assert.Contains(t, string(answer), fmt.Sprintf(`"mode":%d,`, 0o600))
+}
+
+func TestPolledWatcher_HasEntries_OnlyIfItAsksForThem(t *testing.T) {
+	s := newSandbox(t)
+	for _, include := range []bool{false, true} {
+		watcher := s.mustFileCall("CreateWatcher", fmt.Sprintf(`{"includeEntry":%t}`, include))
+		name := fmt.Sprint(include)
+		s.sh("mkdir " + name)
+		var events string
+		require.Eventually(t, func() bool {
+			events = s.mustFileCall("GetWatcherEvents", watcher)
+			return events != "{}"
+		}, patience, tick)
+		assert.Contains(t, events, `"name":"`+name+`","type":"EVENT_TYPE_CREATE"`)
+		assert.Equal(t, include, strings.Contains(events, `"entry":{"name":"`+name+`","type":"FILE_TYPE_DIRECTORY"`))
+		s.mustFileCall("RemoveWatcher", watcher)
+	}
 }
 
 func TestDelete_IsRemoveFile_AndRemoveTakesAnything(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// envdVersion switches the SDKs' features on. It is the last version before that of file metadata, which the tool server lacks.
-	envdVersion = "0.5.7"
+	// envdVersion switches the SDKs' features on. The last of them is allowNetworkMounts of watchDir.
+	envdVersion = "0.6.4"
 	// noPreviews keeps getHost from naming a host of E2B's.
 	noPreviews = "previews-are-disabled.invalid"
 )

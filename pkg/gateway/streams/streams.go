@@ -40,7 +40,10 @@ var (
 	plainName = regexp.MustCompile(`^[\w-]*$`)
 
 	// Only these headers are passed on, so the sandbox sees no credential, and cannot speak for the gateway's origin.
-	headersToSandbox   = []string{"Content-Type", "Content-Encoding", "Connect-Protocol-Version", "Connect-Timeout-Ms", "Keepalive-Ping-Interval"}
+	headersToSandbox = []string{
+		"Content-Type", "Content-Encoding", "Connect-Protocol-Version", "Connect-Timeout-Ms", "Keepalive-Ping-Interval",
+		"E2b-Sandbox-Id",
+	}
 	headersFromSandbox = []string{"Content-Type", "Content-Length"}
 
 	// connectCodes are the names that Connect RPC has for the statuses of refusals.
@@ -149,12 +152,17 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 
 // send returns the tool server's answer, if that may be passed on.
 func send(s *stream, c *core.Call, r *http.Request) (*http.Response, error) {
-	answer, err := c.Send(s.ctx, 0, requestToFront(r, c.Route), s.cut)
+	request := withMetadata(requestToFront(r, c.Route), r.Header)
+	answer, err := c.Send(s.ctx, 0, request, s.cut)
 	if broken, ok := errors.AsType[*core.Refusal](err); ok && broken.Reason == core.ReasonInterrupted {
 		return nil, core.Refuse(broken.Reason, "%s", strings.TrimSpace(explainBreak(s.ctx, c)+" "+broken.Message))
 	}
 	if err != nil {
 		return nil, err
+	}
+	if lacksMetadata(request, answer) {
+		_ = answer.Body.Close()
+		return nil, errNoMetadata
 	}
 	if status := answer.StatusCode; status < http.StatusOK || status/100 == 3 {
 		_ = answer.Body.Close() // E2B's SDKs would follow a redirect with their token

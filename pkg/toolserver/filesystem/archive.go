@@ -16,66 +16,102 @@ import (
 // errorRecord is in the last header of an archive that could not be completed, and says why.
 const errorRecord = "SANDBOX.error"
 
-// archiveBuffer is how much of an archive is sent or received at once.
-const archiveBuffer = 64 << 10
+const (
+	// archiveBuffer is how much of an archive is sent or received at once.
+	archiveBuffer = 64 << 10
+	// packBuffer is how much of a file is read before its size is announced. A smaller file may shrink at any moment.
+	packBuffer = 256 << 10
+)
 
-// Pack writes what is in a folder as a tar archive: files with their modes, folders and symbolic links. It follows no link within the folder,
-// and leaves out pipes, sockets and devices.
+// Pack writes what is in a folder as a tar archive: files with their modes, folders and symbolic links. It follows no
+// link within the folder, and leaves out pipes, sockets, devices, unfinished writes and whatever vanishes meanwhile.
+// The archive breaks off if a large file becomes shorter while it is sent.
 func (f *Files) Pack(to io.Writer, folder string) error {
 	turn := awaitTurn()
 	defer turn.end()
 	buffered := bufio.NewWriterSize(pausing{turn: turn, Writer: to}, archiveBuffer)
-	return errors.Join(pack(buffered, f.Resolve(folder)), buffered.Flush())
+	p := packer{archive: tar.NewWriter(buffered), buffer: make([]byte, packBuffer)}
+	return errors.Join(p.finish(p.addRoot(f.Resolve(folder))), buffered.Flush())
 }
 
-func pack(to io.Writer, folder string) error {
-	archive, buffer := tar.NewWriter(to), make([]byte, 32<<10)
-	var add func(path string, info fs.FileInfo) error
-	add = func(path string, info fs.FileInfo) (err error) {
-		header := &tar.Header{Mode: int64(info.Mode().Perm()), ModTime: info.ModTime().Truncate(time.Second), Format: tar.FormatPAX}
-		if header.Name, err = filepath.Rel(folder, path); err != nil {
-			return err
-		}
-		switch info.Mode().Type() {
-		case 0:
-			header.Typeflag, header.Size = tar.TypeReg, info.Size()
-			return packFile(archive, header, path, buffer)
-		case fs.ModeDir:
-			header.Typeflag = tar.TypeDir
-			if err := archive.WriteHeader(header); err != nil {
-				return err
-			}
-			return eachEntry(path, add)
-		case fs.ModeSymlink:
-			header.Typeflag = tar.TypeSymlink
-			if header.Linkname, err = os.Readlink(path); err != nil {
-				return err
-			}
-			return archive.WriteHeader(header)
-		default:
-			return nil
-		}
-	}
-	if err := eachEntry(folder, add); err != nil {
-		_ = archive.WriteHeader(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{errorRecord: err.Error()}})
-		_ = archive.Flush() // Both fail in the middle of a file, and the archive then just breaks off.
-		return err
-	}
-	return archive.Close()
+type packer struct {
+	archive *tar.Writer
+	buffer  []byte
 }
 
-func packFile(archive *tar.Writer, header *tar.Header, path string, buffer []byte) error {
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+func (p packer) finish(err error) error {
+	if err == nil {
+		return p.archive.Close()
+	}
+	records := map[string]string{errorRecord: err.Error()}
+	_ = p.archive.WriteHeader(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: records})
+	_ = p.archive.Flush() // Both fail in the middle of a file, and the archive then just breaks off.
+	return err
+}
+
+func (p packer) addRoot(path string) error {
+	folder, err := openFolder(path, true)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = file.Close() }()
-	if err := archive.WriteHeader(header); err != nil {
+	defer func() { _ = folder.Close() }()
+	return p.addContent(folder, "")
+}
+
+func (p packer) addContent(folder *os.File, prefix string) error {
+	return eachSource(folder, func(entry source) error {
+		if isTemporary(entry.Name()) {
+			return nil
+		}
+		header := &tar.Header{
+			Name: prefix + entry.Name(), Mode: int64(entry.Mode().Perm()),
+			ModTime: entry.ModTime().Truncate(time.Second), Format: tar.FormatPAX,
+		}
+		switch entry.Mode().Type() {
+		case 0:
+			header.Typeflag = tar.TypeReg
+			return p.addFile(header, entry)
+		case fs.ModeDir:
+			header.Typeflag = tar.TypeDir
+			if err := p.archive.WriteHeader(header); err != nil {
+				return err
+			}
+			return p.addContent(entry.file, header.Name+"/")
+		case fs.ModeSymlink:
+			header.Typeflag = tar.TypeSymlink
+			header.Linkname = entry.link
+			return p.archive.WriteHeader(header)
+		default:
+			return nil
+		}
+	})
+}
+
+// addFile sends a large file that grows with the size that it had when it was opened.
+func (p packer) addFile(header *tar.Header, entry source) error {
+	var start []byte
+	if entry.Size() > 0 { // many files of /proc have the size 0, and cannot be read or never end
+		n, err := entry.file.ReadAt(p.buffer, 0)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		start = p.buffer[:n]
+	}
+	header.Size = int64(len(start))
+	if len(start) == len(p.buffer) {
+		header.Size = entry.Size()
+		start = start[:min(int64(len(start)), header.Size)]
+	}
+	if err := p.archive.WriteHeader(header); err != nil {
 		return err
 	}
-	n, err := io.CopyBuffer(archive, io.LimitReader(file, header.Size), buffer)
-	if err == nil && n < header.Size {
-		return fmt.Errorf("%s became shorter while it was read", path)
+	if _, err := p.archive.Write(start); err != nil {
+		return err
+	}
+	rest := io.NewSectionReader(entry.file, int64(len(start)), header.Size-int64(len(start)))
+	n, err := io.CopyBuffer(p.archive, rest, p.buffer)
+	if err == nil && n < rest.Size() {
+		return fmt.Errorf("%s became shorter while it was read", entry.file.Name())
 	}
 	return err
 }
@@ -127,7 +163,7 @@ func unpackEntry(path string, header *tar.Header, content io.Reader) error {
 	}
 	switch header.Typeflag {
 	case tar.TypeReg:
-		return replace(path, content, mode, header.ModTime)
+		return replace(path, content, mode, header.ModTime, nil)
 	case tar.TypeDir:
 		return os.MkdirAll(path, mode|0o700)
 	case tar.TypeSymlink:

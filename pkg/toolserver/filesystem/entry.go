@@ -1,9 +1,11 @@
 package filesystem
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"syscall"
@@ -15,9 +17,12 @@ type Entry struct {
 	// Path is absolute.
 	Path         string
 	Owner, Group string
-	// LinkTarget is set for a symbolic link. Type is then that of the target, if it exists.
+	// LinkTarget is set for a symbolic link: the absolute path without links to which it leads, or else its own path.
 	LinkTarget string
-	Type       fs.FileMode
+	// Target is the mode of what a link leads to, or fs.ModeSymlink if it leads nowhere. Otherwise it is the entry's.
+	Target fs.FileMode
+	// Metadata is that of a link's target.
+	Metadata Metadata
 }
 
 // Stat describes what is at a path.
@@ -33,13 +38,15 @@ func (f *Files) Stat(path string) (Entry, error) {
 
 func describe(path string, info fs.FileInfo) Entry {
 	stat := info.Sys().(*syscall.Stat_t)
-	entry := Entry{FileInfo: info, Path: path, Type: info.Mode().Type()}
+	entry := Entry{FileInfo: info, Path: path, Target: info.Mode(), Metadata: readMetadata(path)}
 	entry.Owner = account{id: stat.Uid}.name()
 	entry.Group = account{id: stat.Gid, isGroup: true}.name()
-	if entry.Type == fs.ModeSymlink {
-		entry.LinkTarget, _ = os.Readlink(path) // it may have gone
+	if info.Mode().Type() == fs.ModeSymlink {
+		resolved, _ := filepath.EvalSymlinks(path) // empty if it leads nowhere
+		entry.LinkTarget = cmp.Or(resolved, path)
+		entry.Target = fs.ModeSymlink
 		if target, err := os.Stat(path); err == nil {
-			entry.Type = target.Mode().Type()
+			entry.Target = target.Mode()
 		}
 	}
 	return entry

@@ -3,6 +3,9 @@ package filesystem
 import (
 	"errors"
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -31,16 +34,48 @@ func (f *Files) WithRemedy(err error) error {
 	case syscall.ENOENT, syscall.ENOTDIR:
 		return fmt.Errorf("%w: list_files shows what exists", err)
 	case syscall.EACCES, syscall.EROFS:
-		folder := f.Workdir
-		if !Writable(folder) {
-			folder = f.Home
-		}
-		return fmt.Errorf("%w: check the mode, or use a path below %s", err, folder)
+		return f.WithWritableFolders(err)
 	case syscall.ENOTEMPTY:
+		if _, explained := errors.AsType[RequestError](err); explained {
+			return err
+		}
 		return fmt.Errorf("%w: set recursive to remove it with its content", err)
 	case syscall.E2BIG:
 		return fmt.Errorf("%w: pass long text through stdin or write_file", err)
 	default:
 		return err
 	}
+}
+
+// WithWritableFolders names the folders that may be written, if an error says that a path may not. Released packages
+// recognise the beginning of the sentence.
+func (f *Files) WithWritableFolders(err error) error {
+	if !errors.Is(err, syscall.EACCES) && !errors.Is(err, syscall.EROFS) {
+		return err
+	}
+	defer awaitTurn().end()
+	folders := f.writableFolders(string(ReadSettings("/proc/self/mounts")))
+	if len(folders) == 0 {
+		return fmt.Errorf("%w: check the mode, or use a path below a writable volume", err)
+	}
+	return fmt.Errorf("%w: check the mode, or use a path below %s", err, strings.Join(folders, " or "))
+}
+
+// writableFolders looks at the usual folders, and at the volumes in a table of mounts.
+func (f *Files) writableFolders(mounts string) []string {
+	candidates := []string{f.Workdir, f.Home, os.TempDir()}
+	for line := range strings.Lines(mounts) {
+		if fields := strings.Fields(line); len(fields) > 1 {
+			candidates = append(candidates, strings.ReplaceAll(fields[1], `\040`, " "))
+		}
+	}
+	var folders []string
+	for _, path := range candidates {
+		contains := func(folder string) bool { return strings.HasPrefix(path+"/", folder+"/") }
+		ofSystem := path == "/" || slices.ContainsFunc([]string{"/dev", "/proc", "/sys"}, contains)
+		if !ofSystem && !slices.ContainsFunc(folders, contains) && Writable(path) && checkFolder(path, "") == nil {
+			folders = append(folders, path)
+		}
+	}
+	return folders
 }

@@ -75,14 +75,14 @@ func TestWatch_BeyondTheLimit_IsRefusedUntilOneCloses(t *testing.T) {
 	var last *Watcher
 	var err error
 	for range MaxWatchers {
-		last, err = all.Watch(t.TempDir(), false)
+		last, err = all.Watch(t.TempDir(), WatchOptions{})
 		require.NoError(t, err)
 		defer last.Close()
 	}
-	_, err = all.Watch(t.TempDir(), false)
+	_, err = all.Watch(t.TempDir(), WatchOptions{})
 	require.ErrorIs(t, err, ErrTooManyWatchers)
 	last.Close()
-	last, err = all.Watch(t.TempDir(), false)
+	last, err = all.Watch(t.TempDir(), WatchOptions{})
 	require.NoError(t, err)
 	last.Close()
 }

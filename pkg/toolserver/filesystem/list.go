@@ -2,40 +2,15 @@ package filesystem
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 )
 
 // MaxListed is how many entries a list has at most.
 const MaxListed = 10_000
-
-// eachEntry reads a folder in batches, because os.ReadDir would hold all of it in memory. It follows no link among the entries.
-func eachEntry(path string, visit func(path string, entry fs.FileInfo) error) error {
-	folder, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY, 0)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = folder.Close() }()
-	for {
-		batch, err := folder.Readdir(256)
-		for _, entry := range batch {
-			if err := visit(filepath.Join(path, entry.Name()), entry); err != nil {
-				return err
-			}
-		}
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
 
 // Walk visits what is in a folder, up to a depth, until visit returns false. Names are relative to the folder, and
 // anything but a folder is visited itself, as ".". It goes level by level, so that one huge folder deep down does not
@@ -53,7 +28,7 @@ func (f *Files) Walk(path string, depth int, visit func(name string, info fs.Fil
 	}
 	for queue := []string{"."}; len(queue) > 0; queue = queue[1:] {
 		folder := queue[0]
-		err := eachEntry(filepath.Join(root, folder), func(_ string, info fs.FileInfo) error {
+		err := eachEntry(filepath.Join(root, folder), folder == ".", func(info fs.FileInfo) error {
 			name := filepath.Join(folder, info.Name())
 			if !visit(name, info) {
 				return fs.SkipAll

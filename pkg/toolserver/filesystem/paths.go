@@ -49,17 +49,22 @@ func Absolute(folder, path string) string {
 func Writable(path string) bool { return unix.Access(path, unix.W_OK) == nil }
 
 // statRegular refuses all but regular files: a FIFO or a device could keep a call waiting for ever.
-func statRegular(path string) (fs.FileInfo, error) {
+func statRegular(path string) error {
 	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return nil, err
-	case info.IsDir():
-		return nil, refuseAs(syscall.EISDIR, "%s is a folder: name a file in it", path)
-	case !info.Mode().IsRegular():
-		return nil, refuse("%s is not a regular file: use run_command for pipes and devices", path)
+	if err != nil {
+		return err
 	}
-	return info, nil
+	return checkRegular(path, info)
+}
+
+func checkRegular(path string, info fs.FileInfo) error {
+	switch {
+	case info.IsDir():
+		return refuseAs(syscall.EISDIR, "%s is a folder: name a file in it", path)
+	case !info.Mode().IsRegular():
+		return refuse("%s is not a regular file: use run_command for pipes and devices", path)
+	}
+	return nil
 }
 
 // CheckFolder refuses a path that does not lead to a folder.

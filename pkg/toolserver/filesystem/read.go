@@ -1,6 +1,7 @@
 package filesystem
 
 import (
+	"errors"
 	"io"
 	"os"
 	"syscall"
@@ -23,13 +24,19 @@ func (f *Files) Open(path string) (*File, error) {
 }
 
 func open(path string) (*File, error) {
-	info, err := statRegular(path)
-	if err != nil {
+	if err := statRegular(path); err != nil {
 		return nil, err
 	}
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
+	}
+	info, err := file.Stat() // another file may have taken the name since the check
+	if err == nil {
+		err = checkRegular(path, info)
+	}
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
 	}
 	return &File{Size: info.Size(), file: file}, nil
 }

@@ -13,8 +13,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// temporaryPrefix begins the names of files that are still being written.
-const temporaryPrefix = ".sandbox-tools-"
+const (
+	// temporaryPrefix begins the names of files that are still being written.
+	temporaryPrefix = ".sandbox-tools-"
+	// replacementSuffix ends such a name just before the file replaces another. Nothing else tells a watcher whether a
+	// rename has created its destination.
+	replacementSuffix = ".replacement"
+)
+
+func isTemporary(name string) bool { return strings.HasPrefix(name, temporaryPrefix) }
 
 // staged is the new content of a file, in a temporary file beside it.
 type staged struct {
@@ -24,11 +31,13 @@ type staged struct {
 	// temporary is empty once it has been renamed. It is elsewhere if the folder of path may not be written.
 	temporary string
 	elsewhere bool
+	// metadata is nil if the file keeps its own.
+	metadata Metadata
 }
 
 // prepare refuses a path that is not a regular file, or makes the folders of one that does not exist.
 func prepare(path string) (exists bool, _ error) {
-	_, err := statRegular(path)
+	err := statRegular(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, os.MkdirAll(filepath.Dir(path), 0o755)
 	}
@@ -53,6 +62,9 @@ func (s *staged) receive(content io.Reader) error {
 	if s.old != nil && forbidsRename(err) {
 		s.elsewhere = true
 		file, err = os.CreateTemp("", temporaryPrefix)
+	}
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		failed.Path = s.path // the temporary name means nothing to the caller
 	}
 	if err != nil {
 		return err
@@ -86,8 +98,24 @@ func (s *staged) commit(options WriteOptions) error {
 	if opened, err := s.old.Stat(); err != nil || !exists || !os.SameFile(opened, before) {
 		return s.rename(mode, options.ModTime)
 	}
-	if !s.elsewhere && canBeReplaced(s.path, before) {
+	if !s.elsewhere && s.canReplace(before) {
 		if err := s.rename(mode, options.ModTime); !forbidsRename(err) {
+			return err
+		}
+	}
+	return s.overwrite(before, mode, options.ModTime)
+}
+
+// overwrite copies the content into the old file. If that fails, the file gets its metadata back.
+func (s *staged) overwrite(before fs.FileInfo, mode fs.FileMode, modTime time.Time) (err error) {
+	if s.metadata != nil {
+		previous := readMetadata(s.path)
+		defer func() {
+			if err != nil {
+				_ = previous.store(s.path) // the first error says more
+			}
+		}()
+		if err := s.metadata.store(s.path); err != nil {
 			return err
 		}
 	}
@@ -99,15 +127,26 @@ func (s *staged) commit(options WriteOptions) error {
 	if err := errors.Join(copyInPlace(s.old, before.Size(), s.temporary), s.old.Close()); err != nil {
 		return err
 	}
-	setModTime(s.path, options.ModTime)
+	setModTime(s.path, modTime)
 	return nil
 }
 
 func (s *staged) rename(mode fs.FileMode, modTime time.Time) error {
+	if len(s.metadata) > 0 { // before the mode, which may forbid it
+		if err := s.metadata.store(s.temporary); err != nil {
+			return err
+		}
+	}
 	if err := os.Chmod(s.temporary, mode); err != nil {
 		return err
 	}
 	setModTime(s.temporary, modTime)
+	if _, err := os.Lstat(s.path); err == nil {
+		if err := os.Rename(s.temporary, s.temporary+replacementSuffix); err != nil {
+			return err
+		}
+		s.temporary += replacementSuffix
+	}
 	if err := os.Rename(s.temporary, s.path); err != nil {
 		return err
 	}
@@ -123,17 +162,20 @@ func setModTime(path string, modTime time.Time) {
 	}
 }
 
-// canBeReplaced reports whether a new file in the same folder would have the file's links, owner, group and extended attributes.
-func canBeReplaced(path string, info fs.FileInfo) bool {
+// canReplace reports whether the temporary file would have the old file's links, owner, group and extended attributes.
+func (s *staged) canReplace(old fs.FileInfo) bool {
 	group := uint32(os.Getegid())
-	if folder, err := os.Stat(filepath.Dir(path)); err == nil && folder.Mode()&fs.ModeSetgid != 0 {
+	if folder, err := os.Stat(filepath.Dir(s.path)); err == nil && folder.Mode()&fs.ModeSetgid != 0 {
 		group = folder.Sys().(*syscall.Stat_t).Gid
 	}
-	names := make([]byte, 1<<10)
-	n, err := unix.Listxattr(path, names)
-	attributes := strings.TrimPrefix(string(names[:max(n, 0)]), "security.selinux\x00") // every new file gets that one
-	stat := info.Sys().(*syscall.Stat_t)
-	return stat.Nlink == 1 && int(stat.Uid) == os.Geteuid() && stat.Gid == group && attributes == "" && !errors.Is(err, unix.ERANGE)
+	for _, name := range attributeNames(s.path) {
+		replaced := s.metadata != nil && strings.HasPrefix(name, metadataPrefix)
+		if !replaced && name != "security.selinux" { // every new file gets that one
+			return false
+		}
+	}
+	stat := old.Sys().(*syscall.Stat_t)
+	return stat.Nlink == 1 && int(stat.Uid) == os.Geteuid() && stat.Gid == group
 }
 
 // forbidsRename reports whether an error means that the folder may not be written, or that the file is a mount or belongs to /proc.

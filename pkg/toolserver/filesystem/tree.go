@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // MakeFolder makes a new folder, and those above it that are missing.
@@ -52,8 +54,24 @@ func (f *Files) checkRemovable(path string) error {
 	return nil
 }
 
-// removeTree also removes read-only folders, such as those of Go's module cache.
+// removeTree tries again if a command adds files meanwhile, or changes their types.
 func removeTree(root string) error {
+	var err error
+	for range maxAttempts {
+		err = removeAll(root)
+		errno, _ := errors.AsType[syscall.Errno](err)
+		if errno != syscall.ENOTEMPTY && errno != syscall.ENOTDIR && errno != syscall.EISDIR && errno != syscall.ELOOP {
+			return err
+		}
+	}
+	if errors.Is(err, syscall.ENOTEMPTY) {
+		return refuseAs(err, "files keep appearing in %s, so only a part was removed: stop what writes them", root)
+	}
+	return err
+}
+
+// removeAll also removes read-only folders, such as those of Go's module cache.
+func removeAll(root string) error {
 	if err := os.RemoveAll(root); !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
@@ -90,9 +108,14 @@ func (f *Files) Move(from, to string) error {
 		return err
 	}
 	defer func() { _ = removeTree(staging) }()
-	copied := filepath.Join(staging, "copy")
-	if err := copyTree(from, copied, info); err != nil {
+	original, err := openSource(unix.AT_FDCWD, from, from, info)
+	if err != nil {
 		return err
+	}
+	defer original.close()
+	copied := filepath.Join(staging, "copy")
+	if err := copyTree(original, from, copied); err != nil {
+		return fmt.Errorf("moving %s to %s: %w", from, to, err)
 	}
 	if err := os.Rename(copied, to); err != nil {
 		return err
@@ -100,28 +123,20 @@ func (f *Files) Move(from, to string) error {
 	return removeTree(from)
 }
 
-func copyTree(from, to string, info fs.FileInfo) error {
-	switch info.Mode().Type() {
+func copyTree(original source, from, to string) error {
+	switch mode := original.Mode(); mode.Type() {
 	case 0:
-		file, err := os.Open(from)
-		if err != nil {
-			return err
-		}
-		return errors.Join(replace(to, file, info.Mode().Perm(), info.ModTime()), file.Close())
+		return replace(to, original.file, mode.Perm(), original.ModTime(), readMetadata(from))
 	case fs.ModeSymlink:
-		target, err := os.Readlink(from)
-		if err != nil {
-			return err
-		}
-		return os.Symlink(target, to)
+		return os.Symlink(original.link, to)
 	case fs.ModeDir:
 		if err := os.Mkdir(to, 0o700); err != nil {
 			return err
 		}
-		copyEntry := func(path string, entry fs.FileInfo) error {
-			return copyTree(path, filepath.Join(to, entry.Name()), entry)
-		}
-		return errors.Join(eachEntry(from, copyEntry), os.Chmod(to, info.Mode().Perm()))
+		err := eachSource(original.file, func(entry source) error {
+			return copyTree(entry, filepath.Join(from, entry.Name()), filepath.Join(to, entry.Name()))
+		})
+		return errors.Join(err, readMetadata(from).store(to), os.Chmod(to, mode.Perm()))
 	default:
 		return refuse("%s is a pipe, a socket or a device, and cannot be moved to another volume: remove it first", from)
 	}

@@ -2,22 +2,15 @@ package filesystem
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
-
-	"github.com/fsnotify/fsnotify"
 )
 
 const (
 	// MaxWatchers is how many watchers a sandbox may have. Each takes one of the inotify instances that a node's sandboxes may share.
 	MaxWatchers = 16
-	// maxWatchedFolders is how many folders one recursive watcher follows.
-	maxWatchedFolders = 8192
 	// maxPendingEvents is how many events a watcher keeps for its reader.
 	maxPendingEvents = 4096
 )
@@ -27,14 +20,32 @@ var (
 	ErrTooManyWatchers = fmt.Errorf("this sandbox has %d watchers, which is the limit: stop one", MaxWatchers)
 	// ErrEventsLost ends a watcher whose events were not read in time.
 	ErrEventsLost = fmt.Errorf("more than %d events were not read, so some are lost: list the folder, and watch it again", maxPendingEvents)
-
-	errTooManyFolders = refuse("one watcher follows at most %d folders: watch a smaller part of the tree", maxWatchedFolders)
 )
 
-// Event is a change of a file. Name is relative to the folder that is watched, and Op is a single operation.
+// Op is the kind of a change.
+type Op string
+
+// A rename is reported as OpRename of the old name, and OpCreate of the new one.
+const (
+	OpCreate Op = "CREATE"
+	OpWrite  Op = "WRITE"
+	OpChmod  Op = "CHMOD"
+	OpRename Op = "RENAME"
+	OpRemove Op = "REMOVE"
+)
+
+// Event is a change of a file. Name is relative to the folder that is watched.
 type Event struct {
 	Name string
-	Op   fsnotify.Op
+	Op   Op
+	// Entry is set for WatchOptions.IncludeEntry, unless the file no longer has this name.
+	Entry *Entry
+}
+
+// WatchOptions select what a Watcher reports.
+type WatchOptions struct {
+	// Recursive includes the folders within the folder. IncludeEntry describes the file in each event.
+	Recursive, IncludeEntry bool
 }
 
 // Watcher reports the changes in a folder.
@@ -42,16 +53,14 @@ type Watcher struct {
 	// Close ends the watcher. It may be called again.
 	Close func()
 
-	folder    string
-	recursive bool
-	notify    *fsnotify.Watcher
-	folders   int // how many are watched, or more if some have gone since they were counted
-	events    chan Event
-	err       error // set before events is closed
+	folder  string
+	options WatchOptions
+	events  chan Event
+	err     error // set before events is closed
 }
 
 // Watch starts a watcher, which must be closed.
-func (f *Files) Watch(folder string, recursive bool) (*Watcher, error) {
+func (f *Files) Watch(folder string, options WatchOptions) (*Watcher, error) {
 	defer awaitTurn().end()
 	folder = f.Resolve(folder)
 	if err := checkFolder(folder, ": watch the folder that it is in"); err != nil {
@@ -61,108 +70,34 @@ func (f *Files) Watch(folder string, recursive bool) (*Watcher, error) {
 		f.watchers.Add(-1)
 		return nil, ErrTooManyWatchers
 	}
-	notify, err := fsnotify.NewWatcher()
+	w := &Watcher{folder: folder, options: options, events: make(chan Event, maxPendingEvents)}
+	notifier, err := newNotifier(folder, options.Recursive, w.report)
 	if err != nil {
 		f.watchers.Add(-1)
-		return nil, fmt.Errorf("starting a watcher: %w: the node's fs.inotify.max_user_instances may be too low", err)
-	}
-	w := &Watcher{folder: folder, recursive: recursive, notify: notify, events: make(chan Event, maxPendingEvents)}
-	w.Close = sync.OnceFunc(func() {
-		_ = notify.Close()
-		f.watchers.Add(-1)
-	})
-	if err := w.add(folder, func(string) error { return nil }); err != nil {
-		w.Close()
 		return nil, err
 	}
+	w.Close = sync.OnceFunc(func() {
+		notifier.close()
+		f.watchers.Add(-1)
+	})
 	go func() {
 		defer close(w.events)
 		defer w.Close()
-		w.err = w.run()
+		w.err = notifier.run()
 	}()
 	return w, nil
 }
 
-// add watches a folder, and if the watcher is recursive those within it. It calls found for all that is in them already.
-func (w *Watcher) add(folder string, found func(path string) error) error {
-	if w.folders >= maxWatchedFolders {
-		if w.folders = len(w.notify.WatchList()); w.folders >= maxWatchedFolders {
-			return errTooManyFolders
+func (w *Watcher) report(name string, op Op) error {
+	event := Event{Name: name, Op: op}
+	if w.options.IncludeEntry && op != OpRename && op != OpRemove { // what has the name now is another file
+		path := filepath.Join(w.folder, name)
+		if info, err := os.Lstat(path); err == nil {
+			event.Entry = new(describe(path, info))
 		}
-	}
-	w.folders++
-	err := w.notify.Add(folder)
-	if err == nil && w.recursive {
-		err = eachEntry(folder, func(path string, entry fs.FileInfo) error {
-			if err := found(path); err != nil || !entry.IsDir() {
-				return err
-			}
-			return w.add(path, found)
-		})
-	}
-	if folder != w.folder && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)) {
-		return nil
-	}
-	return err
-}
-
-func (w *Watcher) run() error {
-	replacing := false // the last event was the rename of a temporary file
-	for {
-		select {
-		case err, open := <-w.notify.Errors:
-			if !open {
-				return fs.ErrClosed
-			}
-			if errors.Is(err, fsnotify.ErrEventOverflow) {
-				return ErrEventsLost
-			}
-			return err
-		case event, open := <-w.notify.Events:
-			if !open {
-				return fs.ErrClosed
-			}
-			if strings.Contains(strings.TrimPrefix(event.Name, w.folder), "/"+temporaryPrefix) {
-				replacing = event.Has(fsnotify.Rename)
-				continue
-			}
-			if replacing && event.Has(fsnotify.Create) { // to the caller, Write has written the file
-				event.Op |= fsnotify.Write
-			}
-			replacing = false
-			if err := w.handle(event); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-func (w *Watcher) handle(event fsnotify.Event) error {
-	for _, op := range []fsnotify.Op{fsnotify.Create, fsnotify.Write, fsnotify.Chmod, fsnotify.Rename, fsnotify.Remove} {
-		if !event.Has(op) {
-			continue
-		}
-		if err := w.report(event.Name, op); err != nil {
-			return err
-		}
-	}
-	if !w.recursive || !event.Has(fsnotify.Create) {
-		return nil
-	}
-	if info, _ := os.Lstat(event.Name); info == nil || !info.IsDir() {
-		return nil
-	}
-	// What was created in the new folder before it was watched has caused no event.
-	return w.add(event.Name, func(path string) error { return w.report(path, fsnotify.Create) })
-}
-
-func (w *Watcher) report(path string, op fsnotify.Op) error {
-	name, err := filepath.Rel(w.folder, path)
-	if err != nil {
-		return err
 	}
 	select {
-	case w.events <- Event{name, op}:
+	case w.events <- event:
 		return nil
 	default:
 		return ErrEventsLost

@@ -23,6 +23,8 @@ type WriteOptions struct {
 	Mode *fs.FileMode
 	// ModTime is zero for the current time.
 	ModTime time.Time
+	// Metadata replaces all that the file has. It is nil if the file keeps its own.
+	Metadata Metadata
 }
 
 // locks keep a write from landing in the middle of another write or of an edit, which would undo it. They are not held
@@ -43,9 +45,12 @@ func lock(path string) (unlock func()) {
 // Write gives a file new content, with the outcome of cat > file, and makes missing folders. If the content cannot be
 // read to its end, the old file stays as it is.
 func (f *Files) Write(path string, content io.Reader, options WriteOptions) error {
+	if err := options.Metadata.check(); err != nil {
+		return err
+	}
 	turn := awaitTurn()
 	defer turn.end()
-	s := &staged{path: followLinks(f.Resolve(path))}
+	s := &staged{path: followLinks(f.Resolve(path)), metadata: options.Metadata}
 	defer s.close()
 	if err := s.stage(pausing{turn: turn, Reader: content}); err != nil {
 		return err
@@ -114,12 +119,12 @@ func (f *Files) Edit(path string, change func(content []byte) ([]byte, error)) e
 // Replace writes one of the tool server's own files by rename, so that nobody sees half of it. It does not wait for the
 // disk, which would delay every cold start.
 func Replace(path string, content io.Reader, mode fs.FileMode) error {
-	return replace(path, content, mode, time.Time{})
+	return replace(path, content, mode, time.Time{}, nil)
 }
 
 // replace puts a new file in the place of whatever has its name, also a link or a read-only file.
-func replace(path string, content io.Reader, mode fs.FileMode, modTime time.Time) error {
-	s := &staged{path: path}
+func replace(path string, content io.Reader, mode fs.FileMode, modTime time.Time, metadata Metadata) error {
+	s := &staged{path: path, metadata: metadata}
 	defer s.close()
 	if err := s.receive(content); err != nil {
 		return err

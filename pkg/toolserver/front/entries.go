@@ -3,8 +3,13 @@ package front
 import (
 	"context"
 	"io/fs"
+	"maps"
+	"net/http"
 	"path/filepath"
 	"time"
+	"unicode/utf8"
+
+	"connectrpc.com/connect"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/listing"
@@ -30,6 +35,8 @@ type entryInfo struct {
 	ModifiedTime  time.Time `json:"modifiedTime"`
 	SymlinkTarget string    `json:"symlinkTarget,omitempty"`
 	IsSymlink     bool      `json:"isSymlink,omitempty"`
+
+	Metadata filesystem.Metadata `json:"metadata,omitempty"`
 }
 
 type entryResponse struct {
@@ -42,31 +49,40 @@ type listResponse struct {
 
 var fileTypes = map[fs.FileMode]string{0: "FILE_TYPE_FILE", fs.ModeDir: "FILE_TYPE_DIRECTORY", fs.ModeSymlink: "FILE_TYPE_SYMLINK"}
 
+// fromE2B reports whether a request comes from one of E2B's SDKs. Our packages do not send this header.
+func fromE2B(header http.Header) bool { return header.Get("E2b-Sandbox-Id") != "" }
+
 // infoOf gives a link the type of its target, if that exists. Older SDKs leave out entries of any other type than file
-// and folder.
-func infoOf(entry filesystem.Entry) entryInfo {
+// and folder. E2B's SDKs also get the target's mode, and our packages the link's own.
+func infoOf(ctx context.Context, entry filesystem.Entry) entryInfo {
 	info := entryInfo{
-		Name: filepath.Base(entry.Path), Type: fileTypes[entry.Type], Path: entry.Path, Size: entry.Size(),
+		Name: filepath.Base(entry.Path), Type: fileTypes[entry.Target.Type()], Path: entry.Path, Size: entry.Size(),
 		Mode: uint32(entry.Mode().Perm()), Permissions: entry.Mode().String(), Owner: entry.Owner, Group: entry.Group,
-		SymlinkTarget: entry.LinkTarget, IsSymlink: entry.Mode().Type() == fs.ModeSymlink,
+		SymlinkTarget: entry.LinkTarget, IsSymlink: entry.Mode().Type() == fs.ModeSymlink, Metadata: entry.Metadata,
 	}
+	if call, ok := connect.CallInfoForHandlerContext(ctx); ok && fromE2B(call.RequestHeader()) {
+		info.Mode = uint32(entry.Target.Perm())
+	}
+	maps.DeleteFunc(info.Metadata, func(key, value string) bool { // a command can store any bytes
+		return !utf8.ValidString(key) || !utf8.ValidString(value)
+	})
 	if modified := entry.ModTime().UTC(); modified.Year() >= 1 && modified.Year() <= 9999 { // JSON can hold no other
 		info.ModifiedTime = modified
 	}
 	return info
 }
 
-func (f *Front) stat(_ context.Context, in *pathRequest) (*entryResponse, error) {
+func (f *Front) stat(ctx context.Context, in *pathRequest) (*entryResponse, error) {
 	entry, err := f.Files.Stat(in.Path)
 	if err != nil {
 		return nil, err
 	}
-	return &entryResponse{infoOf(entry)}, nil
+	return &entryResponse{infoOf(ctx, entry)}, nil
 }
 
 func (f *Front) makeDir(ctx context.Context, in *pathRequest) (*entryResponse, error) {
 	if err := f.Files.MakeFolder(in.Path); err != nil {
-		return nil, err
+		return nil, f.Files.WithWritableFolders(err)
 	}
 	return f.stat(ctx, in)
 }
@@ -74,22 +90,22 @@ func (f *Front) makeDir(ctx context.Context, in *pathRequest) (*entryResponse, e
 func (f *Front) move(ctx context.Context, in *moveRequest) (*entryResponse, error) {
 	to := f.Files.Resolve(in.Destination) // a move can change what ~ means
 	if err := f.Files.Move(in.Source, to); err != nil {
-		return nil, err
+		return nil, f.Files.WithWritableFolders(err)
 	}
 	return f.stat(ctx, &pathRequest{Path: to})
 }
 
-func (f *Front) listDir(_ context.Context, in *pathRequest) (*listResponse, error) {
+func (f *Front) listDir(ctx context.Context, in *pathRequest) (*listResponse, error) {
 	entries, err := f.Files.List(in.Path, in.Depth)
 	list := &listResponse{}
 	for _, entry := range entries {
-		list.Entries = append(list.Entries, infoOf(entry))
+		list.Entries = append(list.Entries, infoOf(ctx, entry))
 	}
 	return list, err
 }
 
 func (f *Front) remove(_ context.Context, in *pathRequest) (*empty, error) {
-	return &empty{}, f.Files.Remove(in.Path, filesystem.RemoveOptions{Force: true})
+	return &empty{}, f.Files.WithWritableFolders(f.Files.Remove(in.Path, filesystem.RemoveOptions{Force: true}))
 }
 
 // list and delete are ours. They do what the tools list_files and remove_file do.

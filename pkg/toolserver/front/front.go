@@ -72,7 +72,7 @@ type handler func(http.ResponseWriter, *http.Request) error
 func (f *Front) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	for pattern, serve := range map[string]handler{
-		"GET /files": f.download, "POST /files": f.upload,
+		"GET /files": f.download, "POST /files": f.upload, "POST /files/with-metadata": f.upload,
 		"GET /archive": f.downloadFolder, "POST /archive": f.uploadFolder,
 		"POST /execute": f.execute, "GET /contexts": f.listContexts, "POST /contexts": f.createContext,
 		"DELETE /contexts/{id}": f.removeContext, "POST /contexts/{id}/restart": f.restartContext,

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
@@ -49,6 +50,23 @@ type writtenFile struct {
 	Name string `json:"name"`
 	Type string `json:"type"`
 	Path string `json:"path"`
+
+	Metadata filesystem.Metadata `json:"metadata,omitempty"`
+}
+
+// metadataOf returns the metadata for the files of an upload. As at E2B, an upload of its SDKs without any clears it.
+// Our packages know nothing of metadata, and leave it alone.
+func metadataOf(header http.Header) filesystem.Metadata {
+	metadata := filesystem.Metadata{}
+	for name, values := range header {
+		if key, found := strings.CutPrefix(name, "X-Metadata-"); found {
+			metadata[strings.ToLower(key)] = values[0]
+		}
+	}
+	if len(metadata) == 0 && !fromE2B(header) {
+		return nil
+	}
+	return metadata
 }
 
 // writeOptions reads the parameters mode and mtime, which are ours.
@@ -70,21 +88,24 @@ func writeOptions(query url.Values) (options filesystem.WriteOptions, _ error) {
 	return options, nil
 }
 
-// upload takes the content of one file, or a multipart form of several.
+// upload takes the content of one file, or a multipart form of several. The gateway sends an upload with metadata to
+// a path of its own, so that an older tool server refuses it and does not ignore the metadata.
 func (f *Front) upload(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	options, err := writeOptions(query)
 	if err != nil {
 		return err
 	}
+	options.Metadata = metadataOf(r.Header)
 	written := []writtenFile{}
 	write := func(path string, content io.Reader) error {
 		if path == "" || len(written) == maxUploadedFiles {
 			return invalid("give each file a path, and upload at most %d at once", maxUploadedFiles)
 		}
 		path = f.Files.Resolve(path)
-		written = append(written, writtenFile{Name: filepath.Base(path), Type: "file", Path: path})
-		return f.Files.Write(path, content, options)
+		file := writtenFile{Name: filepath.Base(path), Type: "file", Path: path, Metadata: options.Metadata}
+		written = append(written, file)
+		return f.Files.WithWritableFolders(f.Files.Write(path, content, options))
 	}
 	body, err := bodyOf(r)
 	if err != nil {
@@ -155,7 +176,7 @@ func (f *Front) uploadFolder(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if err := f.Files.Unpack(body, r.URL.Query().Get("path")); err != nil {
-		return err
+		return f.Files.WithWritableFolders(err)
 	}
 	_, _ = io.Copy(io.Discard, io.LimitReader(body, 1<<20)) // tar pads an archive
 	w.WriteHeader(http.StatusNoContent)

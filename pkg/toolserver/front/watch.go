@@ -17,19 +17,30 @@ const pollTimeout = 10 * time.Minute
 
 var errNoWatcher = errors.New("no such watcher: it was removed, or was not polled for 10 minutes")
 
+// watchRequest leaves out allowNetworkMounts: a folder on any file system may be watched.
 type watchRequest struct {
-	Path      string
-	Recursive bool
-	WatcherID string
+	Path         string
+	Recursive    bool
+	IncludeEntry bool
+	WatcherID    string
+}
+
+func (r *watchRequest) options() filesystem.WatchOptions {
+	return filesystem.WatchOptions{Recursive: r.Recursive, IncludeEntry: r.IncludeEntry}
 }
 
 type fileEvent struct {
-	Name string `json:"name"`
-	Type string `json:"type"`
+	Name  string     `json:"name"`
+	Type  string     `json:"type"`
+	Entry *entryInfo `json:"entry,omitempty"`
 }
 
-func fileEventOf(event filesystem.Event) fileEvent {
-	return fileEvent{Name: event.Name, Type: "EVENT_TYPE_" + event.Op.String()}
+func fileEventOf(ctx context.Context, event filesystem.Event) fileEvent {
+	out := fileEvent{Name: event.Name, Type: "EVENT_TYPE_" + string(event.Op)}
+	if event.Entry != nil {
+		out.Entry = new(infoOf(ctx, *event.Entry))
+	}
+	return out
 }
 
 type watchResponse struct {
@@ -39,7 +50,7 @@ type watchResponse struct {
 }
 
 func (f *Front) watch(ctx context.Context, request *connect.Request[watchRequest], stream *connect.ServerStream[watchResponse]) error {
-	watcher, err := f.Files.Watch(request.Msg.Path, request.Msg.Recursive)
+	watcher, err := f.Files.Watch(request.Msg.Path, request.Msg.options())
 	if err != nil {
 		return err
 	}
@@ -48,7 +59,7 @@ func (f *Front) watch(ctx context.Context, request *connect.Request[watchRequest
 		return err
 	}
 	send := func(event filesystem.Event) error {
-		return stream.Send(&watchResponse{Filesystem: new(fileEventOf(event))})
+		return stream.Send(&watchResponse{Filesystem: new(fileEventOf(ctx, event))})
 	}
 	return relay(ctx, request.Header(), watcher.Next, send, func() error { return stream.Send(&watchResponse{KeepAlive: &empty{}}) })
 }
@@ -77,7 +88,7 @@ type watcherCreated struct {
 }
 
 func (f *Front) createWatcher(_ context.Context, in *watchRequest) (*watcherCreated, error) {
-	watcher, err := f.Files.Watch(in.Path, in.Recursive)
+	watcher, err := f.Files.Watch(in.Path, in.options())
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +122,7 @@ func (f *Front) watcherEvents(ctx context.Context, in *watchRequest) (*watcherEv
 		if err != nil {
 			break
 		}
-		out.Events = append(out.Events, fileEventOf(event))
+		out.Events = append(out.Events, fileEventOf(ctx, event))
 	}
 	return out, nil //nolint:nilerr // the next call gets the error, after these events
 }

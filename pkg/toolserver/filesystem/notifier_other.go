@@ -1,0 +1,15 @@
+//go:build !linux
+
+package filesystem
+
+import "errors"
+
+// notifier exists only so that the package builds on a developer's machine. Sandboxes run Linux.
+type notifier struct{}
+
+func newNotifier(string, bool, func(string, Op) error) (*notifier, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (*notifier) run() error { return errors.ErrUnsupported }
+func (*notifier) close()     {}
