@@ -126,3 +126,40 @@ class LocalSystem(Unpacking):
     def test_a_full_disk_is_an_error(self):
         with patch("tempfile.mkstemp", side_effect=OSError(errno.ENOSPC, "full")), self.assertRaisesRegex(OSError, "full"):
             self.unpack(entry("file"))
+
+
+class ChangingFiles(Unpacking):
+    """Each file fills a piece, so the archive pauses within the first."""
+
+    def setUp(self):
+        super().setUp()
+        self.source = self.root / "source"
+        self.source.mkdir()
+        self.content = b"x" * (2 * _archive.PIECE_BYTES)
+        for name in "abcde":
+            (self.source / name).write_bytes(self.content)
+        self.pieces = _archive.pack(self.source)
+        self.start = next(self.pieces)
+        self.first = tarfile.open(fileobj=io.BytesIO(self.start)).next().name
+
+    def test_the_others_arrive(self):
+        removed, shrunk, grown, retyped = (self.source / name for name in "abcde" if name != self.first)
+        removed.unlink()
+        shrunk.write_bytes(b"short")
+        grown.write_bytes(self.content + b"more")
+        retyped.unlink()
+        retyped.mkdir()
+        (retyped / "in").write_bytes(b"in")
+        _archive.unpack(io.BytesIO(self.start + b"".join(self.pieces)), self.target, 1 << 30, 9)
+        wanted = {self.first: self.content, shrunk.name: b"short", grown.name: self.content + b"more"}
+        self.assertTrue(self.contents() == {**wanted, f"{retyped.name}/in": b"in"})
+
+    def test_a_large_file_that_shrinks_is_an_error_on_both_sides(self):
+        (self.source / self.first).write_bytes(b"")
+        self.assertRaisesRegex(OSError, "became shorter", list, self.pieces)
+        with self.assertRaisesRegex(SandboxError, f"within '{self.first}', which may have become shorter"):
+            _archive.unpack(io.BytesIO(self.start), self.target, 1 << 30, 9)
+        self.assertEqual(self.contents(), {})
+
+    def tearDown(self):
+        self.pieces.close()

@@ -68,6 +68,19 @@ class SandboxTest(unittest.TestCase):
             self.files.read("five", max_bytes=5)
 
     @scripted
+    def test_a_file_that_shrinks_between_two_pieces_is_read_again(self):
+        self.files.write("shrunk", "new")
+        script({"result": {"structuredContent": {"content": "older", "encoding": "utf8", "eof": False, "size": 9}}})
+        self.assertEqual(self.files.read("shrunk"), "new")
+
+    def test_names_are_taken_literally(self):
+        for name in ["-dash", "--help", "a b", "$(id)", "[a]*", "a\\nb", "it's"]:
+            self.files.write(name, name)
+            self.assertEqual([self.files.read(name), self.files.list(name)[0].path], [name, name])
+            self.files.remove(name)
+            self.assertFalse(self.files.exists(name))
+
+    @scripted
     def test_calls_have_a_deadline(self):
         for action in (lambda: self.sandbox.call("list_files", timeout=0.3), lambda: self.files.read("any", timeout=0.3)):
             script({"fault": "hang"})

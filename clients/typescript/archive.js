@@ -3,15 +3,17 @@
 // Small files are read synchronously, which is several times faster.
 import fs from "node:fs";
 import path from "node:path";
+import { promisify } from "node:util";
 import { Header } from "tar/header";
 import { Pax } from "tar/pax";
-import { SandboxError, ToolError } from "./errors.js";
+import { Interrupted, SandboxError, ToolError } from "./errors.js";
 import { optional } from "./gateway.js";
 import { hostile, Target, wholeSeconds } from "./target.js";
 
 const block = 512;
 const pieceBytes = 256 << 10;
 const maxHeaderBytes = 64 << 10;
+const readAt = promisify(fs.read);
 
 /** @typedef {import("./front.js").Response} Response */
 
@@ -28,40 +30,80 @@ function encode(fields) {
   return needsPax ? Buffer.concat([new Pax(fields).encode(), header]) : header;
 }
 
-/** @param {string} folder @param {string} prefix @returns {AsyncGenerator<Buffer>} */
-async function* encodeFolder(folder, prefix) {
-  for await (const { name } of await fs.promises.opendir(folder, { bufferSize: 256 })) {
+/**
+ * Returns what a call returns, or undefined if its file was removed or changed its type after it had been listed.
+ * @template T
+ * @param {() => T} call
+ */
+function unlessVanished(call) {
+  try {
+    return call();
+  } catch (error) {
+    const { code = "" } = /** @type {NodeJS.ErrnoException} */ (error);
+    if (["ENOENT", "ENOTDIR", "EISDIR", "EINVAL"].includes(code)) return undefined;
+    throw error;
+  }
+}
+
+/** @param {string} name @param {fs.Stats} info */
+const fieldsOf = (name, info) => ({ path: name, size: 0, mode: info.mode & 0o777, mtime: wholeSeconds(info.mtimeMs) });
+
+/** @param {string} folder @param {string[]} names @param {string} prefix @returns {AsyncGenerator<Buffer>} */
+async function* encodeFolder(folder, names, prefix) {
+  for (const name of names) {
     const file = path.join(folder, name);
-    const info = fs.lstatSync(file);
-    const fields = { path: prefix + name, size: 0, mode: info.mode & 0o777, mtime: wholeSeconds(info.mtimeMs) };
-    if (info.isSymbolicLink()) {
-      yield encode({ ...fields, type: "SymbolicLink", linkpath: fs.readlinkSync(file) });
-    } else if (info.isDirectory()) {
-      yield encode({ ...fields, type: "Directory" });
-      yield* encodeFolder(file, `${fields.path}/`);
-    } else if (info.isFile()) {
-      yield encode({ ...fields, type: "File", size: info.size });
-      const isLarge = info.size > pieceBytes;
-      const content = isLarge ? fs.createReadStream(file, { highWaterMark: pieceBytes }) : [fs.readFileSync(file)];
-      let size = 0;
-      for await (const piece of content) {
-        if ((size += piece.length) > info.size) break;
-        yield piece;
-      }
-      if (size !== info.size) throw new Error(`${file} changed its size while it was read`);
-      yield Buffer.alloc(padding(size));
+    const info = unlessVanished(() => fs.lstatSync(file));
+    if (!info && name.includes("\ufffd")) throw new Error(`${file} has a name that is not UTF-8: rename it`);
+    if (info?.isSymbolicLink()) {
+      const linkpath = unlessVanished(() => fs.readlinkSync(file));
+      if (linkpath) yield encode({ ...fieldsOf(prefix + name, info), type: "SymbolicLink", linkpath });
+    } else if (info?.isDirectory()) {
+      const content = unlessVanished(() => fs.readdirSync(file));
+      if (!content) continue;
+      yield encode({ ...fieldsOf(prefix + name, info), type: "Directory" });
+      yield* encodeFolder(file, content, `${prefix}${name}/`);
+    } else if (info?.isFile()) {
+      yield* encodeFile(file, prefix + name);
     }
   }
 }
 
 /**
- * Yields an archive of what is in a folder. It follows no link within it, and leaves out pipes, sockets and devices.
+ * A small file is read before its size is announced. A large one that grows keeps the size that it had.
+ * @param {string} file @param {string} name @returns {AsyncGenerator<Buffer>}
+ */
+async function* encodeFile(file, name) {
+  const fd = unlessVanished(() => fs.openSync(file, "r"));
+  if (fd === undefined) return;
+  try {
+    const info = fs.fstatSync(fd); // Another file may have taken the name.
+    if (!info.isFile()) return;
+    const start = info.size > pieceBytes ? Buffer.alloc(0) : fs.readFileSync(fd);
+    const size = info.size > pieceBytes ? info.size : start.length;
+    yield encode({ ...fieldsOf(name, info), type: "File", size });
+    yield start;
+    for (let offset = start.length; offset < size; ) {
+      const piece = Buffer.allocUnsafe(Math.min(pieceBytes, size - offset));
+      const { bytesRead } = await readAt(fd, piece, 0, piece.length, offset);
+      if (!bytesRead) throw new Error(`${file} became shorter while it was read`);
+      offset += bytesRead;
+      yield piece.subarray(0, bytesRead);
+    }
+    yield Buffer.alloc(padding(size));
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+/**
+ * Yields an archive of what is in a folder. It follows no link within it, and leaves out pipes, sockets, devices and
+ * whatever vanishes meanwhile.
  * @param {string} folder
  */
 export async function* pack(folder) {
   let pending = [];
   let size = 0;
-  for await (const piece of encodeFolder(folder, "")) {
+  for await (const piece of encodeFolder(folder, await fs.promises.readdir(folder), "")) {
     pending.push(piece);
     if ((size += piece.length) < pieceBytes) continue;
     yield Buffer.concat(pending);
@@ -126,6 +168,18 @@ async function readEntry(response) {
   };
 }
 
+/** @param {{name: string, size: number}} entry @param {Response} response */
+async function* contentOf({ name, size }, response) {
+  try {
+    yield* response.pieces(size);
+  } catch (cause) {
+    if (!(cause instanceof Interrupted)) throw cause;
+    const where = `the download broke off within ${JSON.stringify(name.slice(0, 200))}`;
+    const message = `${where}, which may have become shorter while it was read: download again`;
+    throw new Interrupted(message, "Interrupted", { cause });
+  }
+}
+
 /**
  * Writes an archive into a folder, and returns the names that it has left out.
  * @param {Response} response @param {string} folder @param {number} maxBytes @param {number} maxEntries
@@ -140,7 +194,7 @@ export async function unpack(response, folder, maxBytes, maxEntries) {
       throw new SandboxError(`the folder has more than ${limits}: give a larger maxBytes or maxEntries`, "TooLarge");
     }
     const end = response.position + entry.size + padding(entry.size);
-    await target.add(entry, response.pieces(entry.size));
+    await target.add(entry, contentOf(entry, response));
     await response.skip(end - response.position); // The padding, and the content of a file that was left out.
   }
   return target.finish();

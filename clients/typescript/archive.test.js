@@ -183,3 +183,39 @@ for (const [method, code] of [["writeFileSync", "ENOSPC"], ["openSync", "EACCES"
     await assert.rejects(receive([file("a", "x"), end]), { code });
   });
 }
+
+/** Begins an archive of five large files, which pauses within the first. */
+async function beginArchive(root) {
+  const content = "x".repeat(1 << 20);
+  const source = `${root}/source`;
+  fs.mkdirSync(source);
+  for (const name of "abcde") fs.writeFileSync(`${source}/${name}`, content);
+  const rest = pack(source);
+  const { value: start } = await rest.next();
+  return { source, content, start, rest, first: start.toString("latin1", 0, 1) };
+}
+
+test("the other files arrive while some vanish or change", async (t) => {
+  const { root, target, receive } = place(t);
+  const { source, content, start, rest, first } = await beginArchive(root);
+  const [removed, shrunk, grown, retyped] = [..."abcde"].filter((name) => name !== first);
+  fs.appendFileSync(`${source}/${first}`, "more");
+  fs.rmSync(`${source}/${removed}`);
+  fs.writeFileSync(`${source}/${shrunk}`, "short");
+  fs.appendFileSync(`${source}/${grown}`, "more");
+  fs.rmSync(`${source}/${retyped}`);
+  fs.mkdirSync(`${source}/${retyped}`);
+  await receive([start, await buffer(rest)]);
+  const sizes = [first, shrunk, grown].map((name) => fs.statSync(`${target}/${name}`).size);
+  assert.deepEqual(sizes, [content.length, 5, content.length + 4]);
+  assert.deepEqual([fs.existsSync(`${target}/${removed}`), fs.readdirSync(`${target}/${retyped}`)], [false, []]);
+});
+
+test("a large file that shrinks is an error on both sides", async (t) => {
+  const { root, target, receive } = place(t);
+  const { source, start, rest, first } = await beginArchive(root);
+  fs.truncateSync(`${source}/${first}`);
+  await assert.rejects(buffer(rest), /became shorter/);
+  await assert.rejects(receive([start]), { reason: "Interrupted", message: /within ".", which may have become shorter/ });
+  assert.deepEqual(fs.readdirSync(target), []);
+});

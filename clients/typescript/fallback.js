@@ -1,6 +1,6 @@
 // Commands and files by MCP, for a gateway or a sandbox that does not have the stream for them. Every call tries the
 // stream first, so an upgrade takes effect at once.
-import { SandboxError, ToolError } from "./errors.js";
+import { Interrupted, SandboxError, ToolError } from "./errors.js";
 import { call } from "./gateway.js";
 import { tooLarge } from "./transfer.js";
 
@@ -48,9 +48,13 @@ export async function run(front, cmd, options) {
 /** @param {Front} front @param {string} path @param {number} maxBytes @param {AbortSignal} signal */
 export async function read(front, path, maxBytes, signal) {
   const pieces = [];
-  for (let offset = 0; ; ) {
+  for (let offset = 0, earlierSize = 0; ; ) {
     const result = await call(front, "read_file", { path, offset, length: pieceBytes }, { signal });
     const { content, encoding, eof, size } = result.structuredContent;
+    if (size < earlierSize) {
+      throw new Interrupted(`${path} became shorter while it was read: read it again`, "Interrupted");
+    }
+    earlierSize = size;
     const piece = Buffer.from(content, encoding);
     pieces.push(piece);
     offset += piece.length;

@@ -43,6 +43,22 @@ scripted("read has a maximum", async () => {
   await commands.run("rm sparse five");
 });
 
+scripted("a file that shrinks between two pieces is read again", async () => {
+  await files.write("shrunk", "new");
+  await script({ result: { structuredContent: { content: "older", encoding: "utf8", eof: false, size: 9 } } });
+  assert.equal(await files.read("shrunk"), "new");
+  await files.remove("shrunk");
+});
+
+test("names are taken literally", async () => {
+  for (const name of ["-dash", "--help", "a b", "$(id)", "[a]*", "a\\nb", "it's"]) {
+    await files.write(name, name);
+    assert.deepEqual([await files.read(name), (await files.list(name))[0].path], [name, name]);
+    await files.remove(name);
+    assert.equal(await files.exists(name), false);
+  }
+});
+
 scripted("calls have a deadline", async () => {
   for (const action of [() => sandbox.call("list_files", {}, { timeout: 0.3 }), () => files.read("any", { timeout: 0.3 })]) {
     await script({ fault: "hang" });

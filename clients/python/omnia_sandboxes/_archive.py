@@ -32,6 +32,7 @@ ERROR_RECORD = "SANDBOX.error"
 STAGED_PREFIX = ".download-"
 
 WINDOWS = os.name == "nt"
+WINDOWS_MAX_PATH = 248
 # On Windows, such a name is refused, or means another file, a drive or a device.
 NOT_ON_WINDOWS = re.compile(
     r'[<>:"|?*\\\x00-\x1f]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)', re.IGNORECASE,
@@ -42,9 +43,12 @@ LINK_ERRORS = (*NAME_ERRORS, errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS)
 
 
 def pack(folder: Path) -> Iterator[bytes]:
-    """Yields an archive of what is in a folder. It follows no link within it, and leaves out special files."""
+    """Yields an archive of what is in a folder. It follows no link within it.
+
+    It leaves out special files, and whatever vanishes meanwhile.
+    """
     pending = bytearray()
-    for piece in _packed_entries(folder, ""):
+    for piece in _packed_entries(folder, os.listdir(folder), ""):
         pending += piece
         if len(pending) >= PIECE_BYTES:
             yield bytes(pending)
@@ -52,35 +56,61 @@ def pack(folder: Path) -> Iterator[bytes]:
     yield bytes(pending) + bytes(2 * BLOCK)
 
 
-def _packed_entries(folder: Path, prefix: str) -> Iterator[bytes]:
-    with os.scandir(folder) as entries:
-        for entry in entries:
-            info = entry.stat(follow_symlinks=False)
-            header = tarfile.TarInfo(prefix + entry.name)
-            header.mode = stat.S_IMODE(info.st_mode)
-            header.mtime = int(info.st_mtime)
-            if entry.is_symlink():
-                header.type = tarfile.SYMTYPE
-                header.linkname = os.readlink(entry.path)
-                yield header.tobuf(tarfile.PAX_FORMAT)
-            elif entry.is_dir():
-                header.type = tarfile.DIRTYPE
-                yield header.tobuf(tarfile.PAX_FORMAT)
-                yield from _packed_entries(Path(entry.path), header.name + "/")
-            elif entry.is_file():
-                header.size = info.st_size
-                yield header.tobuf(tarfile.PAX_FORMAT)
-                yield from _content(entry.path, header.size)
+def _packed_entries(folder: Path, names: list[str], prefix: str) -> Iterator[bytes]:
+    for name in names:
+        try:
+            yield from _packed_entry(folder / name, prefix + name)
+        except OSError as error:
+            if not _has_vanished(error):
+                raise
 
 
-def _content(path: str, size: int) -> Iterator[bytes]:
-    with open(path, "rb") as file:
-        for offset in range(0, size, PIECE_BYTES):
-            wanted = min(PIECE_BYTES, size - offset)
-            if len(piece := file.read(wanted)) < wanted:
-                raise OSError(f"{path} became shorter while it was read")
-            yield piece
+def _has_vanished(error: OSError) -> bool:
+    """Reports whether an entry was removed, or changed its type, after it had been listed."""
+    if error.filename is None:  # A read has failed.
+        return False
+    if WINDOWS:  # It also reports a path that is too long as missing.
+        return error.errno == errno.ENOENT and len(os.path.abspath(error.filename)) < WINDOWS_MAX_PATH
+    return error.errno in (errno.ENOENT, errno.ENOTDIR, errno.EISDIR, errno.EINVAL)
+
+
+def _packed_entry(path: Path, name: str) -> Iterator[bytes]:
+    """It yields nothing before it has opened the entry."""
+    info = os.lstat(path)
+    if stat.S_ISLNK(info.st_mode):
+        yield _header(name, info, tarfile.SYMTYPE, link=os.readlink(path))
+    elif stat.S_ISDIR(info.st_mode):
+        names = os.listdir(path)
+        yield _header(name, info, tarfile.DIRTYPE)
+        yield from _packed_entries(path, names, name + "/")
+    elif stat.S_ISREG(info.st_mode):
+        with open(path, "rb") as file:
+            yield from _packed_file(file, name)
+
+
+def _packed_file(file: IO[bytes], name: str) -> Iterator[bytes]:
+    """A small file is read before its size is announced. A large one that grows keeps the size that it had."""
+    info = os.fstat(file.fileno())  # Another file may have taken the name.
+    start = file.read(min(info.st_size, PIECE_BYTES))
+    size = len(start) if len(start) < PIECE_BYTES else info.st_size
+    yield _header(name, info, tarfile.REGTYPE, size=size)
+    yield start
+    for offset in range(len(start), size, PIECE_BYTES):
+        wanted = min(PIECE_BYTES, size - offset)
+        if len(piece := file.read(wanted)) < wanted:
+            raise OSError(f"{file.name} became shorter while it was read")
+        yield piece
     yield bytes(-size % BLOCK)
+
+
+def _header(name: str, info: os.stat_result, kind: bytes, size: int = 0, link: str = "") -> bytes:
+    header = tarfile.TarInfo(name)
+    header.type = kind
+    header.mode = stat.S_IMODE(info.st_mode)
+    header.mtime = int(info.st_mtime)
+    header.size = size
+    header.linkname = link
+    return header.tobuf(tarfile.PAX_FORMAT)
 
 
 @contextmanager
@@ -250,7 +280,11 @@ def _write(path: Path, header: tarfile.TarInfo, archive: tarfile.TarFile) -> Non
         content = archive.extractfile(header)
         assert content
         with replacing(path, header.mode, header.mtime) as file:
-            shutil.copyfileobj(content, file)
+            try:
+                shutil.copyfileobj(content, file)
+            except Interrupted as error:
+                message = f"the download broke off within {header.name[:200]!r}, which may have become shorter"
+                raise Interrupted(message + " while it was read: download again", "Interrupted") from error
 
 
 def _stays_inside(link: str, depth: int) -> bool:

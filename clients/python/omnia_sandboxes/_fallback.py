@@ -10,7 +10,7 @@ from typing import Any
 
 from . import _mcp
 from ._blocking import notify
-from ._errors import SandboxError, ToolError
+from ._errors import Interrupted, SandboxError, ToolError
 from ._file_errors import error_with_code
 from ._front import Front
 from ._http import PIECE_BYTES
@@ -71,10 +71,14 @@ def too_large(path: str, max_bytes: int) -> SandboxError:
 
 async def read(front: Front, path: str, max_bytes: int, deadline: float) -> bytes:
     data = bytearray()
+    size = 0
     while True:
         piece = await file_tool(front, "read_file", deadline, path=path, offset=len(data), length=PIECE_BYTES)
         data += base64.b64decode(piece["content"]) if piece["encoding"] == "base64" else piece["content"].encode()
-        if max(len(data), piece.get("size", 0)) > max_bytes:
+        if piece.get("size", 0) < size:
+            raise Interrupted(f"{path} became shorter while it was read: read it again", "Interrupted")
+        size = piece.get("size", 0)
+        if max(len(data), size) > max_bytes:
             raise too_large(path, max_bytes)
         if piece["eof"] or not piece["content"]:
             return bytes(data)
