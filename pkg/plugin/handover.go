@@ -32,10 +32,19 @@ const (
 
 // kubectl runs a command of the person's own kubectl, with the global flags that the plugin was given.
 func (p *plugin) kubectl(cmd *cobra.Command, in io.Reader, verb string, args ...string) error {
+	child := kubectlCommand(cmd, verb, args...)
+	child.Stdin, child.Stdout, child.Stderr = in, p.Out, p.ErrOut
+	return p.runKubectl(child)
+}
+
+func kubectlCommand(cmd *cobra.Command, verb string, args ...string) *exec.Cmd {
 	program := cmp.Or(os.Getenv("KUBECTL_PATH"), "kubectl") // kubectl tells its plugins where it is
 	child := exec.CommandContext(cmd.Context(), program, slices.Concat([]string{verb}, given(cmd.InheritedFlags()), args)...)
-	child.Stdin, child.Stdout, child.Stderr = in, p.Out, p.ErrOut
 	child.Cancel, child.WaitDelay = func() error { return child.Process.Signal(syscall.SIGTERM) }, time.Second // so that it can restore the terminal
+	return child
+}
+
+func (p *plugin) runKubectl(child *exec.Cmd) error {
 	err := p.execute(child)
 	if errors.Is(err, exec.ErrNotFound) {
 		return fmt.Errorf("%w: this command needs kubectl, so put it on the PATH", err)

@@ -50,7 +50,6 @@ func TestCommands(t *testing.T) {
 		"run -- interrupted":        {func(w *world) { w.answers["acquire"] = func() error { w.interrupt(); return no } }, 130, acquire + release, "^$"},
 		"shell a":                   {fails("touch", no), 0, execute + strings.Join(anyShell, " "), "may end while you use it"},
 		"logs -f a --tail 5":        {asIs, 0, "kubectl logs --container=sandbox box-0 --follow=true --tail=5", "^$"},
-		"cp x a:/y":                 {asIs, 0, "touch a; kubectl cp --container=sandbox -- x box-0:/y", "^$"},
 		"port-forward a 1:mcp 2":    {asIs, 0, "touch a; kubectl port-forward box-0 1:mcp 2", "^$"},
 		"ls":                        {fails("kubectl", exec.ErrNotFound), 1, "kubectl get sandboxclaims.sandbox.omnia", "put it on the PATH"},
 		"retry a":                   {failed, 0, "acquire my-agent shell/first mustExist replaces=uid", "claim a is Bound"},

@@ -2,14 +2,10 @@ package plugin
 
 import (
 	"context"
-	"errors"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
@@ -73,39 +69,4 @@ func (p *plugin) logsCommand() *cobra.Command {
 	cmd.Flags().Int("tail", -1, "Print only this many of the most recent lines")
 	cmd.Flags().Bool("timestamps", false, "Begin each line with a timestamp")
 	return cmd
-}
-
-func (p *plugin) cpCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "cp FROM TO", Short: "Copy files and folders to or from a sandbox, whose image must have tar",
-		Example: "  kubectl sandbox cp main.py CLAIM:main.py\n  kubectl sandbox cp CLAIM:results ./results",
-		Args:    arguments(2, 2),
-		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
-			if isRemote(args[0]) == isRemote(args[1]) {
-				return errors.New("write one path as CLAIM:PATH, and the other as a local path")
-			}
-			remote := slices.IndexFunc(args, isRemote)
-			claim, path, _ := strings.Cut(args[remote], ":")
-			return p.usePod(cmd.Context(), claim, "exec", func(pod string) error {
-				args[remote] = pod + ":" + path
-				flags := given(cmd.LocalFlags())
-				if p.runsAsRoot(cmd.Context(), pod) { // its tar would fail to give the files their local owner
-					flags = append(flags, "--no-preserve")
-				}
-				return p.kubectl(cmd, nil, "cp", slices.Concat(flags, []string{inSandbox, "--"}, args)...)
-			})
-		}),
-	}
-	cmd.Flags().Bool("no-preserve", false, "Do not keep the files' owners and permissions")
-	cmd.Flags().Int("retries", 0, "How many times to resume an interrupted copy from the sandbox")
-	return cmd
-}
-
-func (p *plugin) runsAsRoot(ctx context.Context, name string) bool {
-	pod := &corev1.Pod{}
-	return p.get(ctx, name, pod) == nil && pod.Spec.SecurityContext != nil && ptr.Equal(pod.Spec.SecurityContext.RunAsUser, new(int64(0)))
-}
-
-func isRemote(path string) bool {
-	return strings.Index(path, ":") > 0 && filepath.VolumeName(path) == ""
 }

@@ -1,0 +1,73 @@
+package plugin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/tarcopy"
+)
+
+func (p *plugin) cpCommand() *cobra.Command {
+	copier := tarcopy.Copier{Warnings: p.ErrOut}
+	cmd := &cobra.Command{
+		Use: "cp FROM TO", Short: "Copy files and folders to or from a sandbox, whose image must have tar",
+		Example: "  kubectl sandbox cp main.py CLAIM:main.py\n  kubectl sandbox cp CLAIM:results ./results",
+		Args:    arguments(2, 2),
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			if isRemote(args[0]) == isRemote(args[1]) {
+				return errors.New("write one path as CLAIM:PATH, and the other as a local path, " +
+					"which begins with ./ if it has a colon")
+			}
+			claim, path, _ := strings.Cut(args[slices.IndexFunc(args, isRemote)], ":")
+			path = filepath.ToSlash(path)
+			return p.usePod(cmd.Context(), claim, "exec", func(pod string) error {
+				copier.Exec = p.execIn(cmd, pod)
+				if isRemote(args[0]) {
+					return copier.Download(cmd.Context(), path, args[1])
+				}
+				if p.runsAsRoot(cmd.Context(), pod) { // its tar would fail to give the files their local owner
+					copier.NoPreserve = true
+				}
+				return copier.Upload(args[0], path)
+			})
+		}),
+	}
+	cmd.Flags().BoolVar(&copier.NoPreserve, "no-preserve", false, "Do not keep the files' owners and permissions")
+	cmd.Flags().IntVar(&copier.Retries, "retries", 0, "How many times to resume an interrupted copy from the sandbox")
+	return cmd
+}
+
+func (p *plugin) execIn(cmd *cobra.Command, pod string) tarcopy.Exec {
+	return func(command []string, in io.Reader, out, errOut io.Writer) error {
+		flags := []string{inSandbox}
+		if in != nil {
+			flags = append(flags, "--stdin")
+		}
+		child := kubectlCommand(cmd, "exec", slices.Concat(flags, []string{pod, "--"}, command)...)
+		child.Stdin = in
+		child.Stdout = out
+		child.Stderr = errOut
+		child.WaitDelay = cleanupTimeout // a slow disk may still be taking the last output
+		return p.runKubectl(child)
+	}
+}
+
+func (p *plugin) runsAsRoot(ctx context.Context, name string) bool {
+	pod := &corev1.Pod{}
+	return p.get(ctx, name, pod) == nil && pod.Spec.SecurityContext != nil &&
+		ptr.Equal(pod.Spec.SecurityContext.RunAsUser, new(int64(0)))
+}
+
+// isRemote reports whether a path begins with a name and a colon.
+func isRemote(path string) bool {
+	claim, _, found := strings.Cut(path, ":")
+	return found && claim != "" && !strings.ContainsAny(claim, `/\`) && filepath.VolumeName(path) == ""
+}
