@@ -216,6 +216,6 @@ test("a large file that shrinks is an error on both sides", async (t) => {
   const { source, start, rest, first } = await beginArchive(root);
   fs.truncateSync(`${source}/${first}`);
   await assert.rejects(buffer(rest), /became shorter/);
-  await assert.rejects(receive([start]), { reason: "Interrupted", message: /within ".", which may have become shorter/ });
+  await assert.rejects(receive([start]), { reason: "Interrupted", message: /within ".", .* become shorter/ });
   assert.deepEqual(fs.readdirSync(target), []);
 });

@@ -26,6 +26,7 @@ test("a write outside the writable folders names them", async () => {
   await files.write("mine", "");
   for (const action of [
     () => files.write("/usr/new", "a"),
+    () => files.write("/usr/new", "a".repeat(3 << 20)),
     () => files.write("/etc/new/below", "a", { useOctetStream: true }),
     () => files.makeDir("/opt/new"),
     () => files.rename("mine", "/etc/mine"),

@@ -108,3 +108,12 @@ func drain(w http.ResponseWriter, body io.Reader, size int64) {
 		_, _ = io.Copy(io.Discard, body)
 	}
 }
+
+// drainChunks is drain for a body of unknown size, such as every form of E2B's JavaScript SDK. It must come before the
+// stream is cut, because such a body cannot be read after an interruption.
+func (s *stream) drainChunks(r *http.Request) {
+	if r.ContentLength < 0 && r.Header.Get("Expect") == "" {
+		defer time.AfterFunc(drainTimeout, s.cut).Stop()
+		_, _ = io.Copy(io.Discard, r.Body)
+	}
+}

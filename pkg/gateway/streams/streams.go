@@ -138,6 +138,9 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 	end := &streamEnd{kind: answer.Header.Get("Content-Type")}
 	if err = copyAnswer(w, answer, end); err == nil {
 		c.Record(r.Context(), "stream", r.URL.Path, nil)
+		if answer.StatusCode >= http.StatusBadRequest && http.NewResponseController(w).Flush() == nil {
+			s.drainChunks(r)
+		}
 		return nil
 	}
 	c.Record(r.Context(), "stream", r.URL.Path, core.Refuse(core.ReasonInterrupted, "%v", err))
@@ -162,6 +165,7 @@ func send(s *stream, c *core.Call, r *http.Request) (*http.Response, error) {
 	}
 	if lacksMetadata(request, answer) {
 		_ = answer.Body.Close()
+		s.drainChunks(r)
 		return nil, errNoMetadata
 	}
 	if status := answer.StatusCode; status < http.StatusOK || status/100 == 3 {

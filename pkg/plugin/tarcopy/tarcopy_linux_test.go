@@ -239,7 +239,7 @@ func TestDownload_WritesNothingOutsideItsDestination(t *testing.T) {
 			archive := tar.NewWriter(out)
 			return errors.Join(
 				archive.WriteHeader(&tar.Header{Name: root + "/up", Typeflag: tar.TypeSymlink, Linkname: ".."}),
-				archive.WriteHeader(&tar.Header{Name: root + "/hard", Typeflag: tar.TypeLink, Linkname: folder + "/own"}),
+				archive.WriteHeader(&tar.Header{Name: root + "/h", Typeflag: tar.TypeLink, Linkname: folder + "/own"}),
 				archive.WriteHeader(&tar.Header{Name: root + "/up/a"}),
 				archive.WriteHeader(&tar.Header{Name: root + "/../../b"}),
 				archive.WriteHeader(&tar.Header{Name: "../c"}),

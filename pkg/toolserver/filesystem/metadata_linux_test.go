@@ -12,7 +12,7 @@ import (
 
 // withAttributes returns Files in a new folder below a parent, and skips the test if that has no extended attributes.
 func withAttributes(t *testing.T, parent string) *Files {
-	folder, err := os.MkdirTemp(parent, "metadata") //nolint:usetesting // t.TempDir cannot choose the file system
+	folder, err := os.MkdirTemp(parent, "metadata")
 	if err != nil {
 		t.Skip(err)
 	}
@@ -72,7 +72,8 @@ func TestWrite_WithMetadataWhereThereAreNoAttributes_IsRefused(t *testing.T) {
 func TestMove_ToAnotherVolume_KeepsMetadataAndLinks(t *testing.T) {
 	files := withAttributes(t, t.TempDir())
 	moved := withAttributes(t, "/dev/shm").Resolve("moved")
-	require.NoError(t, files.Write("tree/file", strings.NewReader("content"), WriteOptions{Metadata: Metadata{"a": "1"}}))
+	options := WriteOptions{Metadata: Metadata{"a": "1"}}
+	require.NoError(t, files.Write("tree/file", strings.NewReader("content"), options))
 	require.NoError(t, os.Symlink("file", files.Resolve("tree/link")))
 	require.NoError(t, files.Move("tree", moved))
 	assert.Equal(t, Metadata{"a": "1"}, readMetadata(moved+"/file"))
