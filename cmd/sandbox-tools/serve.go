@@ -22,7 +22,7 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.IntVar(&o.MaxOutput, "max-output-bytes", 0, "maximum bytes of output in a result, unless the call sets its own limit")
 	flags.Int64Var(&o.MaxSaved, "max-saved-bytes", toolserver.DefaultMaxSaved, "maximum total size of the files that hold output too large for a result")
 	flags.StringVar(&o.Disk, "disk", "", "mount path of the volume whose use the metrics report")
-	flags.Int64Var(&o.DiskLimit, "disk-limit", 0, "size limit of that volume in bytes, if it is a folder on a larger disk")
+	flags.Int64Var(&o.DiskLimit, "disk-limit", 0, "size limit of that volume in bytes, if it is part of a larger disk")
 	flags.StringVar(&o.Canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow; nothing is served while it is reachable")
 	flags.StringVar(&o.ControlHash, "control-hash", "", "SHA-256 of the secret with which the server may shorten that wait")
 	flags.BoolVar(&o.AwaitVariables, "await-variables", false, "refuse commands until the server has sent the variables of the claim")

@@ -32,7 +32,8 @@ func metricsWorld(t *testing.T, status int, body string) *world {
 func TestMetrics_DoNotCountAsUse_AlsoAfterADisruption(t *testing.T) {
 	w := metricsWorld(t, http.StatusOK, `[{"time": "2026-01-02T03:04:05Z", "memoryUsed": 7, "forged": 1}]`)
 	w.disrupt(v1alpha1.ReasonEvicted)
-	assert.Regexp(t, `^200 .* {"time":"2026-01-02T03:04:05Z","memoryUsed":7}\n$`, w.send(http.MethodPost, metricsURL, "{}"))
+	said := w.send(http.MethodPost, metricsURL, "{}")
+	assert.Regexp(t, `^200 .* {"time":"2026-01-02T03:04:05Z","memoryUsed":7}\n$`, said)
 	assert.Regexp(t, `^search .*\n(touch\?dryRun .*\n)+$`, w.heard())
 	assert.False(t, w.disruption.Reported)
 }
@@ -69,5 +70,6 @@ func TestMetrics_ThatAreNotAvailable_SayWhy(t *testing.T) {
 		assert.Regexp(t, want, w.send(http.MethodPost, metricsURL, "{}"))
 		assert.NotContains(t, w.heard(), "acquire")
 	}
-	assert.Regexp(t, "^502 .*valid metrics", metricsWorld(t, http.StatusOK, "<html>").send(http.MethodPost, metricsURL, ""))
+	hostile := metricsWorld(t, http.StatusOK, "<html>")
+	assert.Regexp(t, "^502 .*valid metrics", hostile.send(http.MethodPost, metricsURL, ""))
 }

@@ -17,7 +17,7 @@ const variablesFile = "/dev/shm/.sandbox-variables"
 
 var errNoVariables = errors.New("this sandbox has a new pod, which has not received its environment variables yet: acquire the sandbox again")
 
-// variables are environment variables that arrive after the start: the claim's own, which the API server sends, or E2B's.
+// variables are environment variables that arrive after the start: the claim's own from the API server, or E2B's.
 type variables struct {
 	file string // empty if they are not stored
 

@@ -13,7 +13,8 @@ import (
 
 // Metrics returns a running sandbox's samples, oldest first. The last one is current, and without history it is the
 // only one. It acquires nothing, so it neither counts as use nor resumes the sandbox.
-func (a Runtime) Metrics(ctx context.Context, info *v1alpha1.SandboxInfo, history bool) ([]sandboxmetrics.Sample, error) {
+func (a Runtime) Metrics(ctx context.Context, info *v1alpha1.SandboxInfo,
+	history bool) ([]sandboxmetrics.Sample, error) {
 	switch {
 	case info.State == v1alpha1.StateSuspended:
 		return nil, Refuse(v1alpha1.StatusReasonSuspended,
