@@ -110,6 +110,10 @@ def find_spec(name, *_):
     return importlib.util.spec_from_file_location(name, "elsewhere/real.py") if name == "mapped" else None""")
 install(user / "finder.pth", "import sys, finder; sys.meta_path.append(finder)")
 import mapped`,
+		"another part of a namespace package": `install(pathlib.Path("shared/one.py"))
+import shared.one
+install(user / "shared/two.py")
+import shared.two`,
 		"a folder that did not exist": `sys.path.append(os.path.abspath("target"))
 try: import targeted
 except ImportError: install(pathlib.Path("target/targeted.py"))

@@ -84,6 +84,8 @@ class Retry:
         self.searching = True
         try:
             self.sites.refresh()
+            if hasattr(path, "_last_parent_path"):  # a namespace package, which may have got another folder
+                path._last_parent_path = None
             for folder, cached in list(sys.path_importer_cache.items()):
                 if cached is None:  # the folder did not exist
                     sys.path_importer_cache.pop(folder, None)

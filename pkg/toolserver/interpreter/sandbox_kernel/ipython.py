@@ -28,9 +28,12 @@ class Runner:
         def show_traceback(_kind: object, error: BaseException, lines: list[str]) -> None:
             events.error(error, ["\n".join(lines)])
 
-        def system(command: str) -> None:
+        def system(cmd: str) -> None:
             """IPython's own would catch an interrupt, and go on with the next line."""
-            ipython.user_ns["_exit_code"] = shell.run(ipython.var_expand(command, depth=1)).returncode
+            ended = shell.run(ipython.var_expand(cmd, depth=1))
+            ipython.user_ns["_exit_code"] = ended.returncode
+            if getattr(ipython, "system_raise_on_error", False):
+                ended.check_returncode()
 
         formatter.format = format_value
         ipython.displayhook.write_output_prompt = lambda: None

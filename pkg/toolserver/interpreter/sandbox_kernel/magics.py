@@ -10,7 +10,7 @@ import sys
 import time
 import timeit
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from . import shell
@@ -23,6 +23,8 @@ def change_folder(text: str) -> None:
     quiet = words[:1] == ["-q"]
     folder = " ".join(words[quiet:]) or "~"
     previous = os.environ.get("PWD", "")
+    with suppress(OSError):  # the folder may have been removed
+        previous = os.getcwd()
     os.chdir(os.environ.get("OLDPWD", ".") if folder == "-" else os.path.expanduser(folder))
     os.environ.update(OLDPWD=previous, PWD=os.getcwd())
     if not quiet:

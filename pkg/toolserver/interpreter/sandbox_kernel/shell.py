@@ -8,16 +8,19 @@ import re
 import shutil
 import subprocess
 import sys
+from contextlib import suppress
 from typing import Any
 
 FIELD = re.compile(
     r"""\{(?P<literal>\{[^{}]*\})\}
     | \$(?P<variable>\$[^\W\d])
     | \$(?P<name>[^\W\d]\w*)
-    | (?<!\$)\{(?P<expression>[^\W\d][^{}]*)\}
+    | (?<!\$)\{(?P<expression>[^{}]+)\}
     """,
     re.VERBOSE,
 )
+# What is valid Python, but more likely meant for the shell: a count in a regular expression, a list for bash, or JSON.
+NOT_PYTHON = re.compile(r"""[\d,]+|\s*"[^"]*"\s*:.*""")
 
 
 def expand(text: str, names: dict[str, Any]) -> str:
@@ -27,9 +30,11 @@ def expand(text: str, names: dict[str, Any]) -> str:
         if escaped := field["literal"] or field["variable"]:
             return escaped
         if name := field["name"]:
-            quoted = text.count("'", 0, field.start()) % 2
+            quoted = text.count("'", 0, field.start()) % 2 and "'" in text[field.end() :]
             return str(names[name]) if name in names and not quoted else field[0]
-        if field["expression"] not in names and hasattr(builtins, field["expression"]):  # awk '{print}'
+        expression = field["expression"]
+        is_builtin = expression not in names and hasattr(builtins, expression)  # awk '{print}'
+        if is_builtin or NOT_PYTHON.fullmatch(expression):
             return field[0]
         try:
             return str(eval(f'f"""{field[0]}"""', names))
@@ -42,7 +47,8 @@ def expand(text: str, names: dict[str, Any]) -> str:
 def run(command: str | list[str], **options: Any) -> subprocess.CompletedProcess[bytes]:
     """Runs a command line or a program. Unlike os.system, it lets an interrupt end the code too."""
     for stream in (sys.stdout, sys.stderr):
-        stream.flush()
+        with suppress(AttributeError):  # the code may have replaced it
+            stream.flush()
     if isinstance(command, str):
         command = [shutil.which(os.environ.get("SHELL") or "bash") or "/bin/sh", "-c", command]
     return subprocess.run(command, **options)
