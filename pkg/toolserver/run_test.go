@@ -309,7 +309,7 @@ func TestRun_LeavesTheTableOfBackgroundProcessesAlone(t *testing.T) {
 		return s.start(shell(line))
 	}
 	job := start("exit 7").finish()
-	for range process.MaxFinished + 1 {
+	for range 2 * process.MaxFinished {
 		s.begin(shell("true")).finish()
 	}
 	assert.Equal(t, new(7), succeed[processResult](s, "check_process", checkInput{PID: job.pid}).ExitCode)

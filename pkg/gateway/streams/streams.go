@@ -42,7 +42,6 @@ var (
 	// Only these headers are passed on, so the sandbox sees no credential, and cannot speak for the gateway's origin.
 	headersToSandbox = []string{
 		"Content-Type", "Content-Encoding", "Connect-Protocol-Version", "Connect-Timeout-Ms", "Keepalive-Ping-Interval",
-		"E2b-Sandbox-Id",
 	}
 	headersFromSandbox = []string{"Content-Type", "Content-Length"}
 

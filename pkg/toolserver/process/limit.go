@@ -68,17 +68,22 @@ func processLimitError() error {
 
 // KillOffender kills the command that an ErrProcessLimit has named by this PID, and reports whether there was one.
 func KillOffender(pid int) bool {
+	id, named := takeOffender(pid)
+	if !named || families()[id] == nil { // if it has ended, its PID may be another command's by now
+		return false
+	}
+	id.kill()
+	return true
+}
+
+func takeOffender(pid int) (_ familyID, found bool) {
 	offenders.Lock()
 	defer offenders.Unlock()
 	for id, named := range offenders.pids {
 		if named == pid {
 			delete(offenders.pids, id)
-			if families()[id] == nil { // it has ended, and its PID may be another command's by now
-				return false
-			}
-			id.kill()
-			return true
+			return id, true
 		}
 	}
-	return false
+	return familyID{}, false
 }

@@ -41,7 +41,10 @@ func lineIndex(args []string) int {
 			return i
 		case !isOption:
 			return 0 // a script, which gets the other arguments
-		case !strings.HasPrefix(arg, "--"):
+		case strings.HasPrefix(arg, "--"):
+		case strings.Contains(arg, "n"):
+			return 0 // the shell would check the syntax of readLine, and not read the line
+		default:
 			takesLine = takesLine || strings.Contains(arg, "c")
 			if strings.ContainsAny(arg, "oO") { // as in -o pipefail
 				i++

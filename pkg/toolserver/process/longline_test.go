@@ -64,6 +64,7 @@ func TestLineIndex(t *testing.T) {
 		"sh -c LINE": 2, "/bin/bash -l -c LINE name": 3, "bash -lc LINE": 2, "bash -c -- LINE": 3,
 		"bash --norc -euo pipefail -c LINE": 5, "bash -c LINE -c other": 2,
 		"bash script -c other": 0, "bash --norc script": 0, "python3 -c code": 0, "sh -c": 0, "sh": 0,
+		"bash -n -c LINE": 0,
 	} {
 		assert.Equal(t, want, lineIndex(strings.Fields(args)), args)
 	}

@@ -130,7 +130,7 @@ func TestTable_ShortCommands_DoNotCostAJobItsExitCode(t *testing.T) {
 	waittest.Receive(t, job.done)
 	first, _ := sh(t, table, "true")
 	waittest.Result(t, first.Exit)
-	for range MaxFinished + 1 {
+	for range MaxFinished + forgetBatch {
 		p, _ := sh(t, table, "true")
 		waittest.Result(t, p.Exit)
 	}

@@ -63,12 +63,16 @@ func (p *Process) SignalDescendants(signal syscall.Signal) error {
 // Stop asks the process and its descendants to end, and kills those that remain after the grace. The process itself
 // may have ended long ago. Stop returns when all have ended.
 func (p *Process) Stop(grace time.Duration) {
-	leader := p.PID
-	if p.checkAlive() != nil {
-		leader = noLeader
+	awaitEnd(signalFamily(p.leader(), p.mark, syscall.SIGTERM), grace)
+	killAndWait(p.leader(), p.mark)
+}
+
+// leader returns the process's ID until it has ended.
+func (p *Process) leader() int {
+	if p.checkAlive() != nil && p.mark != 0 { // without a mark, only its session leads to its descendants
+		return noLeader
 	}
-	awaitEnd(signalFamily(leader, p.mark, syscall.SIGTERM), grace)
-	killAndWait(leader, p.mark)
+	return p.PID
 }
 
 // signalFamily sends a signal once to each process of a command, and returns them.

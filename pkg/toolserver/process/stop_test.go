@@ -50,12 +50,12 @@ func TestTable_RemembersJobsWhoseDescendantsRun_UpToALimit(t *testing.T) {
 	for range maxLingering + 1 {
 		jobs = append(jobs, leaveBehind(t, table))
 	}
-	for range MaxFinished + 1 {
+	for range MaxFinished + 2*forgetBatch {
 		short, _ := sh(t, table, "true")
 		waittest.Result(t, short.Exit)
 	}
 	assert.Equal(t, jobs[1:], table.Lingering())
-	assert.LessOrEqual(t, len(table.all), maxLingering+MaxFinished+1)
+	assert.LessOrEqual(t, len(table.all), maxLingering+MaxFinished+forgetBatch)
 }
 
 func TestStop_ItsPIDWasReused_SparesTheNewProcess(t *testing.T) {

@@ -12,8 +12,10 @@ import (
 const (
 	// MaxRunning is how many processes of the table may run at once.
 	MaxRunning = 64
-	// MaxFinished is how many that have ended are remembered.
+	// MaxFinished is how many that have ended are always remembered.
 	MaxFinished = 32
+	// forgetBatch is how many are forgotten at once. That needs a look at /proc, which is too slow for each command.
+	forgetBatch = 16
 	// maxLingering is how many more are remembered because their descendants still run.
 	maxLingering = 64
 )
@@ -44,9 +46,8 @@ type Job struct {
 	done      chan struct{}
 	exit      Exit // set when done is closed
 
-	// checked is true once the table has looked for descendants after the job's end, and lingers if it found any the
-	// last time. The table's lock guards both.
-	checked, lingers bool
+	// lingers is true if the job had ended and had descendants when the table last looked. The table's lock guards it.
+	lingers bool
 }
 
 // Attach returns a reader that begins at an offset, or at Unread.
@@ -116,43 +117,39 @@ func (t *Table) add(job *Job) {
 	t.forget()
 }
 
-// forget keeps MaxFinished jobs that have ended, beside the newest maxLingering whose descendants run.
+// forget keeps MaxFinished jobs that have ended, beside the newest maxLingering whose descendants run. Jobs whose exit
+// code somebody has got go first, so that a series of short commands does not cost a job its result.
 func (t *Table) forget() {
-	for next := t.nextToForget(); next != nil; next = t.nextToForget() {
-		if next.checked {
-			t.all = slices.DeleteFunc(t.all, func(job *Job) bool { return job == next })
-		} else {
-			t.checkDescendants()
-		}
+	ended := t.ended()
+	if len(expendable(ended)) < MaxFinished+forgetBatch {
+		return
+	}
+	checkDescendants(ended)
+	for jobs := expendable(ended); len(jobs) > MaxFinished; {
+		i := max(0, slices.IndexFunc(jobs, func(job *Job) bool { return job.collected.Load() }))
+		t.all = slices.DeleteFunc(t.all, func(job *Job) bool { return job == jobs[i] })
+		jobs = slices.Delete(jobs, i, i+1)
 	}
 }
 
-// nextToForget returns nil if there is room. Jobs whose exit code somebody has got go first, so that a series of short
-// commands does not cost a job its result.
-func (t *Table) nextToForget() *Job {
-	lingering := t.lingering()
-	kept := lingering[max(0, len(lingering)-maxLingering):]
-	ended := slices.DeleteFunc(slices.Clone(t.all), func(job *Job) bool {
-		return job.Running() || slices.Contains(kept, job)
-	})
-	if len(ended) <= MaxFinished {
-		return nil
-	}
-	return ended[max(0, slices.IndexFunc(ended, func(job *Job) bool { return job.collected.Load() }))]
+func (t *Table) ended() []*Job { return slices.DeleteFunc(slices.Clone(t.all), (*Job).Running) }
+
+// expendable returns the jobs that are not remembered for the sake of their descendants.
+func expendable(ended []*Job) []*Job {
+	kept := lingering(ended)
+	kept = kept[max(0, len(kept)-maxLingering):]
+	return slices.DeleteFunc(slices.Clone(ended), func(job *Job) bool { return slices.Contains(kept, job) })
 }
 
-// checkDescendants checks all jobs that have ended at once, because reading /proc is too slow to do for each command.
-func (t *Table) checkDescendants() {
-	ended := slices.DeleteFunc(slices.Clone(t.all), (*Job).Running)
+func checkDescendants(ended []*Job) {
 	live := liveMarks()
 	for _, job := range ended {
-		job.checked = true
 		job.lingers = live[job.mark]
 	}
 }
 
-func (t *Table) lingering() []*Job {
-	return slices.DeleteFunc(slices.Clone(t.all), func(job *Job) bool { return !job.lingers })
+func lingering(jobs []*Job) []*Job {
+	return slices.DeleteFunc(slices.Clone(jobs), func(job *Job) bool { return !job.lingers })
 }
 
 // Lingering returns the jobs that have ended while their descendants run, oldest first. It leaves out a job whose PID
@@ -160,12 +157,12 @@ func (t *Table) lingering() []*Job {
 func (t *Table) Lingering() []*Job {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.checkDescendants()
+	checkDescendants(t.ended())
 	byPID := map[int]*Job{}
 	for _, job := range t.all {
 		byPID[job.PID] = job
 	}
-	return slices.DeleteFunc(t.lingering(), func(job *Job) bool { return byPID[job.PID] != job })
+	return slices.DeleteFunc(lingering(t.all), func(job *Job) bool { return byPID[job.PID] != job })
 }
 
 // Running returns the processes that have not ended, oldest first.
