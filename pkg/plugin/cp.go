@@ -3,6 +3,7 @@ package plugin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,9 @@ func (p *plugin) cpCommand() *cobra.Command {
 					"which begins with ./ if it has a colon")
 			}
 			claim, path, _ := strings.Cut(args[slices.IndexFunc(args, isRemote)], ":")
+			if path == "" {
+				return fmt.Errorf("the path after %q is empty: write . for the working folder", claim+":")
+			}
 			path = filepath.ToSlash(path)
 			return p.usePod(cmd.Context(), claim, "exec", func(pod string) error {
 				copier.Exec = p.execIn(cmd, pod)

@@ -14,10 +14,11 @@ func TestCp_RunsTarInThePod(t *testing.T) {
 	require.NoError(t, os.WriteFile("12:00", nil, 0o644))
 	const (
 		execute = "kubectl exec --container=sandbox "
-		upload  = "touch a; " + execute + "box-0 -- test -d /y; " + execute + "--stdin box-0 -- tar -xmf - -C /y"
+		upload  = "touch a; " + execute + "box-0 -- test -d /y; " +
+			execute + "--stdin box-0 -- env LC_ALL=C tar -xmf - -C /y"
 	)
 	for line, want := range map[string]string{
-		"cp a:-dash .":                  "touch a; " + execute + "box-0 -- tar -cf - -C ./ ./-dash",
+		"cp a:-dash .":                  "touch a; " + execute + "box-0 -- env LC_ALL=C tar -cf - -C ./ ./-dash",
 		"cp ./12:00 a:/y":               upload,
 		"cp --no-preserve ./12:00 a:/y": upload + " --no-same-permissions --no-same-owner",
 	} {

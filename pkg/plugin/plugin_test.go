@@ -111,6 +111,7 @@ func TestRefusals_SayWhatToDo_AndChangeNothing(t *testing.T) {
 		"the verb create on pods/portforward":                     {"port-forward a 1", forbidden},
 		"namespace agents has no claim b":                         {"shell b", asIs},
 		"claim a has no pod. It is Failed":                        {"shell a", failed},
+		"write . for the working folder":                          {"cp a: .", asIs},
 		"write one path as CLAIM:PATH":                            {"cp x y", asIs},
 		"has not failed":                                          {"retry a", asIs},
 		"has passed its endAt": {"retry a", func(w *world) {

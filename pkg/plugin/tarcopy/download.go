@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // Download copies a file to a local path, or into it if that is a folder. It copies the content of a folder into the
@@ -20,9 +21,10 @@ func (c Copier) Download(ctx context.Context, remote, local string) error {
 	if local == "" {
 		return errors.New("the local path is empty: write . for the current folder")
 	}
+	wantsContent := path.Base(remote) == "." // also of a folder that a link leads to
 	remote = path.Clean(remote)
 	folder, name := path.Split(remote)
-	if name == "" || name == ".." {
+	if wantsContent || name == "" || name == ".." {
 		folder = remote
 		name = "."
 	}
@@ -107,7 +109,7 @@ func (d *download) add(header *tar.Header, content io.Reader) error {
 	e.destination, valid = d.destination(e.name, header.Typeflag == tar.TypeDir)
 	switch {
 	case !valid:
-		fmt.Fprintf(d.warnings, "Warning: skipping %q, which has no valid name within the destination\n", e.name)
+		fmt.Fprintf(d.warnings, "Warning: skipping %q, which is not a valid name within the destination\n", e.name)
 		return nil
 	case header.Typeflag == tar.TypeDir:
 		d.entries = append(d.entries, e)
@@ -141,7 +143,20 @@ func (d *download) destination(name string, isFolder bool) (string, bool) {
 		}
 	}
 	native := filepath.FromSlash(below)
-	return filepath.Join(d.local, native), filepath.IsLocal(native) && filepath.ToSlash(native) == below
+	valid := filepath.IsLocal(native) && filepath.ToSlash(native) == below && !leadsOut(d.local, native)
+	return filepath.Join(d.local, native), valid
+}
+
+// leadsOut reports whether a link that a folder already has would take a name out of that folder.
+func leadsOut(folder, name string) bool {
+	root, err := os.OpenRoot(folder)
+	if err != nil { // it does not exist yet
+		return false
+	}
+	defer func() { _ = root.Close() }()
+	_, err = root.Stat(name)
+	_, fromSystem := errors.AsType[syscall.Errno](err) // package os does not export the error for an escape
+	return err != nil && !fromSystem
 }
 
 func meansFolder(local string) bool {

@@ -15,6 +15,12 @@ import (
 	"strings"
 )
 
+const (
+	maxMessageBytes = 16 << 20
+	// maxStalls is how many attempts in a row may bring no data, however many retries are allowed.
+	maxStalls = 10
+)
+
 var (
 	// harmless matches what GNU's and busybox's tar say about a file that has vanished, or has been written to.
 	harmless = regexp.MustCompile(`: (File removed before we read it|file changed as we read it|socket ignored|` +
@@ -24,6 +30,8 @@ var (
 	padded = regexp.MustCompile(`^tar: (.*): (File shrank by|Read error at byte) \d`)
 
 	errChanged = errors.New("the files changed before the copy was resumed: copy again")
+
+	errTooManyMessages = errors.New("tar has printed too many messages")
 )
 
 // stream is the output of a tar in the container. It is read only up to the mark that ends an archive, so it treats the
@@ -37,12 +45,25 @@ type stream struct {
 	ended  chan struct{}
 	// err and stderr belong to the current command, and may be read once it has ended.
 	err    error
-	stderr strings.Builder
+	stderr messages
 
 	received, resumedAt int64
 	checksum            hash.Hash
-	retries             int
+	retries, stalls     int
 }
+
+// messages holds what a command has printed to stderr. Too much of it ends the command.
+type messages struct{ text []byte }
+
+func (m *messages) Write(data []byte) (int, error) {
+	if len(m.text)+len(data) > maxMessageBytes {
+		return 0, errTooManyMessages
+	}
+	m.text = append(m.text, data...)
+	return len(data), nil
+}
+
+func (m *messages) String() string { return string(m.text) }
 
 func openStream(ctx context.Context, copier Copier, command []string) *stream {
 	s := &stream{ctx: ctx, copier: copier, command: command, checksum: sha256.New()}
@@ -54,7 +75,7 @@ func (s *stream) start(command []string) {
 	reader, writer := io.Pipe()
 	s.output = reader
 	s.ended = make(chan struct{})
-	s.stderr.Reset()
+	s.stderr = messages{}
 	go func() {
 		defer close(s.ended)
 		s.err = s.copier.Exec(command, nil, writer, io.MultiWriter(&s.stderr, s.copier.Warnings))
@@ -100,10 +121,16 @@ func (s *stream) resume() error {
 		return errors.New("tar failed in the sandbox: check the path, and that the image has tar")
 	case s.err == nil && s.received == s.resumedAt: // the archive is now shorter than what has arrived
 		return errChanged
+	case s.stalls == maxStalls:
+		return fmt.Errorf("the copy could not be resumed after %d bytes: check that the sandbox runs", s.received)
 	case s.retries == s.copier.Retries:
 		return fmt.Errorf("the archive ended after %d bytes: if the connection broke, raise --retries", s.received)
 	}
 	s.retries++
+	s.stalls++
+	if s.received > s.resumedAt {
+		s.stalls = 0
+	}
 	s.resumedAt = s.received
 	fmt.Fprintf(s.copier.Warnings, "Resuming the copy after %d bytes\n", s.received)
 	s.start(s.pipedTo(fmt.Sprint("tail -c+", s.received+1)))

@@ -33,11 +33,12 @@ func operand(name string) string {
 	return "./" + name
 }
 
-// tarCommand keeps GNU tar from reading a backslash as an escape. The tar of busybox never does, and lacks the option.
+// tarCommand has tar print its messages in English, and keeps GNU tar from reading a backslash as an escape. The tar of
+// busybox never does, and lacks the option.
 func tarCommand(args ...string) []string {
-	command := slices.Concat([]string{"tar"}, args)
+	command := []string{"env", "LC_ALL=C"}
 	if strings.Contains(strings.Join(args, ""), `\`) {
-		return slices.Concat([]string{"env", "TAR_OPTIONS=--no-unquote"}, command)
+		command = append(command, "TAR_OPTIONS=--no-unquote")
 	}
-	return command
+	return slices.Concat(command, []string{"tar"}, args)
 }

@@ -36,7 +36,6 @@ func withEachTar(t *testing.T, test func(t *testing.T, c *container)) {
 			bin := t.TempDir()
 			require.NoError(t, os.Symlink(found, filepath.Join(bin, "tar")))
 			t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-			t.Setenv("LC_ALL", "C")
 			t.Chdir(t.TempDir())
 			c := &container{t: t, folder: t.TempDir()}
 			c.Copier = Copier{Exec: c.exec, Warnings: &c.warnings}
@@ -120,7 +119,7 @@ func TestDownload_Destinations(t *testing.T) {
 		require.NoError(t, os.Symlink("/etc", c.path("d/link")))
 		require.NoError(t, os.WriteFile("script", nil, 0o700))
 		for local, remote := range map[string]string{
-			"script": "d/a", "new/name": "./d/../d/a", "into/": "d/a", "folder": "d/", "all": "", "up": "d/..",
+			"script": "d/a", "new/name": "./d/../d/a", "into/": "d/a", "folder": "d/", "all": ".", "up": "d/..",
 		} {
 			require.NoError(t, c.download(remote, local), remote)
 		}
@@ -138,6 +137,42 @@ func TestDownload_Destinations(t *testing.T) {
 		assert.ErrorContains(t, c.download("missing/below", "x"), "check")
 		assert.NoFileExists(t, "x")
 	})
+}
+
+func TestCopy_OfAPathThatEndsInADot_TakesTheContent(t *testing.T) {
+	withEachTar(t, func(t *testing.T, c *container) {
+		write(t, ".", files{"d/a": "a"})
+		require.NoError(t, os.Mkdir(c.path("existing"), 0o755))
+		require.NoError(t, os.Symlink("existing", c.path("current")))
+		require.NoError(t, c.Upload("d/.", "existing"))
+		require.NoError(t, c.download("current/.", "out"))
+		assert.Equal(t, files{"a": "a"}, read(t, "out"))
+	})
+}
+
+func TestDownload_FollowsNoLocalLinkOutOfItsDestination(t *testing.T) {
+	withEachTar(t, func(t *testing.T, c *container) {
+		write(t, c.folder, files{"d/python": "new", "d/lib/a": "new", "d/inner": "new"})
+		write(t, ".", files{"outside/python": "old", "out/target": "old"})
+		for link, target := range (files{"python": "../outside/python", "lib": "../outside", "inner": "target"}) {
+			require.NoError(t, os.Symlink(target, "out/"+link))
+		}
+		require.NoError(t, c.download("d", "out"))
+		assert.Equal(t, files{"python": "old"}, read(t, "outside"))
+		assert.Contains(t, c.warnings.String(), `skipping "d/lib/a"`)
+		assert.NotContains(t, c.warnings.String(), "inner")
+	})
+}
+
+func TestDownload_FromAPodThatHasGone_GivesUp(t *testing.T) {
+	gone := exec.Command("false").Run()
+	copier := Copier{Warnings: io.Discard, Retries: -1, Exec: func(command []string, _ io.Reader, out, _ io.Writer) error {
+		if command[0] != "sh" {
+			_, _ = io.WriteString(out, "begun")
+		}
+		return gone
+	}}
+	assert.ErrorContains(t, copier.Download(t.Context(), "a", t.TempDir()), "could not be resumed after 5 bytes")
 }
 
 type writerFunc func([]byte) (int, error)
@@ -208,7 +243,7 @@ func TestDownload_BreaksOff_IsResumedIfTheFilesAreTheSame(t *testing.T) {
 		breakOnce := func(then func()) {
 			write(t, c.folder, files{"file": large})
 			c.Exec = func(command []string, _ io.Reader, out, errOut io.Writer) error {
-				if command[0] != "tar" {
+				if command[0] == "sh" {
 					return c.exec(command, nil, out, errOut)
 				}
 				var whole strings.Builder

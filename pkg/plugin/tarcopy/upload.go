@@ -17,7 +17,6 @@ func (c Copier) Upload(local, remote string) error {
 	if _, err := os.Stat(local); err != nil {
 		return err
 	}
-	local = filepath.Clean(local)
 	remote = path.Clean(remote)
 	folder, name := path.Split(remote)
 	if c.Exec([]string{"test", "-d", operand(remote)}, nil, io.Discard, io.Discard) == nil {
