@@ -70,6 +70,8 @@ func TestMetrics_ThatAreNotAvailable_SayWhy(t *testing.T) {
 		assert.Regexp(t, want, w.send(http.MethodPost, metricsURL, "{}"))
 		assert.NotContains(t, w.heard(), "acquire")
 	}
+	busy := metricsWorld(t, http.StatusTooManyRequests, "")
+	assert.Regexp(t, "^429 .*close some", busy.send(http.MethodPost, metricsURL, ""))
 	hostile := metricsWorld(t, http.StatusOK, "<html>")
 	assert.Regexp(t, "^502 .*valid metrics", hostile.send(http.MethodPost, metricsURL, ""))
 }

@@ -25,6 +25,8 @@ const (
 var (
 	// ErrTooOld means that a tool server does not have the route.
 	ErrTooOld = errors.New("the sandbox was started before the last upgrade, and reports no metrics: create a new one")
+	// ErrBusy means that a tool server has reached its limit of open requests.
+	ErrBusy = errors.New("the sandbox has too many open streams and requests: close some")
 	// ErrInvalid means that a sandbox has answered with something else.
 	ErrInvalid = errors.New("the sandbox did not answer with valid metrics")
 )
@@ -64,6 +66,8 @@ func Read(ctx context.Context, toolServer http.RoundTripper, history bool) ([]Sa
 		return decode(io.LimitReader(answer.Body, maxBytes))
 	case http.StatusNotFound:
 		return nil, ErrTooOld
+	case http.StatusTooManyRequests:
+		return nil, ErrBusy
 	}
 	return nil, fmt.Errorf("%w (status %d)", ErrInvalid, answer.StatusCode)
 }

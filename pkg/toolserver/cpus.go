@@ -15,12 +15,11 @@ import (
 const cpuLimitVariable = "SANDBOX_CPU_LIMIT_MILLICORES"
 
 // workerVariables tell programs how many CPUs to use. The BLAS libraries have variables of their own, which are left
-// out because they would override a caller's OMP_NUM_THREADS.
+// out because they would override a caller's OMP_NUM_THREADS. Numba's would make a request for more threads fail.
 var workerVariables = []string{
 	"OMP_NUM_THREADS",  // GNU nproc, OpenMP, OpenBLAS, MKL and PyTorch
 	"PYTHON_CPU_COUNT", // from Python 3.13 on
 	"GOMAXPROCS",       // Go reads the cgroup only from 1.25 on
-	"NUMBA_NUM_THREADS",
 	"PYTEST_XDIST_AUTO_NUM_WORKERS",
 }
 

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/sandboxmetrics"
@@ -29,6 +31,8 @@ func (a Runtime) Metrics(ctx context.Context, info *v1alpha1.SandboxInfo,
 	switch {
 	case errors.Is(err, sandboxmetrics.ErrTooOld):
 		return nil, Refuse(ReasonUnsupported, "%v", err)
+	case errors.Is(err, sandboxmetrics.ErrBusy):
+		return nil, Refuse(metav1.StatusReasonTooManyRequests, "%v", err)
 	case errors.Is(err, sandboxmetrics.ErrInvalid):
 		return nil, Refuse(ReasonInterrupted, "%v", err)
 	case IsNotSent(err), errors.As(err, new(*sandboxclient.GoneError)): // the next call finds out why
