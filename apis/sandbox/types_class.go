@@ -96,7 +96,10 @@ type ToolServer struct {
 	MaxOutputBytes        int32
 	DefaultTimeoutSeconds int32
 	PublicPreviews        bool
+	PreviewAddress        PreviewAddress
 }
+
+type PreviewAddress string
 
 type Readiness struct {
 	Port    string

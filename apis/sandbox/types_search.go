@@ -36,22 +36,23 @@ type SandboxSearchStatus struct {
 type SandboxState string
 
 type SandboxInfo struct {
-	ClaimName    string
-	ClaimUID     types.UID
-	SessionID    string
-	Handle       string
-	State        SandboxState
-	Metadata     map[string]string
-	CreatedAt    metav1.MicroTime
-	KeepUntil    *metav1.Time
-	EndAt        *metav1.Time
-	SuspendAtEnd bool
-	AutoResume   bool
-	Settings     *SandboxSettings
-	ToolPort     string
-	CPU          *resource.Quantity
-	Memory       *resource.Quantity
-	Disk         *resource.Quantity
+	ClaimName      string
+	ClaimUID       types.UID
+	SessionID      string
+	Handle         string
+	State          SandboxState
+	Metadata       map[string]string
+	CreatedAt      metav1.MicroTime
+	KeepUntil      *metav1.Time
+	EndAt          *metav1.Time
+	SuspendAtEnd   bool
+	AutoResume     bool
+	Settings       *SandboxSettings
+	ToolPort       string
+	PreviewAddress PreviewAddress
+	CPU            *resource.Quantity
+	Memory         *resource.Quantity
+	Disk           *resource.Quantity
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
@@ -63,6 +64,7 @@ type SandboxPreview struct {
 }
 
 type SandboxPreviewStatus struct {
-	Namespace string
-	Address   string
+	Namespace      string
+	Address        string
+	PreviewAddress PreviewAddress
 }

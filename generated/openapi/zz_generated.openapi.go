@@ -6043,6 +6043,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 							Format:      "",
 						},
 					},
+					"previewAddress": {
+						SchemaProps: spec.SchemaProps{
+							Description: "previewAddress is the class's toolServer.previewAddress.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"cpu": {
 						SchemaProps: spec.SchemaProps{
 							Description: "cpu is the sandbox's CPU limit, if it has one.",
@@ -6609,6 +6616,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreviewStatus(ref commo
 					"address": {
 						SchemaProps: spec.SchemaProps{
 							Description: "address is the host:port of the pod's tool server. Connect immediately and do not cache it, because another pod may get the same IP address.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"previewAddress": {
+						SchemaProps: spec.SchemaProps{
+							Description: "previewAddress is the class's toolServer.previewAddress.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -8613,6 +8627,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 						SchemaProps: spec.SchemaProps{
 							Description: "publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.",
 							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"previewAddress": {
+						SchemaProps: spec.SchemaProps{
+							Description: "previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded. Defaults to Forwarded.",
+							Type:        []string{"string"},
 							Format:      "",
 						},
 					},

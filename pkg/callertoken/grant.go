@@ -42,6 +42,8 @@ type Grant struct {
 	UID       types.UID `json:"u"`
 	// ToolPort is the name of the tool server's port.
 	ToolPort string `json:"t"`
+	// PreviewAddress is the class's toolServer.previewAddress.
+	PreviewAddress v1alpha1.PreviewAddress `json:"a,omitempty"`
 	// Resumes lets a request resume the sandbox.
 	Resumes bool `json:"w,omitempty"`
 	// Port and Expires, in Unix seconds, are set for a link. It opens only the preview of that port.
@@ -56,6 +58,7 @@ func GrantFor(namespace, runtime string, info *v1alpha1.SandboxInfo) Grant {
 	return Grant{
 		Namespace: namespace, Runtime: runtime, Session: info.SessionID, Handle: info.Handle,
 		Claim: info.ClaimName, UID: info.ClaimUID, ToolPort: info.ToolPort, Resumes: info.AutoResume,
+		PreviewAddress: info.PreviewAddress,
 	}
 }
 

@@ -33,6 +33,9 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 	class := &s.Spec.Class
 	port, _ := class.ToolPort()
 	info.ToolPort = port.Name
+	if class.ToolServer != nil {
+		info.PreviewAddress = class.ToolServer.PreviewAddress
+	}
 	info.SuspendAtEnd = spec.SuspendAtEnd && lifecycle.CanSuspend(class)
 	limits := hostobjects.Limits(class)
 	info.CPU = limitOf(limits, corev1.ResourceCPU)

@@ -63,5 +63,9 @@ func (r *PreviewREST) Create(ctx context.Context, uid string, _ runtime.Object, 
 	if !served || !s.Spec.Class.ToolServer.PublicPreviews { // the class has changed, and the Sandbox was replaced since
 		return nil, unknown
 	}
-	return &sandbox.SandboxPreview{Status: sandbox.SandboxPreviewStatus{Namespace: claim.Namespace, Address: addresses[port.Name]}}, nil
+	return &sandbox.SandboxPreview{Status: sandbox.SandboxPreviewStatus{
+		Namespace:      claim.Namespace,
+		Address:        addresses[port.Name],
+		PreviewAddress: sandbox.PreviewAddress(s.Spec.Class.ToolServer.PreviewAddress),
+	}}, nil
 }

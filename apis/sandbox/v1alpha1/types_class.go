@@ -295,7 +295,25 @@ type ToolServer struct {
 	// publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.
 	// +optional
 	PublicPreviews bool `json:"publicPreviews,omitempty"`
+	// previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded.
+	// Defaults to Forwarded.
+	// +optional
+	// +k8s:optional
+	PreviewAddress PreviewAddress `json:"previewAddress,omitempty"`
 }
+
+// PreviewAddress determines which address a web application sees in the requests of a preview.
+// +k8s:enum
+type PreviewAddress string
+
+const (
+	// PreviewAddressLocalhost makes a request look as if the browser had opened http://localhost:PORT. Frameworks accept
+	// that without configuration.
+	PreviewAddressLocalhost PreviewAddress = "Localhost"
+	// PreviewAddressForwarded has localhost in Host and Origin, and the preview's address in X-Forwarded-Host and
+	// X-Forwarded-Proto. Frameworks that compare these headers, such as Next.js, reject forms.
+	PreviewAddressForwarded PreviewAddress = "Forwarded"
+)
 
 // The volume that holds the tool server and the trusted certificates, and where it is mounted. A class with toolServer or
 // connections may not use this name or path for a volume of its own.

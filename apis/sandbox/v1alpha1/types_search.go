@@ -119,6 +119,9 @@ type SandboxInfo struct {
 	// toolPort is the name of the tool server's port; unset if the class has no tool server.
 	// +optional
 	ToolPort string `json:"toolPort,omitempty"`
+	// previewAddress is the class's toolServer.previewAddress.
+	// +optional
+	PreviewAddress PreviewAddress `json:"previewAddress,omitempty"`
 	// cpu is the sandbox's CPU limit, if it has one.
 	// +optional
 	CPU *resource.Quantity `json:"cpu,omitempty"`
@@ -156,4 +159,7 @@ type SandboxPreviewStatus struct {
 	// same IP address.
 	// +optional
 	Address string `json:"address,omitempty"`
+	// previewAddress is the class's toolServer.previewAddress.
+	// +optional
+	PreviewAddress PreviewAddress `json:"previewAddress,omitempty"`
 }

@@ -2391,6 +2391,21 @@ func Validate_Phase(
 	return errs
 }
 
+var symbolsForPreviewAddress = sets.New(PreviewAddressForwarded, PreviewAddressLocalhost)
+
+// Validate_PreviewAddress validates an instance of PreviewAddress according
+// to declarative validation rules in the API schema.
+func Validate_PreviewAddress(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *PreviewAddress) (errs field.ErrorList) {
+
+	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForPreviewAddress, nil); len(e) != 0 {
+		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
 // Validate_Readiness validates an instance of Readiness according
 // to declarative validation rules in the API schema.
 func Validate_Readiness(
@@ -4659,6 +4674,37 @@ func Validate_ToolServer(
 	// field ToolServer.MaxOutputBytes has no validation
 	// field ToolServer.DefaultTimeoutSeconds has no validation
 	// field ToolServer.PublicPreviews has no validation
+
+	{ // field ToolServer.PreviewAddress
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *PreviewAddress,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalValue(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_PreviewAddress(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ToolServer) *PreviewAddress {
+				return &oldObj.PreviewAddress
+			})
+		errs = append(errs, fn(fldPath.Child("previewAddress"), &obj.PreviewAddress, oldVal, oldObj != nil)...)
+	}
+
 	return errs
 }
 

@@ -46,6 +46,8 @@ func TestValidateSandboxClassToolSettings(t *testing.T) {
 		"too little":             {tools(sandbox.ToolServer{MaxOutputBytes: 1023, DefaultTimeoutSeconds: -1}), limits},
 		"too much":               {tools(sandbox.ToolServer{MaxOutputBytes: 1<<20 + 1, DefaultTimeoutSeconds: 3601}), limits},
 		"a shell with arguments": {tools(sandbox.ToolServer{Shell: "bash -l"}), []string{"spec.toolServer.shell"}},
+		"a preview address":      {tools(sandbox.ToolServer{PreviewAddress: "Localhost"}), nil},
+		"an unknown address":     {tools(sandbox.ToolServer{PreviewAddress: "localhost"}), []string{"spec.toolServer.previewAddress"}},
 		"the root folder":        {dir("/"), nil},
 		"a relative folder":      {dir("testbed"), []string{"spec.workingDir"}},
 		"the tools' folder":      {dir("/.omnia"), []string{"spec.workingDir"}},

@@ -95,20 +95,29 @@ func VisitorsOf(namespace string) string { return "visitors of " + namespace }
 
 // VerifyPublic is an Authenticate whose credential is the UID of a claim with public previews.
 func (g *Gateway) VerifyPublic(ctx context.Context, uid string) (string, error) {
-	key := sha256.Sum256([]byte("public " + uid))
-	if caller, known := g.verified.Get(key); known {
-		return caller.(string), nil
+	found, err := g.DescribePublic(ctx, types.UID(uid))
+	if err != nil {
+		return "", err
 	}
-	found, err := g.findPublic(ctx, types.UID(uid))
+	return VisitorsOf(found.Namespace), nil
+}
+
+// DescribePublic describes a claim with public previews. The result is cached, so it lacks the pod's address.
+func (g *Gateway) DescribePublic(ctx context.Context, uid types.UID) (v1alpha1.SandboxPreviewStatus, error) {
+	key := sha256.Sum256([]byte("public " + uid))
+	if found, known := g.verified.Get(key); known {
+		return found.(v1alpha1.SandboxPreviewStatus), nil
+	}
+	found, err := g.findPublic(ctx, uid)
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
-		return "", ErrPrivatePreview
+		return found, ErrPrivatePreview
 	case err != nil:
-		return "", errors.New(err.Error()) // Its status is about the gateway, and not about the visitor.
+		return found, errors.New(err.Error()) // Its status is about the gateway, and not about the visitor.
 	}
-	caller := VisitorsOf(found.Namespace)
-	g.verified.Add(key, caller, keyVerifiedFor)
-	return caller, nil
+	found.Address = ""
+	g.verified.Add(key, found, keyVerifiedFor)
+	return found, nil
 }
 
 func (g *Gateway) findPublic(ctx context.Context, uid types.UID) (v1alpha1.SandboxPreviewStatus, error) {

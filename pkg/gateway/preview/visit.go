@@ -2,7 +2,6 @@ package preview
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"log"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/proxyheaders"
 )
 
@@ -37,6 +37,8 @@ type Visit struct {
 	// Origin is the preview's, as browsers write it.
 	Origin string
 	Port   int32
+	// Address is the address that the application sees.
+	Address v1alpha1.PreviewAddress
 }
 
 // InstallsServiceWorker reports whether a browser asks for the script of a service worker.
@@ -108,18 +110,14 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// local is the host that the server is asked for. Development servers refuse any other, against DNS rebinding.
-func (v Visit) local() string { return fmt.Sprintf("localhost:%d", v.Port) }
-
 func (v Visit) rewrite(p *httputil.ProxyRequest) {
 	p.Out.URL.Scheme, p.Out.URL.Host, p.Out.Host = "http", v.local(), ""
 	p.Out.URL.RawQuery = p.In.URL.RawQuery
 	header := p.Out.Header
-	scheme, host, _ := strings.Cut(v.Origin, "://")
-	header.Set("X-Forwarded-Proto", scheme)
-	header.Set("X-Forwarded-Host", host)
-	if header.Get("Origin") == v.Origin {
-		header.Set("Origin", "http://"+v.local())
+	if v.Address == v1alpha1.PreviewAddressLocalhost {
+		v.addressAsLocalhost(header)
+	} else {
+		v.addressAsForwarded(header)
 	}
 	header.Del(TokenHeader)
 	header.Del(TrafficHeader)
@@ -149,11 +147,7 @@ func (v Visit) confine(answer *http.Response) error {
 		header.Del(name)
 	}
 	proxyheaders.Confine(header)
-	for _, local := range []string{"http://" + v.local() + "/", fmt.Sprintf("http://127.0.0.1:%d/", v.Port)} {
-		if path, found := strings.CutPrefix(header.Get("Location"), local); found {
-			header.Set("Location", v.Origin+"/"+path)
-		}
-	}
+	v.rewriteRedirects(header)
 	header.Set("Origin-Agent-Cluster", "?1") // or two previews could become one origin by document.domain
 	if socket, upgraded := answer.Body.(io.ReadWriteCloser); upgraded {
 		answer.Body = struct{ io.ReadWriteCloser }{socket} // without CloseWrite, or the sandbox could keep a WebSocket open that its visitor has closed

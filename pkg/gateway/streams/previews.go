@@ -48,6 +48,7 @@ func (h *Handler) serveVisit(w http.ResponseWriter, r *http.Request, visit previ
 		return err
 	}
 	defer s.done()
+	visit.Address = grant.PreviewAddress
 	return visit.Forward(pacedWriter{w}, r, func(out *http.Request) (*http.Response, error) {
 		return h.NewCall(core.RouteOfGrant(grant)).Send(s.ctx, target.Port, out, s.cut)
 	})
@@ -62,6 +63,11 @@ func (h *Handler) servePublic(w http.ResponseWriter, r *http.Request, visit prev
 		return err
 	}
 	defer s.done()
+	found, err := h.DescribePublic(s.ctx, target.UID)
+	if err != nil {
+		return err
+	}
+	visit.Address = found.PreviewAddress
 	return visit.Forward(pacedWriter{w}, r, func(out *http.Request) (*http.Response, error) {
 		return h.SendPublic(s.ctx, target, out)
 	})

@@ -12,7 +12,10 @@ class Server(BaseHTTPRequestHandler):
         for name, value in parse_qsl(urlsplit(self.path).query):
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(b"from the sandbox")
+        if self.path == "/forwarded-host":
+            self.wfile.write(self.headers.get("X-Forwarded-Host", "none").encode())
+        else:
+            self.wfile.write(b"from the sandbox")
 
 with ThreadingHTTPServer(("127.0.0.1", 3000), Server) as server:
     print("listening", flush=True)

@@ -5,6 +5,10 @@
 
 package v1alpha1
 
+import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
 // ToolServerApplyConfiguration represents a declarative configuration of the ToolServer type for use
 // with apply.
 //
@@ -24,6 +28,9 @@ type ToolServerApplyConfiguration struct {
 	DefaultTimeoutSeconds *int32 `json:"defaultTimeoutSeconds,omitempty"`
 	// publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.
 	PublicPreviews *bool `json:"publicPreviews,omitempty"`
+	// previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded.
+	// Defaults to Forwarded.
+	PreviewAddress *sandboxv1alpha1.PreviewAddress `json:"previewAddress,omitempty"`
 }
 
 // ToolServerApplyConfiguration constructs a declarative configuration of the ToolServer type for use with
@@ -69,5 +76,13 @@ func (b *ToolServerApplyConfiguration) WithDefaultTimeoutSeconds(value int32) *T
 // If called multiple times, the PublicPreviews field is set to the value of the last call.
 func (b *ToolServerApplyConfiguration) WithPublicPreviews(value bool) *ToolServerApplyConfiguration {
 	b.PublicPreviews = &value
+	return b
+}
+
+// WithPreviewAddress sets the PreviewAddress field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the PreviewAddress field is set to the value of the last call.
+func (b *ToolServerApplyConfiguration) WithPreviewAddress(value sandboxv1alpha1.PreviewAddress) *ToolServerApplyConfiguration {
+	b.PreviewAddress = &value
 	return b
 }
