@@ -126,7 +126,8 @@ func TestInit_WritesWhatItsFlagsSay(t *testing.T) {
 	assert.True(t, class.Spec.RunsAsRoot())
 	assert.Equal(t, `/a"b`, class.Spec.WorkingDir)
 	assert.Equal(t, &v1alpha1.ToolServer{
-		Shell: "bash", MaxOutputBytes: 32 << 10, DefaultTimeoutSeconds: 50, PreviewAddress: v1alpha1.PreviewAddressLocalhost,
+		Shell: "bash", MaxOutputBytes: 32 << 10, DefaultTimeoutSeconds: 50,
+		PreviewAddress: v1alpha1.PreviewAddressLocalhost,
 	}, class.Spec.ToolServer)
 	assert.Equal(t, "2Gi 5Gi", class.Spec.Resources.Limits.Memory().String()+" "+class.Spec.Filesystem.Scratch[0].SizeLimit.String())
 	assert.Equal(t, []v1alpha1.ClassConnection{{Role: hosts.Name}, {Role: internet.Name}}, class.Spec.Connections)

@@ -20,7 +20,8 @@ func TestPreview_TheClassDeterminesTheAddressThatTheApplicationSees(t *testing.T
 		link, err := url.Parse(ns.Run(`kubectl patch sandboxclass my-agent-shell -n $NS --type=merge -p "$1" >/dev/null
 			python3 test/clients/testdata/headers.py`, `{"spec": {"toolServer": `+toolServer+`}}`))
 		require.NoError(t, err)
-		return "https://" + link.Host + "/forwarded-host", http.Header{"Omnia-Preview-Token": {link.Query().Get("sandbox_preview")}}
+		token = http.Header{"Omnia-Preview-Token": {link.Query().Get("sandbox_preview")}}
+		return "https://" + link.Host + "/forwarded-host", token
 	}
 
 	page, token := start(`{"publicPreviews": true}`)

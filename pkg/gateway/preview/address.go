@@ -14,7 +14,8 @@ var (
 	// addressHeader matches the names of the headers in which a proxy reports the address that a visitor asked for.
 	addressHeader = regexp.MustCompile(`(?i)^(` +
 		`x-(original-)?(forwarded-)?(host|server|port|proto|protocol|scheme|ssl)|x-forwarded-(prefix|uri)|` +
-		`x-original-(forwarded|url)|x-envoy-original-host|x-url-scheme|front-end-https|cf-visitor|cloudfront-forwarded-proto)$`)
+		`x-original-(forwarded|url)|x-envoy-original-host|x-url-scheme|` +
+		`front-end-https|cf-visitor|cloudfront-forwarded-proto)$`)
 
 	// redirectHeader matches the names of the headers that send a browser to a URL. Frameworks that navigate by script
 	// have their own, such as X-Action-Redirect, HX-Push-Url and X-Inertia-Location.

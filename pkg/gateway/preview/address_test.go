@@ -41,7 +41,8 @@ func TestForward_WithLocalhost_NoProxysHeaderNamesAnotherAddress(t *testing.T) {
 	for _, name := range []string{
 		"Forwarded", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Forwarded-Port", "X-Forwarded-Scheme", "X-Forwarded-Ssl",
 		"X-Forwarded-Protocol", "X-Forwarded-Server", "X-Forwarded-Prefix", "X-Scheme", "X-Host", "X-Original-Host",
-		"X-Original-Url", "X-Original-Forwarded-Host", "X-Url-Scheme", "Front-End-Https", "Cf-Visitor", "X_forwarded_host",
+		"X-Original-Url", "X-Original-Forwarded-Host", "X-Url-Scheme", "Front-End-Https", "Cf-Visitor",
+		"X_forwarded_host",
 	} {
 		request.Set(name, "of a proxy")
 	}
@@ -54,7 +55,8 @@ func TestForward_WithLocalhost_NoProxysHeaderNamesAnotherAddress(t *testing.T) {
 
 func TestForward_WithLocalhost_ForeignPagesStayForeign(t *testing.T) {
 	for _, foreign := range []string{
-		"https://b.example.net", origin + ".example.com", origin + ":8443", "http://a.example.net", "http://localhost:3001", "null",
+		"https://b.example.net", origin + ".example.com", origin + ":8443", "http://a.example.net",
+		"http://localhost:3001", "null",
 	} {
 		got, _ := exchange(t, localhost, http.Header{"Origin": {foreign}, "Referer": {foreign + "/"}}, http.Header{})
 		assert.Equal(t, foreign, got.Get("Origin"))
@@ -94,10 +96,11 @@ func redirected(t *testing.T, visit Visit, name, value string) string {
 }
 
 func TestForward_ARedirectToTheLocalPort_StaysInThePreview(t *testing.T) {
+	rests := []string{"", "/", "/items/", "?a=1", "#top", "//example.com", "/?to=http://localhost:3000/"}
 	for _, visit := range []Visit{forwarded, localhost} {
 		for _, scheme := range []string{"http:", "https:", "HTTPS:", ""} {
 			for _, host := range []string{"localhost", "LocalHost", "127.0.0.1", "0.0.0.0", "[::1]", "[::]"} {
-				for _, rest := range []string{"", "/", "/items/", "?a=1", "#top", "//example.com", "/?to=http://localhost:3000/"} {
+				for _, rest := range rests {
 					location := scheme + "//" + host + ":3000" + rest
 					assert.Equal(t, origin+rest, redirected(t, visit, "Location", location), location)
 				}

@@ -37,7 +37,6 @@ const (
 	// ServerURL is the server's own port.
 	ServerURL     = "https://" + serverAddress
 	serverAddress = "127.0.0.1:8443"
-	previewsFlag  = "--preview-domain=http://previews.localhost:8080"
 )
 
 const (
@@ -54,8 +53,10 @@ const (
 	Patience = 5 * time.Minute
 )
 
-// installRBAC creates the roles and bindings that decide what callers may ask of the server.
+// installRBAC creates the roles and bindings that decide what callers may ask of the server. It also creates the
+// namespace default, in which the gateway looks public previews up.
 const installRBAC = `cd manifests
+echo '{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default"}}' | kubectl create --validate=false -f -
 kubectl create --validate=false -f base/prerequisites/namespace.yaml -f base/prerequisites/rbac-people.yaml \
 	-f components/gateway/rbac.yaml -f components/acquire-for-serviceaccounts/rbac.yaml`
 
@@ -118,7 +119,7 @@ func (s *system) images() map[string]kubelet.Image {
 	if s.Node != "" { // the machine's own Node may be outside /usr
 		machine.Files = map[string]string{"/opt/node": filepath.Dir(filepath.Dir(s.Node))}
 	}
-	return map[string]kubelet.Image{
+	return withExtraImages(machine, map[string]kubelet.Image{
 		Image:     machine,
 		DataImage: {Path: "/opt/python/bin:" + path, Files: map[string]string{"/opt/python": s.DataPython}},
 		NewestPythonImage: {
@@ -127,7 +128,7 @@ func (s *system) images() map[string]kubelet.Image {
 		toolsImage: {
 			Entrypoint: []string{"/sandbox-tools"}, Files: map[string]string{"/sandbox-tools": s.bin("sandbox-tools")},
 		},
-	}
+	})
 }
 
 func writeKubeconfig(file, server, token string) error {
@@ -151,7 +152,7 @@ func runServer(ctx context.Context, kubeconfig string) error {
 	err := flags.Parse([]string{
 		"--kubeconfig=" + kubeconfig, "--namespace=sandbox-system", "--bind-address=127.0.0.1", "--secure-port=8443",
 		"--cert-dir=" + filepath.Join(tempDir, "certs"), "--embedded-etcd-dir=" + filepath.Join(tempDir, "etcd"),
-		"--tools-image=" + toolsImage, previewsFlag,
+		"--tools-image=" + toolsImage, previewsFlag(),
 		// The stand-ins for Kubernetes lack these features.
 		"--authentication-skip-lookup", "--enable-priority-and-fairness=false",
 		"--await-network-policy=Never", "--user-namespaces=Never", "--image-volumes=false",
@@ -169,7 +170,7 @@ func runGateway(ctx context.Context, kubeconfig string) error {
 	flags := flag.NewFlagSet("sandbox-gateway", flag.ContinueOnError)
 	options.AddFlags(flags)
 	err := flags.Parse([]string{
-		"--kubeconfig=" + kubeconfig, "--addr=" + gatewayAddress, "--status-addr=127.0.0.1:8081", previewsFlag,
+		"--kubeconfig=" + kubeconfig, "--addr=" + gatewayAddress, "--status-addr=127.0.0.1:8081", previewsFlag(),
 		"--wait=" + Patience.String(),
 	})
 	if err != nil {
