@@ -115,6 +115,10 @@ test-browser: ## Test an enrolment's page and the browser's tools in real browse
 test-e2b-python: ## Test E2B's Python SDKs, and the frameworks that use them, without a cluster
 	$(SUITE) ./test/e2b/python
 
+.PHONY: test-webapps
+test-webapps: ## Test Next.js, Django and Starlette in Chromium behind a preview, without a cluster (SCREENSHOTS=folder keeps pictures)
+	$(SUITE) ./test/webapps -screenshots=$(abspath $(SCREENSHOTS))
+
 .PHONY: test-gvisor
 test-gvisor: ## Test the tool server under gVisor, without a cluster
 	hack/install-interpreters.sh

@@ -41,3 +41,4 @@ jobs:
           - test-upgrade-format-1
           - test-upgrade-format-2
           - test-upgrade-format-3
+          - test-webapps
