@@ -67,6 +67,9 @@ type details struct {
 		OnTimeout  string `json:"onTimeout"`
 		AutoResume bool   `json:"autoResume"`
 	} `json:"lifecycle"`
+	// The Python SDK fails without these two. They are always null, because only the server knows its retention.
+	PausedRetentionSeconds *int64       `json:"pausedRetentionSeconds"`
+	ExpiresAt              *metav1.Time `json:"expiresAt"`
 }
 
 func (x exchange) describe(info *v1alpha1.SandboxInfo) details {

@@ -28,7 +28,7 @@ func TestGet_DescribesASandboxInE2BsTerms(t *testing.T) {
 		"sandboxID": "`+sandboxID+`", "templateID": "shell", "clientID": "omnia", "envdVersion": "`+envdVersion+`",
 		"domain": "previews.example.com", "startedAt": "2026-01-02T03:04:05.000000Z", "endAt": "2026-01-02T04:04:05Z",
 		"cpuCount": 1, "memoryMB": 512, "diskSizeMB": 2048, "state": "paused", "metadata": {"user": "a"},
-		"lifecycle": {"onTimeout": "pause", "autoResume": true}
+		"lifecycle": {"onTimeout": "pause", "autoResume": true}, "pausedRetentionSeconds": null, "expiresAt": null
 	}`, response.Body.String())
 }
 
