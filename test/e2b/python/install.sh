@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Creates bin/python-e2b-NAME for each requirements/NAME.txt, unless it is up to date.
+# Creates bin/python-e2b-NAME for each requirements/NAME.txt, unless it is up to date, and bin/python-e2b-wheels.
 set -o errexit -o nounset -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
@@ -11,3 +11,10 @@ for requirements in test/e2b/python/requirements/*.txt; do
 	"$environment/bin/pip" install --quiet --disable-pip-version-check --no-deps --requirement "$requirements"
 	cp "$requirements" "$environment/installed"
 done
+
+# What smolagents installs in a sandbox, for the Python of the harness's NewestPythonImage.
+if [[ ! -d bin/python-e2b-wheels ]]; then
+	bin/python-e2b-newest/bin/pip download --quiet --disable-pip-version-check --only-binary=:all: --python-version=3.14 \
+		--dest bin/python-e2b-wheels.partial numpy==2.5.5 pillow==13.0.0
+	mv bin/python-e2b-wheels.partial bin/python-e2b-wheels
+fi

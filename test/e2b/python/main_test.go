@@ -39,13 +39,13 @@ func TestPython(t *testing.T) {
 		"SDK":                               {"newest", harness.Image, "test_sdk.py"},
 		"CodeInterpreter":                   {"newest", harness.DataImage, "test_code.py"},
 		"Smolagents":                        {"newest", harness.DataImage, "test_smolagents.py"},
-		"Smolagents_WithoutIPython":         {"newest", harness.Image, "test_smolagents.py"},
+		"Smolagents_WithoutIPython":         {"newest", harness.NewestPythonImage, "test_smolagents.py"},
 		"DeepagentsAndLangChainsOwnSuite":   {"newest", harness.DataImage, "test_deepagents.py"},
 		"OpenAIAgents_WithTheSDKThatItPins": {"openai", harness.Image, "test_openai_agents.py"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if test.image == harness.DataImage {
+			if test.image != harness.Image {
 				harness.RequireConda(t)
 			}
 			output := harness.NewNamespace(t, "--e2b", "--image", test.image).Run(pytest, test.environment, test.file)

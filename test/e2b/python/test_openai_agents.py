@@ -19,7 +19,7 @@ async def test_an_agent_fixes_a_script(sandbox_type):
     steps = [
         {"cmd": "python3 total.py"},
         {"cmd": "sed -i s/max/sum/ total.py"},
-        {"cmd": "python3 total.py", "tty": True},
+        {"cmd": "python3 total.py; exit", "tty": True},
     ]
     # A command that outlasts yield_time_ms would answer before it has printed.
     calls = [[function_call("exec_command", {**step, "yield_time_ms": 30_000}, call_id=str(step))] for step in steps]
@@ -39,7 +39,7 @@ async def test_an_agent_fixes_a_script(sandbox_type):
 async def test_a_session_is_paused_and_resumed_with_its_files():
     client = E2BSandboxClient()
     options = E2BSandboxClientOptions("e2b", pause_on_exit=True)
-    async with await client.create(options=options) as session:
+    async with await client.create(manifest=Manifest(root="/home/user"), options=options) as session:
         await session.write(Path("total.py"), io.BytesIO(SCRIPT))
 
     async with await client.resume(session.state) as resumed:

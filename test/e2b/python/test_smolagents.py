@@ -1,6 +1,12 @@
 """smolagents completes a task through its own E2B executor."""
 
+import os
+from pathlib import Path
+
 from smolagents import ChatMessage, CodeAgent, LogLevel, Model, tool
+
+QUIET = LogLevel.OFF
+WHEELS = Path(os.environ["ROOT"], "bin/python-e2b-wheels")
 
 
 class ScriptedModel(Model):
@@ -23,10 +29,13 @@ def price(item: str) -> int:
 
 
 def run(*steps, **options):
-    """Returns the final answer, and the steps before it. The executor installs what its tools import with !pip."""
-    executor = {"envs": {"PIP_NO_INDEX": "1"}}
+    """Returns the final answer, and the steps before it."""
+    # The executor installs numpy and pillow with !pip. A folder stands in for the package index.
+    executor = {"envs": {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": "/tmp/wheels"}}
     model = ScriptedModel(*steps)
-    with CodeAgent([price], model, executor_type="e2b", executor_kwargs=executor, verbosity_level=LogLevel.OFF) as agent:
+    with CodeAgent([price], model, executor_type="e2b", executor_kwargs=executor, verbosity_level=QUIET) as agent:
+        for wheel in WHEELS.iterdir():
+            agent.python_executor.sandbox.files.write(f"/tmp/wheels/{wheel.name}", wheel.read_bytes())
         return agent.run("Add up the order.", **options), agent.memory.steps[1:-1]
 
 
