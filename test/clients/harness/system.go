@@ -119,12 +119,15 @@ func (s *system) images() map[string]kubelet.Image {
 	if s.Node != "" { // the machine's own Node may be outside /usr
 		machine.Files = map[string]string{"/opt/node": filepath.Dir(filepath.Dir(s.Node))}
 	}
+	withPython := func(prefix string) kubelet.Image {
+		// Scripts such as pip name their interpreter by its path on the machine.
+		files := map[string]string{"/opt/python": prefix, prefix: prefix}
+		return kubelet.Image{Path: "/opt/python/bin:" + path, Files: files}
+	}
 	return withExtraImages(machine, map[string]kubelet.Image{
-		Image:     machine,
-		DataImage: {Path: "/opt/python/bin:" + path, Files: map[string]string{"/opt/python": s.DataPython}},
-		NewestPythonImage: {
-			Path: "/opt/python/bin:" + path, Files: map[string]string{"/opt/python": s.NewestPython},
-		},
+		Image:             machine,
+		DataImage:         withPython(s.DataPython),
+		NewestPythonImage: withPython(s.NewestPython),
 		toolsImage: {
 			Entrypoint: []string{"/sandbox-tools"}, Files: map[string]string{"/sandbox-tools": s.bin("sandbox-tools")},
 		},
