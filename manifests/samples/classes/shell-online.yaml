@@ -9,6 +9,7 @@ spec:
     shell: bash
     maxOutputBytes: 32768
     defaultTimeoutSeconds: 50
+    previewAddress: Localhost
   connections:
     - role: tickets
       required: true

@@ -19,13 +19,13 @@ var (
 
 	// redirectHeader matches the names of the headers that send a browser to a URL. Frameworks that navigate by script
 	// have their own, such as X-Action-Redirect, HX-Push-Url and X-Inertia-Location.
-	redirectHeader = regexp.MustCompile(`(?i)^(refresh|link|(.*-)?(location|redirect)|hx-.*-url|x-pjax-url)$`)
+	redirectHeader = regexp.MustCompile(`(?i)^(refresh|(.*-)?(location|redirect)|hx-.*-url|x-pjax-url)$`)
 
 	// loopbackURL matches the origin of a URL on a loopback address, with the text on both sides of it. The URL starts a
-	// header's value, or follows the delay in Refresh or a bracket in Link.
-	loopbackURL = regexp.MustCompile(`(?i)(?P<before>^|^[\d.]+[\s;,]+(?:url\s*=\s*)?['"]?|<)` +
+	// header's value, or follows the delay in Refresh.
+	loopbackURL = regexp.MustCompile(`(?i)^(?P<before>[\d.]+[\s;,]+(?:url\s*=\s*)?['"]?)?` +
 		`(?P<scheme>https?:)?//(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1?\])(?::(?P<port>\d+))?` +
-		`(?P<after>$|[/?#>]|['"]$|;\w+$)`)
+		`(?P<after>$|[/?#]|['"]$|;\w+$)`)
 )
 
 // local returns the host that the server is asked for. Development servers refuse any other, against DNS rebinding.
@@ -82,16 +82,17 @@ func (v Visit) isLocal(url string) bool { return v.toPreview(url) != url }
 
 // toPreview replaces the application's local origin with the preview's in a header's value.
 func (v Visit) toPreview(value string) string {
-	return loopbackURL.ReplaceAllStringFunc(value, func(match string) string {
-		groups := loopbackURL.FindStringSubmatch(match)
-		group := func(name string) string { return groups[loopbackURL.SubexpIndex(name)] }
-		defaultPort := "80"
-		if strings.EqualFold(group("scheme"), "https:") {
-			defaultPort = "443"
-		}
-		if cmp.Or(group("port"), defaultPort) != strconv.Itoa(int(v.Port)) {
-			return match
-		}
-		return group("before") + v.Origin + group("after")
-	})
+	groups := loopbackURL.FindStringSubmatch(value)
+	if groups == nil {
+		return value
+	}
+	group := func(name string) string { return groups[loopbackURL.SubexpIndex(name)] }
+	defaultPort := "80"
+	if strings.EqualFold(group("scheme"), "https:") {
+		defaultPort = "443"
+	}
+	if cmp.Or(group("port"), defaultPort) != strconv.Itoa(int(v.Port)) {
+		return value
+	}
+	return group("before") + v.Origin + group("after") + value[len(groups[0]):]
 }

@@ -120,6 +120,7 @@ func TestForward_ARedirectElsewhere_IsLeftAlone(t *testing.T) {
 		"http://example.com:3000/", "http://localhost:3000@example.com/", "http://localhost:3000;a@example.com/",
 		"http://localhost:3000.example.com/", "http://127.0.0.10:3000/", "ftp://localhost:3000/", "/localhost:3000/",
 		"https://example.com/?redirect_uri=http://localhost:3000/", "/items/",
+		"https://example.com/?q=<http://localhost:3000/>",
 	} {
 		assert.Equal(t, location, redirected(t, forwarded, "Location", location))
 	}
@@ -138,7 +139,6 @@ func TestForward_OtherHeadersThatRedirect_StayInThePreview(t *testing.T) {
 		{"Refresh", "1.5; URL = '", "'"},
 		{"Refresh", "3, ", "?a"},
 		{"X-Action-Redirect", "", ";push"},
-		{"Link", `</a>; rel="prev", <`, `>; rel="next"`},
 	} {
 		assert.Equal(t, c.before+origin+c.after, redirected(t, forwarded, c.name, c.before+local+c.after), c.name)
 	}
