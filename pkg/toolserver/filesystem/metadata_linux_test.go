@@ -12,7 +12,7 @@ import (
 
 // withAttributes returns Files in a new folder below a parent, and skips the test if that has no extended attributes.
 func withAttributes(t *testing.T, parent string) *Files {
-	folder, err := os.MkdirTemp(parent, "metadata")
+	folder, err := os.MkdirTemp(parent, "metadata") //nolint:usetesting // t.TempDir cannot choose the file system
 	if err != nil {
 		t.Skip(err)
 	}
