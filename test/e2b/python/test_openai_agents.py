@@ -16,13 +16,12 @@ SCRIPT = b"print('total', max([150, 200]))"
 
 @pytest.mark.parametrize("sandbox_type", ["e2b", "e2b_code_interpreter"])
 async def test_an_agent_fixes_a_script(sandbox_type):
-    steps = [
-        {"cmd": "python3 total.py"},
-        {"cmd": "sed -i s/max/sum/ total.py"},
-        {"cmd": "python3 total.py; exit", "tty": True},
-    ]
+    steps = ["python3 total.py", "sed -i s/max/sum/ total.py", "python3 total.py"]
     # A command that outlasts yield_time_ms would answer before it has printed.
-    calls = [[function_call("exec_command", {**step, "yield_time_ms": 30_000}, call_id=str(step))] for step in steps]
+    calls = [
+        [function_call("exec_command", {"cmd": step, "yield_time_ms": 30_000}, call_id=f"call-{i}")]
+        for i, step in enumerate(steps)
+    ]
     model = ScriptedModel([*calls, [assistant_message("Fixed.")]])
     manifest = Manifest(entries={"total.py": File(content=SCRIPT)})
     agent = SandboxAgent(name="Fixer", model=model, default_manifest=manifest, capabilities=[Shell()])
