@@ -22,7 +22,8 @@ const answers = async (port) => {
 /** Runs a command until its deadline. On a slow machine it tries longer ones, until the command has created a file. */
 async function runUntilDeadline(command, file) {
   for (let timeoutMs = 1000; ; timeoutMs *= 2) {
-    const handle = await commands.run(command, { background: true, timeoutMs }).catch((error) => assert.ok(error instanceof TimeoutError, error));
+    const handle = await commands.run(command, { background: true, timeoutMs })
+      .catch((error) => assert.ok(error instanceof TimeoutError, error));
     if (!handle) continue;
     await assert.rejects(handle.wait(), TimeoutError);
     await until("the process has ended", async () => !(await commands.list()).some(({ pid }) => pid === handle.pid));

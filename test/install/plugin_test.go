@@ -29,6 +29,7 @@ func (p person) works() {
 		{"echo 'id -u; pwd' | kubectl sandbox shell $1", "^65532\n/work$"},
 		{"kubectl sandbox ls", claim + ` .* Bound +SandboxReady +<none>`},
 		{"echo copied >up; kubectl sandbox cp up $1:there; kubectl sandbox cp $1:there down; cat down", "copied$"},
+		{"kubectl sandbox cp up $1:-dash; kubectl sandbox cp $1:-dash .; cat ./-dash", "copied$"},
 		{"kubectl sandbox logs $1 --tail=5", ":7083"},
 		{`coproc kubectl sandbox port-forward $1 :mcp; trap "kill $!" EXIT; read -r _ _ address _ <&$COPROC; curl -si --noproxy '*' $address/healthz`, "200 OK"},
 		{`echo "$2" | kubectl create --raw ` + claimsPath + "/$1/proxy/mcp/mcp -f -", `Read-only file system.*kept|kept.*Read-only file system`},
