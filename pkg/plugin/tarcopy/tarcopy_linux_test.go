@@ -25,10 +25,12 @@ type container struct {
 	intercept func(io.Writer) io.Writer
 }
 
-// withEachTar runs a test with the machine's tar, and with that of busybox if it is installed.
+// withEachTar runs a test with the machine's tar, and with that of the busybox that make test-prepare installs.
 func withEachTar(t *testing.T, test func(t *testing.T, c *container)) {
-	for _, program := range []string{"tar", "busybox"} {
-		t.Run(program, func(t *testing.T) {
+	busybox, err := filepath.Abs("../../../.cluster/bin/busybox")
+	require.NoError(t, err)
+	for name, program := range map[string]string{"tar": "tar", "busybox": busybox} {
+		t.Run(name, func(t *testing.T) {
 			found, err := exec.LookPath(program)
 			if err != nil {
 				t.Skip(err)

@@ -21,9 +21,11 @@ func padded(line string, size int) string {
 }
 
 func TestStart_LongLine_BehavesLikeAShortOne(t *testing.T) {
-	for _, name := range []string{"bash", "dash", "busybox"} {
+	busybox, err := filepath.Abs("../../../.cluster/bin/busybox") // make test-prepare installs it
+	require.NoError(t, err)
+	for name, path := range map[string]string{"bash": "bash", "dash": "dash", "busybox": busybox} {
 		t.Run(name, func(t *testing.T) {
-			program, err := exec.LookPath(name)
+			program, err := exec.LookPath(path)
 			if err != nil {
 				t.Skip(err)
 			}
