@@ -1,0 +1,195 @@
+"""What the providers for evaluation harnesses share: the client, and the sandboxes of a run from start to end."""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import functools
+import logging
+import math
+import os
+import threading
+import time
+import uuid
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from concurrent import futures
+from contextlib import suppress
+from typing import Any
+
+from . import _lease
+from ._asyncio import AsyncSandbox
+from ._blocking import in_thread
+from ._client import Client
+from ._errors import Ended, Interrupted, Limit, NotReady, SandboxError
+
+# The keys of the metadata that every sandbox of a run has.
+HARNESS_KEY = "harness"
+RUN_KEY = "run"
+SESSION_KEY = "session"
+
+DEFAULT_LEASE_SECONDS = 300
+DEFAULT_START_SECONDS = 3600
+# How long a sandbox stays if the user has asked not to clean up. It is the server's default for --max-keep.
+KEPT_SECONDS = 24 * 3600
+# How long ending a sandbox is retried. After that, its lease ends it.
+END_SECONDS = 20
+# A wait is logged as a warning once it has lasted this long, and a run logs at most one such warning in this time.
+WARNING_SECONDS = 60
+MAX_METADATA_CHARACTERS = 200
+
+_client_lock = threading.Lock()
+
+
+@functools.cache
+def _new_client(_pid: int) -> Client:
+    if os.environ.get("OMNIA_SANDBOX_TOKEN") or os.environ.get("OMNIA_SANDBOX_TOKEN_FILE"):
+        return Client()
+    return Client.from_kubeconfig(namespace=os.environ.get("OMNIA_SANDBOX_NAMESPACE"))
+
+
+def _shared_client() -> Client:
+    with _client_lock:
+        return _new_client(os.getpid())
+
+
+async def client() -> Client:
+    """Returns the process's client: for the environment's gateway if it has a token, or else for the kubeconfig."""
+    return await in_thread(_shared_client)
+
+
+def runtime_name(option: str | None = None) -> str:
+    """Returns the AgentRuntime that the harness's own option or the environment names."""
+    name = option or os.environ.get("OMNIA_SANDBOX_RUNTIME")
+    if not name:
+        message = "no AgentRuntime is named: set OMNIA_SANDBOX_RUNTIME to the name that kubectl sandbox init was given"
+        raise SandboxError(message, "Configuration")
+    return name
+
+
+def _seconds(variable: str, default: float, least: float) -> float:
+    text = os.environ.get(variable)
+    if not text:
+        return default
+    with suppress(ValueError):
+        if least <= float(text) < math.inf:
+            return float(text)
+    raise SandboxError(f"{variable} is {text!r}: give a number of seconds, at least {least}", "Configuration")
+
+
+class Run:
+    """The sandboxes of one run of a harness in one runtime. Those that are left when the program exits are ended."""
+
+    def __init__(
+        self, harness: str, runtime: str | None = None, *, run_id: str | None = None,
+        logger: logging.Logger = _lease.logger,
+    ) -> None:
+        self.runtime = runtime_name(runtime)
+        self.id = run_id or uuid.uuid4().hex[:12]
+        self.metadata = {HARNESS_KEY: harness, RUN_KEY: self.id}
+        self._logger = logger
+        self._lease_seconds = _seconds("OMNIA_SANDBOX_LEASE_SECONDS", DEFAULT_LEASE_SECONDS, least=5)
+        self._start_seconds = _seconds("OMNIA_SANDBOX_START_SECONDS", DEFAULT_START_SECONDS, least=1)
+        # The sessions that this run must end, each with its renewal once its sandbox is ready.
+        self._sessions: dict[str, futures.Future[None] | None] = {}
+        self._last_warning = -math.inf
+        self._pid = os.getpid()
+        atexit.register(self._end_at_exit)
+
+    async def create(
+        self, name: str, *, image: str | None = None, cpu: float | str | None = None, memory: int | str | None = None,
+        disk: int | str | None = None, network: bool = True, envs: Mapping[str, str] | None = None,
+        metadata: Mapping[str, str] | None = None, timeout: float | None = None,
+    ) -> AsyncSandbox:
+        """Waits for a new sandbox, whose calls raise Lost once it has restarted. name stands for it in the log.
+
+        The other arguments are those of Sandbox.create. If it fails or is cancelled, no sandbox is left.
+        """
+        shared = await client()
+        session = str(uuid.uuid4())
+        labels = {key: value[:MAX_METADATA_CHARACTERS] for key, value in (metadata or {}).items()}
+        self._sessions[session] = None
+        try:
+            sandbox = await AsyncSandbox.create(
+                self.runtime, session, client=shared, image=image, cpu=cpu, memory=memory, disk=disk, network=network,
+                envs=envs, metadata={**labels, **self.metadata, SESSION_KEY: session}, fail_on_loss=True,
+                keep_for=self._lease_seconds, end_after=self._lease_seconds, timeout=timeout or self._start_seconds,
+                on_progress=functools.partial(self._log_progress, name, time.monotonic()),
+            )
+        except BaseException:
+            self._forget(session)
+            await _shielded(self._end_matching({SESSION_KEY: session}))
+            raise
+        self._sessions[session] = _lease.in_background(_lease.renew(sandbox, self._lease_seconds))
+        return sandbox
+
+    async def end(self, sandbox: AsyncSandbox) -> None:
+        """Ends a sandbox, even if the caller is cancelled. A failure is only logged, because the lease ends it too."""
+        self._forget(sandbox.session)
+        await _shielded(self._persist(f"end sandbox {sandbox.session}", lambda: sandbox.kill(now=True)))
+
+    async def end_all(self) -> None:
+        """Ends all sandboxes with this run's ID, also those that were kept or are still starting. Otherwise as end."""
+        for session in list(self._sessions):
+            self._forget(session)
+        await _shielded(self._end_matching({}))
+
+    async def keep(self, sandbox: AsyncSandbox) -> None:
+        """Leaves a sandbox running for KEPT_SECONDS, also after the program has ended."""
+        self._forget(sandbox.session)
+        extend = functools.partial(_lease.set_lifetime, sandbox, KEPT_SECONDS)
+        await _shielded(self._persist(f"keep sandbox {sandbox.session}", extend))
+
+    def _forget(self, session: str) -> None:
+        if renewal := self._sessions.pop(session, None):
+            renewal.cancel()
+
+    async def _end_matching(self, metadata: Mapping[str, str]) -> None:
+        async def end() -> None:
+            await AsyncSandbox.kill_all(self.runtime, metadata={**self.metadata, **metadata}, client=await client())
+
+        await self._persist(f"end the sandboxes of run {self.id}", end)
+
+    async def _persist(self, purpose: str, action: Callable[[], Awaitable[object]]) -> None:
+        """Repeats an action through an outage for END_SECONDS, and logs its failure."""
+        deadline = time.monotonic() + END_SECONDS
+        cause = "timed out"
+        while (remaining := deadline - time.monotonic()) > 0:
+            try:
+                await asyncio.wait_for(action(), remaining)
+                return
+            except Ended:
+                return
+            except (NotReady, Interrupted, Limit, asyncio.TimeoutError) as error:
+                cause = str(error) or cause
+                await asyncio.sleep(1)
+            except SandboxError as error:
+                cause = str(error)
+                break
+        self._logger.warning("Could not %s: %s. The lease expires within %g s.", purpose, cause, self._lease_seconds)
+
+    def _end_at_exit(self) -> None:
+        if os.getpid() != self._pid:  # A forked process does not own its parent's sandboxes.
+            return
+        with suppress(SandboxError):
+            ending = [self._end_matching({SESSION_KEY: session}) for session in list(self._sessions)]
+            futures.wait([_lease.in_background(call) for call in ending])
+
+    def _log_progress(self, name: str, started: float, text: str) -> None:
+        now = time.monotonic()
+        level = logging.INFO
+        if now - max(started, self._last_warning) >= WARNING_SECONDS:
+            level = logging.WARNING
+            self._last_warning = now
+        self._logger.log(level, "The sandbox of %s has waited for %.0f s: %s", name, now - started, text)
+
+
+async def _shielded(call: Coroutine[Any, Any, None]) -> None:
+    """Waits for a call that goes on if the caller is cancelled, and that the program waits for before it exits."""
+    running = _lease.in_background(call)
+    _unfinished.add(running)
+    running.add_done_callback(_unfinished.discard)
+    await asyncio.shield(asyncio.wrap_future(running))
+
+
+_unfinished: set[futures.Future[None]] = set()
+atexit.register(lambda: futures.wait(list(_unfinished), timeout=END_SECONDS + 2))
