@@ -7,7 +7,7 @@
 from ._asyncio import AsyncSandbox
 from ._client import Client
 from ._code import Execution, ExecutionError, Result
-from ._errors import Ended, Forbidden, Interrupted, Limit, NotReady, SandboxError, ToolError
+from ._errors import Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, ToolError
 from ._handles import CodeContexts, CommandHandle, Pty, Watch
 from ._info import SandboxInfo
 from ._metrics import Metrics
@@ -19,5 +19,5 @@ __all__ = [
     "CommandResult", "Commands", "Disruption", "Ended", "Entry", "Files", "Forbidden", "Interrupted", "Limit", "NotReady",
     "Sandbox", "SandboxError", "ToolError",
     "AsyncCommandHandle", "AsyncSandbox", "CodeContexts", "CommandHandle", "Execution", "ExecutionError", "FileEvent", "ProcessInfo", "Pty",
-    "Result", "SandboxInfo", "Watch", "Client", "Metrics",
+    "Result", "SandboxInfo", "Watch", "Client", "Metrics", "ImageNotFound", "Lost",
 ]

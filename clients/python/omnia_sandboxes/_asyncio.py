@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import builtins
-import time
 import uuid
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _code, _gateway, _info, _mcp
+from . import _code, _gateway, _info, _mcp, _settings
+from ._acquire import Acquisition, check_timeout, discard
 from ._blocking import clean_up
 from ._client import Client
 from ._code import AsyncCodeContexts, Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands, AsyncPty
-from ._errors import Interrupted, NotReady, SandboxError
+from ._errors import Ended, NotReady, SandboxError, wrong_option
 from ._files import AsyncFiles
 from ._front import Front, retry
 from ._http import after
@@ -28,6 +29,8 @@ if TYPE_CHECKING:
     from ._sandbox import Sandbox
 
 Self = TypeVar("Self", bound="AsyncSandbox")
+# How many sandboxes kill_all ends at once.
+KILLS_AT_ONCE = 16
 
 
 @dataclass(frozen=True)
@@ -61,31 +64,45 @@ class AsyncSandbox:
         mount_id: str | None = None, replaces_session: str | None = None, delegation: str | None = None,
         envs: Mapping[str, str] | None = None, metadata: Mapping[str, str] | None = None,
         keep_for: float | None = None, end_after: float | None = None, suspend_at_end: bool = False,
-        client: Client | None = None,
+        client: Client | None = None, image: str | None = None, cpu: float | str | None = None,
+        memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
+        fail_on_loss: bool = False, on_progress: OnText | None = None,
     ) -> Self:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. See Sandbox.create."""
+        check_timeout(timeout)
+        chosen = _settings.chosen(image, cpu, memory, disk, network)
+        if not isinstance(fail_on_loss, bool):
+            raise wrong_option("fail_on_loss", fail_on_loss, "True or False")
+        if on_progress is not None and not callable(on_progress):
+            raise wrong_option("on_progress", on_progress, "a function that takes a string")
         client = client or Client()
         name = str(uuid.uuid4()) if session is None else session
         url = client._sandbox_url(
             runtime, name, sandbox, namespace, instance=instance, port=port, path=path, transport=transport,
         )
         front = Front(url, client)
+        front.settings = chosen
         mount = {
             "Omnia-Mount-Role": mount_role, "Omnia-Mount-Id": mount_id, "Omnia-Replaces-Session": replaces_session,
             "X-Omnia-Delegation": delegation,
         }
         headers = {header: value.strip() for header, value in mount.items() if value}
         settings = {"variables": dict(envs or {}), "metadata": dict(metadata or {}), "suspendAtEnd": suspend_at_end}
-        body = None
-        if any(settings.values()) or keep_for is not None or end_after is not None:
-            body = {"settings": settings, "keepForSeconds": keep_for, "endAfterSeconds": end_after}
+        body = {}
+        if chosen or any(settings.values()) or keep_for is not None or end_after is not None:
+            body = {"settings": {**settings, **chosen}, "keepForSeconds": keep_for, "endAfterSeconds": end_after}
+        acquisition = Acquisition(front, timeout, headers, on_progress)
         try:
-            await _acquire(front, timeout, headers, body)
-        except BaseException:
+            await acquisition.create(body)
+            if fail_on_loss:
+                await acquisition.fail_on_loss()
+        except BaseException as error:
             if session is None:  # Nobody else knows this session, so nobody else could release it.
-                await clean_up(_mcp.release(client, url))
+                broken_off = isinstance(error, (asyncio.CancelledError, NotReady))
+                await clean_up(discard(front, broken_off))
             raise
-        return cls(_Acquired(front, name, url))
+        # Once the sandbox has ended, a call to the plain URL would create one without these options.
+        return cls(_Acquired(front, name, _gateway.must_exist(url) if chosen or fail_on_loss else url))
 
     @classmethod
     async def connect(
@@ -98,7 +115,7 @@ class AsyncSandbox:
         url = client._sandbox_url(
             runtime, session, sandbox, namespace, instance=instance, port=port, path=path, transport=transport,
         )
-        await _acquire(Front(_gateway.must_exist(url), client), timeout)
+        await Acquisition(Front(_gateway.must_exist(url), client), timeout).connect()
         return cls(_Acquired(Front(url, client), session, _gateway.must_exist(url)))
 
     @classmethod
@@ -110,6 +127,28 @@ class AsyncSandbox:
         client = client or Client()
         front = Front(client._sandbox_url(runtime, "any", None, namespace), client)
         return await retry(lambda: _info.search(front, metadata, state))
+
+    @classmethod
+    async def kill_all(
+        cls, runtime: str, namespace: str | None = None, *, metadata: Mapping[str, str], client: Client | None = None,
+    ) -> int:
+        """Ends the runtime's sandboxes that have all of this metadata, and counts them. See Sandbox.kill_all."""
+        if not isinstance(metadata, Mapping) or not metadata:
+            raise wrong_option("metadata", metadata, "at least one key and its value, so that not every sandbox ends")
+        caller = client or Client()
+        found = await cls.list(runtime, namespace, metadata=metadata, client=caller)
+        turns = asyncio.Semaphore(KILLS_AT_ONCE)
+
+        async def end(info: SandboxInfo) -> None:
+            url = caller._sandbox_url(runtime, info.session, info.sandbox, namespace, instance=info.instance)
+            async with turns:
+                with suppress(Ended):
+                    await retry(lambda: Front(url, caller).api("end", {}))
+
+        for error in await asyncio.gather(*map(end, found), return_exceptions=True):
+            if error:
+                raise error
+        return len(found)
 
     async def get_info(self) -> SandboxInfo:
         """Describes the sandbox. It does not count as use."""
@@ -153,7 +192,7 @@ class AsyncSandbox:
         timeout: float = MAX_COMMAND_SECONDS + SLACK_SECONDS,
     ) -> dict[str, Any]:
         """Calls any tool, once, and returns MCP's result. See Sandbox.call."""
-        return await _mcp.call(self._front.client, self._front.url, tool, arguments or {}, after(timeout))
+        return await self._front.call_tool(tool, arguments or {}, after(timeout))
 
     async def last_disruption(self) -> Disruption | None:
         """Returns the sandbox's most recent loss of processes or files, if it had one."""
@@ -184,30 +223,3 @@ class AsyncSandbox:
 
     async def _api(self, action: str, **body: object) -> Any:
         return await retry(lambda: self._front.api(action, body))
-
-
-async def _acquire(
-    front: Front, timeout: float, headers: Mapping[str, str] | None = None, body: Mapping[str, object] | None = None,
-) -> None:
-    """Waits for a sandbox. Only the API takes settings, and only MCP reports what the sandbox waits for."""
-    deadline = after(timeout)
-    delay = 0.2
-    status = "the gateway has not answered"
-
-    async def on_progress(_: str, text: str) -> None:
-        nonlocal status
-        status = text
-
-    while time.monotonic() < deadline:
-        try:
-            if body:
-                await front.api("acquire", body, headers, deadline)
-            else:
-                await _mcp.request(front.client, front.url, "tools/list", {}, deadline, headers, on_progress)
-            return
-        except (NotReady, Interrupted) as error:
-            if (remaining := deadline - time.monotonic()) > 0:
-                status = str(error)
-                await asyncio.sleep(min(error.retry_after or delay, remaining))
-                delay = min(delay * 2, 2)
-    raise NotReady(f"the sandbox is not ready after {timeout:g} seconds: {status}", "NotReady")

@@ -12,7 +12,7 @@ from typing import Any, Literal, overload
 
 from . import _fallback
 from ._blocking import clean_up
-from ._errors import SandboxError, ToolError, interrupted
+from ._errors import Interrupted, SandboxError, ToolError, interrupted, wrong_option
 from ._front import Front, Stream, basic_error, retry
 from ._http import after
 from ._output import KEPT_BYTES, OnText, Transcript
@@ -23,6 +23,8 @@ from ._results import CommandResult, ProcessInfo
 SLACK_SECONDS = 120
 # No class has a longer default timeout.
 MAX_COMMAND_SECONDS = 3600
+# The tool server can withhold all output but this much of its end.
+MAX_TAIL_BYTES = 1 << 20
 
 
 class AsyncCommands:
@@ -33,7 +35,7 @@ class AsyncCommands:
 
     async def connect(self, pid: int) -> AsyncCommandHandle:
         """Returns a handle for a background process, whoever has started it."""
-        process = Process(self._front, pid)
+        process = Process(await retry(self._front.until_restart), pid)  # After a restart, the pid is another's.
 
         async def check() -> None:
             with closing(await process.attach()) as stream:
@@ -58,37 +60,49 @@ class AsyncCommands:
     async def run(
         self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ...,
         timeout: float | None = ..., on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *,
-        stdin: str | None = ..., background: Literal[False] = ...,
+        stdin: str | bytes | None = ..., background: Literal[False] = ..., user: str | None = ...,
+        max_output_bytes: int = ...,
     ) -> CommandResult: ...
     @overload
     async def run(
         self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ...,
         timeout: float | None = ..., on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *,
-        stdin: str | bool | None = ..., background: Literal[True],
+        stdin: str | bytes | bool | None = ..., background: Literal[True], user: str | None = ...,
+        max_output_bytes: int = ...,
     ) -> AsyncCommandHandle: ...
     async def run(
         self, cmd: str | Sequence[str], cwd: str | None = None, envs: Mapping[str, str] | None = None,
         timeout: float | None = None, on_stdout: OnText | None = None, on_stderr: OnText | None = None, *,
-        stdin: str | bool | None = None, background: bool = False,
+        stdin: str | bytes | bool | None = None, background: bool = False, user: str | None = None,
+        max_output_bytes: int = KEPT_BYTES,
     ) -> CommandResult | AsyncCommandHandle:
         """Runs a string with the class's shell, or a list without a shell, once. See Commands.run."""
         if stdin is True and not background:
             raise SandboxError("stdin=True needs background=True: otherwise give the input as a string", "BadRequest")
-        text = "" if stdin is True else stdin or ""
+        if isinstance(max_output_bytes, bool) or not isinstance(max_output_bytes, int) or max_output_bytes < 1:
+            raise wrong_option("max_output_bytes", max_output_bytes, "a whole number from 1")
+        data = _input(stdin)
         if not background and timeout != 0:
-            return await _run(self._front, cmd, cwd, envs, timeout, text, on_stdout, on_stderr)
+            front = self._front.as_user(user)
+            return await _run(front, cmd, cwd, envs, timeout, data, on_stdout, on_stderr, max_output_bytes)
         request = {**_request(cmd, cwd, envs, timeout), "stdin": bool(stdin)}
-        process, stream = await _start(self._front, request, on_stdout, on_stderr)
+        process, stream = await _start(self._front, request, user, on_stdout, on_stderr, max_output_bytes)
         handle = AsyncCommandHandle(process)
         try:
-            if not background:  # Without a time limit it may run for days, so it has to outlast a broken connection.
-                return await _wait_while_feeding(handle, Follower(process, stream=stream), text)
-            stream.close()  # A stream that nobody reads would stop the process, and so the writing of its input.
-            await _feed(handle, text)
-            return handle
+            if background:
+                stream.close()  # A stream that nobody reads would stop the process, and so the writing of its input.
+                await _feed(handle, data)
+                return handle
+            # Without a time limit it may run for days, so it has to outlast a broken connection.
+            result = await _wait_while_feeding(handle, Follower(process, stream=stream), data)
         except BaseException:
             await clean_up(handle.kill())
             raise
+        needs_all_output = self._front.fail_on_loss or max_output_bytes > KEPT_BYTES
+        if handle.missed_bytes and needs_all_output:
+            message = f"the command has run, but {handle.missed_bytes} bytes of its output were lost while its connection"
+            raise Interrupted(message + " was broken: run it again, or redirect its output to a file", "Interrupted")
+        return result
 
 
 class AsyncPty:
@@ -99,11 +113,11 @@ class AsyncPty:
 
     async def create(
         self, cmd: str | Sequence[str] | None = None, *, rows: int = 24, cols: int = 80, cwd: str | None = None,
-        envs: Mapping[str, str] | None = None, timeout: float | None = None,
+        envs: Mapping[str, str] | None = None, timeout: float | None = None, user: str | None = None,
     ) -> AsyncCommandHandle:
         """Starts a command in a new terminal, by default the class's shell. See Pty.create."""
         request = _request(cmd or ["", "-i"], cwd, {"TERM": "xterm-256color", **(envs or {})}, timeout)
-        process, stream = await _start(self._front, {**request, "pty": {"size": {"rows": rows, "cols": cols}}})
+        process, stream = await _start(self._front, {**request, "pty": {"size": {"rows": rows, "cols": cols}}}, user)
         stream.close()
         return AsyncCommandHandle(process)
 
@@ -112,6 +126,16 @@ def milliseconds(seconds: float | None) -> int | None:
     if seconds is not None and seconds < 0:
         raise SandboxError(f"timeout is {seconds}: give a number of seconds, or 0 for no limit", "BadRequest")
     return max(round(seconds * 1000), 1) if seconds else None
+
+
+def _input(stdin: object) -> bytes:
+    if isinstance(stdin, str):
+        return stdin.encode(errors="replace")
+    if isinstance(stdin, (bytes, bytearray, memoryview)):
+        return bytes(stdin)
+    if stdin is None or isinstance(stdin, bool):
+        return b""
+    raise wrong_option("stdin", stdin, "a string or bytes")
 
 
 def _text(value: object) -> object:
@@ -132,23 +156,22 @@ def _request(
 
 async def _run(
     front: Front, cmd: str | Sequence[str], cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
-    stdin: str, on_stdout: OnText | None, on_stderr: OnText | None,
+    stdin: bytes, on_stdout: OnText | None, on_stderr: OnText | None, max_output_bytes: int,
 ) -> CommandResult:
     """Runs a command that is killed if its stream closes."""
     try:
         request = _request(cmd, cwd, envs, timeout)
     except SandboxError as error:  # Wrong arguments are a ToolError, whichever side finds them.
         raise ToolError(str(error), "ToolError") from None
-    if not on_stdout and not on_stderr:
-        request["tailBytes"] = KEPT_BYTES
+    if not on_stdout and not on_stderr and max_output_bytes <= MAX_TAIL_BYTES:
+        request["tailBytes"] = max_output_bytes
     deadline = after((timeout or MAX_COMMAND_SECONDS) + SLACK_SECONDS)
     stream = None
     with _fallback.unless_unsupported():  # not around the callbacks, whose errors would run the command again
-        data = stdin.encode(errors="replace")
-        stream = await front.stream(SERVICE + "Run", request, data, deadline=deadline, read_error=basic_error)
+        stream = await front.stream(SERVICE + "Run", request, stdin, deadline=deadline, read_error=basic_error)
     if stream is None:
-        return await _fallback.run(front, cmd, cwd, envs, timeout, stdin, on_stdout, on_stderr, deadline)
-    transcript = Transcript()
+        return await _fallback.run(front, cmd, cwd, envs, timeout, stdin, on_stdout, on_stderr, max_output_bytes, deadline)
+    transcript = Transcript(max_output_bytes)
     with closing(stream):
         message = await stream.next(basic_error)
         while message:
@@ -161,26 +184,27 @@ async def _run(
 
 
 async def _start(
-    front: Front, request: Mapping[str, Any], on_stdout: OnText | None = None, on_stderr: OnText | None = None,
+    front: Front, request: Mapping[str, Any], user: str | None, on_stdout: OnText | None = None,
+    on_stderr: OnText | None = None, kept_bytes: int = KEPT_BYTES,
 ) -> tuple[Process, Stream]:
     tag = str(uuid.uuid4())
-    stream = await front.stream(SERVICE + "Start", {**request, "tag": tag})
+    stream = await front.as_user(user).stream(SERVICE + "Start", {**request, "tag": tag})
     first = await stream.next()
     if first is None:
         raise interrupted("the stream ended early")
-    process = Process(front, first["event"]["start"]["pid"], tag, on_stdout, on_stderr)
+    process = Process(front, first["event"]["start"]["pid"], tag, on_stdout, on_stderr, kept_bytes)
     process.transcript.take(first)
     return process, stream
 
 
-async def _feed(handle: AsyncCommandHandle, stdin: str) -> None:
+async def _feed(handle: AsyncCommandHandle, stdin: bytes) -> None:
     if stdin:
         with suppress(ToolError):  # The process need not read all of it.
             await handle.send_stdin(stdin)
             await handle.close_stdin()
 
 
-async def _wait_while_feeding(handle: AsyncCommandHandle, output: Follower, stdin: str) -> CommandResult:
+async def _wait_while_feeding(handle: AsyncCommandHandle, output: Follower, stdin: bytes) -> CommandResult:
     """Fails if the input cannot be written, because the process would wait for it for ever."""
     waiting = asyncio.create_task(output.drain())
     feeding = asyncio.create_task(_feed(handle, stdin))

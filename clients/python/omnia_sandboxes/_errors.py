@@ -24,6 +24,14 @@ class Ended(SandboxError):
     """The sandbox no longer exists, or has failed."""
 
 
+class Lost(SandboxError):
+    """The sandbox was created with fail_on_loss, and has restarted or got a new pod since."""
+
+
+class ImageNotFound(SandboxError):
+    """The requested image does not exist, or may not be pulled."""
+
+
 class Forbidden(SandboxError):
     """The token is not valid, or does not allow this."""
 
@@ -42,7 +50,11 @@ _REASONS = {
     NotReady: ("NotReady", "Unreachable"),
     Limit: ("TooManyRequests",),
     Ended: ("SandboxEnded", "SandboxFailed"),
-    Forbidden: ("Forbidden", "Unauthorized", "DelegationRefused", "MountNotGranted", "MountNotPermitted", "SandboxesDisabled"),
+    Forbidden: (
+        "Forbidden", "Unauthorized", "DelegationRefused", "MountNotGranted", "MountNotPermitted", "SandboxesDisabled",
+        "SettingNotPermitted", "FullRootNotAllowed",
+    ),
+    ImageNotFound: ("ImageNotFound",),
     Interrupted: ("Interrupted",),
     ToolError: ("ToolError",),
 }
@@ -51,6 +63,10 @@ _REASONS = {
 def error_for(reason: str, message: str, retry_after: float | None = None) -> SandboxError:
     default = Limit if reason.startswith("Max") else SandboxError
     return next((kind for kind, reasons in _REASONS.items() if reason in reasons), default)(message, reason, retry_after)
+
+
+def wrong_option(name: str, value: object, remedy: str) -> SandboxError:
+    return SandboxError(f"{name} is {value!r:.100}: give {remedy}", "BadRequest")
 
 
 def interrupted(cause: object) -> Interrupted:

@@ -8,13 +8,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from . import _mcp
 from ._blocking import notify
 from ._errors import Interrupted, SandboxError, ToolError
 from ._file_errors import error_with_code
 from ._front import Front
 from ._http import PIECE_BYTES
-from ._output import OnText
+from ._output import OnText, Tail
 from ._results import CommandResult
 
 # The errors of MCP tools have no codes, but the releases without streams no longer change their words.
@@ -38,27 +37,35 @@ def unless_unsupported() -> Iterator[None]:
 
 async def run(
     front: Front, cmd: str | Sequence[str], cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
-    stdin: str, on_stdout: OnText | None, on_stderr: OnText | None, deadline: float,
+    stdin: bytes, on_stdout: OnText | None, on_stderr: OnText | None, max_output_bytes: int, deadline: float,
 ) -> CommandResult:
     async def on_progress(stream: str, text: str) -> None:
         await notify({"stdout": on_stdout, "stderr": on_stderr}.get(stream), text)
 
-    options = {"cwd": cwd, "env": dict(envs or {}), "timeout_seconds": timeout, "stdin": stdin}
+    try:
+        text = stdin.decode()
+    except UnicodeDecodeError:
+        message = "this gateway or sandbox takes only UTF-8 text as stdin: write the bytes to a file"
+        raise SandboxError(message, "Unsupported") from None
+    options = {"cwd": cwd, "env": dict(envs or {}), "timeout_seconds": timeout, "stdin": text}
     arguments: dict[str, Any] = {"command": cmd} if isinstance(cmd, str) else {"args": list(cmd)}
     arguments.update((name, value) for name, value in options.items() if value)
     progress = on_progress if on_stdout or on_stderr else None
-    answer = await _mcp.call(front.client, front.url, "run_command", arguments, deadline, progress)
+    answer = await front.call_tool("run_command", arguments, deadline, progress)
     result = answer["structuredContent"]
+    stdout, stderr = Tail(max_output_bytes), Tail(max_output_bytes)
+    stdout.add(result["stdout"].encode())
+    stderr.add(result["stderr"].encode())
     return CommandResult(
-        result["stdout"], result["stderr"], result["exit_code"], result["timed_out"], result["truncated"],
-        result.get("out_of_memory", False),
+        stdout.text(), stderr.text(), result["exit_code"], result["timed_out"],
+        result["truncated"] or stdout.truncated or stderr.truncated, result.get("out_of_memory", False),
         result.get("sandbox_notice") or answer.get("_meta", {}).get("sandbox.omnia/notice"),
     )
 
 
 async def file_tool(front: Front, tool: str, deadline: float, **arguments: object) -> Any:
     try:
-        return (await _mcp.call(front.client, front.url, tool, arguments, deadline)).get("structuredContent")
+        return (await front.call_tool(tool, arguments, deadline)).get("structuredContent")
     except ToolError as error:
         code = next((code for words, code in ERRNO_BY_WORDS.items() if re.search(words, str(error))), None)
         raise error_with_code(str(error), error.reason, code) from None

@@ -64,13 +64,16 @@ class AsyncFiles:
     @overload
     async def read(
         self, path: str, format: Literal["text"] = ..., *, max_bytes: int = ..., timeout: float = ...,
+        user: str | None = ...,
     ) -> str: ...
     @overload
     async def read(
         self, path: str, format: Literal["bytes"], *, max_bytes: int = ..., timeout: float = ...,
+        user: str | None = ...,
     ) -> bytes: ...
     async def read(
         self, path: str, format: str = "text", *, max_bytes: int = MAX_READ_BYTES, timeout: float = FILE_SECONDS,
+        user: str | None = None,
     ) -> str | bytes:
         """Reads a whole file of at most max_bytes within timeout seconds, as UTF-8 text or as bytes."""
         if format == "stream":
@@ -78,81 +81,86 @@ class AsyncFiles:
         if format not in ("text", "bytes"):
             raise SandboxError(f'format is {format!r}: give "text", "bytes" or "stream"', "BadRequest")
         deadline = after(timeout)
-        data = await retry(lambda: self._read(path, max_bytes, deadline), deadline)
+        data = await retry(lambda: _read(self._front.as_user(user), path, max_bytes, deadline), deadline)
         try:
             return data if format == "bytes" else data.decode()
         except UnicodeDecodeError:
             raise SandboxError(f'{path} is not UTF-8 text: read it with format="bytes"', "NotText") from None
 
-    async def write(self, path: str, data: str | bytes | IO[bytes] | IO[str]) -> None:
+    async def write(self, path: str, data: str | bytes | IO[bytes] | IO[str], *, user: str | None = None) -> None:
         """Replaces a file, and makes missing folders. A write that breaks off leaves the old file."""
+        front = self._front.as_user(user)
         if not isinstance(data, (str, bytes, bytearray, memoryview)):
-            return await self._post("/files", {"path": path}, _pieces(partial(data.read, PIECE_BYTES)))
+            return await _post(front, "/files", {"path": path}, _pieces(partial(data.read, PIECE_BYTES)))
         content = data.encode() if isinstance(data, str) else bytes(data)
         deadline = after(FILE_SECONDS)
         with _fallback.unless_unsupported():
-            return await self._post("/files", {"path": path}, content, deadline, basic_error)
-        await _fallback.write(self._front, path, content, deadline)
+            return await _post(front, "/files", {"path": path}, content, deadline, basic_error)
+        await _fallback.write(front, path, content, deadline)
 
-    async def upload(self, local: str | os.PathLike[str], path: str) -> None:
+    async def upload(self, local: str | os.PathLike[str], path: str, *, user: str | None = None) -> None:
         """Copies a local file to a path, or what is in a local folder into a folder. See Files.upload."""
+        front = self._front.as_user(user)
         if os.path.isdir(local):
             archive = _archive.pack(Path(local))
-            return await self._post("/archive", {"path": path}, _pieces(partial(next, archive, b"")))
+            return await _post(front, "/archive", {"path": path}, _pieces(partial(next, archive, b"")))
         with await in_thread(lambda: open(local, "rb")) as file:
             info = os.fstat(file.fileno())
             query = {"path": path, "mode": f"{stat.S_IMODE(info.st_mode) & 0o777:o}", "mtime": int(info.st_mtime)}
-            await self._post("/files", query, _pieces(partial(file.read, PIECE_BYTES)))
+            await _post(front, "/files", query, _pieces(partial(file.read, PIECE_BYTES)))
 
     async def download(
         self, path: str, local: str | os.PathLike[str], *, max_bytes: int = MAX_DOWNLOAD_BYTES,
-        max_entries: int = MAX_DOWNLOAD_ENTRIES,
+        max_entries: int = MAX_DOWNLOAD_ENTRIES, user: str | None = None,
     ) -> builtins.list[str]:
         """Copies a file to a local path, or what is in a folder into a local folder. See Files.download."""
-        entry = await self._entry("Stat", path=path)
+        front = self._front.as_user(user)
+        entry = await _entry(front, "Stat", path=path)
         if TYPES.get(entry.get("type", "")) == "directory":
-            with await self._front.open("GET", "/archive", {"path": path}, read_error=file_error) as response:
+            with await front.open("GET", "/archive", {"path": path}, read_error=file_error) as response:
                 return await _unpack(response, Path(local), max_bytes, max_entries)
         # Of a link, the entry describes the link itself.
         mode = 0o644 if entry.get("isSymlink") else entry["mode"]
         modified = None if entry.get("isSymlink") else _described(entry).modified.timestamp()
         Path(local).parent.mkdir(parents=True, exist_ok=True)
-        with closing(await Download.open(self._front, path, max_bytes)) as content:
+        with closing(await Download.open(front, path, max_bytes)) as content:
             with _archive.replacing(Path(local), mode, modified) as file:
                 while piece := await content.read():
                     await in_thread(partial(file.write, piece))
         return []
 
-    async def get_info(self, path: str) -> Entry:
+    async def get_info(self, path: str, *, user: str | None = None) -> Entry:
         """Describes a file, a folder or a link, with its absolute path."""
-        return _described(await retry(lambda: self._entry("Stat", path=path)))
+        return _described(await retry(lambda: _entry(self._front.as_user(user), "Stat", path=path)))
 
-    async def make_dir(self, path: str) -> bool:
+    async def make_dir(self, path: str, *, user: str | None = None) -> bool:
         """Makes a folder with its missing parents, and returns False if it exists."""
         try:
-            await self._entry("MakeDir", path=path)
+            await _entry(self._front.as_user(user), "MakeDir", path=path)
         except ToolError as error:
             if error.reason == "AlreadyExists":
                 return False
             raise
         return True
 
-    async def rename(self, old_path: str, new_path: str) -> Entry:
+    async def rename(self, old_path: str, new_path: str, *, user: str | None = None) -> Entry:
         """Moves a file or a folder, also to another volume."""
-        return _described(await self._entry("Move", source=old_path, destination=new_path))
+        return _described(await _entry(self._front.as_user(user), "Move", source=old_path, destination=new_path))
 
-    async def watch_dir(self, path: str, recursive: bool = False, timeout: float | None = None) -> AsyncWatch:
+    async def watch_dir(
+        self, path: str, recursive: bool = False, timeout: float | None = None, *, user: str | None = None,
+    ) -> AsyncWatch:
         """Watches a folder from now on. After timeout seconds, the iteration raises TimeoutError."""
         deadline = after(timeout or None)
         with _timing_out(deadline):
             request = {"path": path, "recursive": recursive}
-            stream = await self._front.stream(SERVICE + "WatchDir", request, deadline=deadline)
+            stream = await self._front.as_user(user).stream(SERVICE + "WatchDir", request, deadline=deadline)
             await stream.next(file_error)  # It says that the folder is watched.
         return AsyncWatch(stream, deadline)
 
-    async def list(self, path: str = ".", depth: int = 1) -> builtins.list[Entry]:
+    async def list(self, path: str = ".", depth: int = 1, *, user: str | None = None) -> builtins.list[Entry]:
         """Lists a folder, up to 8 levels deep."""
-        result = await retry(lambda: self._call("List", "list_files", path=path, depth=depth))
+        result = await retry(lambda: _call(self._front.as_user(user), "List", "list_files", path=path, depth=depth))
         if result["truncated"]:
             message = f"{path} has too many entries for one list: give a smaller depth, or run find"
             raise SandboxError(message, "TooManyEntries")
@@ -161,45 +169,18 @@ class AsyncFiles:
             for e in result["entries"]
         ]
 
-    async def exists(self, path: str) -> bool:
+    async def exists(self, path: str, *, user: str | None = None) -> bool:
         """Reports whether a file or folder exists. It follows symbolic links."""
         try:
-            found = await retry(lambda: self._call("Stat", "list_files", path=path))
+            found = await retry(lambda: _call(self._front.as_user(user), "Stat", "list_files", path=path))
         except (FileNotFoundError, NotADirectoryError):
             return False
         # A link has the type of its target, if that exists.
         return bool(found.get("entry", {}).get("type") != "FILE_TYPE_SYMLINK")
 
-    async def remove(self, path: str, recursive: bool = False) -> None:
+    async def remove(self, path: str, recursive: bool = False, *, user: str | None = None) -> None:
         """Removes a file or an empty folder. With recursive, it removes a folder and its content."""
-        await self._call("Delete", "remove_file", path=path, recursive=recursive)
-
-    async def _call(self, method: str, fallback_tool: str, **message: object) -> Any:
-        deadline = after(FILE_SECONDS)
-        with _fallback.unless_unsupported():
-            return await self._front.call(SERVICE + method, message, deadline=deadline, read_error=basic_error)
-        return await _fallback.file_tool(self._front, fallback_tool, deadline, **message)
-
-    async def _entry(self, method: str, **message: str) -> Any:
-        return (await self._front.call(SERVICE + method, message, read_error=file_error))["entry"]
-
-    async def _read(self, path: str, max_bytes: int, deadline: float) -> bytes:
-        with _fallback.unless_unsupported():
-            pieces = []
-            with closing(await Download.open(self._front, path, max_bytes, deadline, basic_error)) as content:
-                while piece := await content.read():
-                    pieces.append(piece)
-            return b"".join(pieces)
-        return await _fallback.read(self._front, path, max_bytes, deadline)
-
-    async def _post(
-        self, route: str, query: Mapping[str, object], body: bytes | AsyncIterator[bytes], deadline: float = math.inf,
-        read_error: ReadError = file_error,
-    ) -> None:
-        kind = "application/octet-stream"
-        response = await self._front.open("POST", route, query, body, kind, deadline=deadline, read_error=read_error)
-        with response:
-            await response.json()
+        await _call(self._front.as_user(user), "Delete", "remove_file", path=path, recursive=recursive)
 
 
 class AsyncWatch:
@@ -235,6 +216,37 @@ class AsyncWatch:
 
     async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
         await self.close()
+
+
+async def _call(front: Front, method: str, fallback_tool: str, **message: object) -> Any:
+    deadline = after(FILE_SECONDS)
+    with _fallback.unless_unsupported():
+        return await front.call(SERVICE + method, message, deadline=deadline, read_error=basic_error)
+    return await _fallback.file_tool(front, fallback_tool, deadline, **message)
+
+
+async def _entry(front: Front, method: str, **message: str) -> Any:
+    return (await front.call(SERVICE + method, message, read_error=file_error))["entry"]
+
+
+async def _read(front: Front, path: str, max_bytes: int, deadline: float) -> bytes:
+    with _fallback.unless_unsupported():
+        pieces = []
+        with closing(await Download.open(front, path, max_bytes, deadline, basic_error)) as content:
+            while piece := await content.read():
+                pieces.append(piece)
+        return b"".join(pieces)
+    return await _fallback.read(front, path, max_bytes, deadline)
+
+
+async def _post(
+    front: Front, route: str, query: Mapping[str, object], body: bytes | AsyncIterator[bytes],
+    deadline: float = math.inf, read_error: ReadError = file_error,
+) -> None:
+    kind = "application/octet-stream"
+    response = await front.open("POST", route, query, body, kind, deadline=deadline, read_error=read_error)
+    with response:
+        await response.json()
 
 
 @contextmanager

@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 import json
 import math
 import struct
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import suppress
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass
 from typing import Any, TypeVar
 from urllib.parse import urlencode
 
-from . import _gateway, _http
+from . import _gateway, _http, _mcp, _settings
 from ._client import Client
-from ._errors import Interrupted, NotReady, SandboxError, error_for, interrupted
+from ._errors import Ended, Interrupted, Lost, NotReady, SandboxError, ToolError, error_for, interrupted, wrong_option
 from ._file_errors import error_with_code
 from ._http import Response
 
 T = TypeVar("T")
 RETRY_DELAYS = (0.2, 1.0)
+# How long a call that has broken off waits to learn whether its sandbox has restarted.
+LOSS_CHECK_SECONDS = 30
 # The gateway reads such a body before it refuses it. The refusal of a larger one can be lost with its connection.
 SMALL_BODY_BYTES = 128 << 10
 # The gateway gives these reasons before it has passed a request on. A new token may cure them.
@@ -34,10 +38,14 @@ IMPLIED_ERRNO: dict[object, str] = {404: "ENOENT", "not_found": "ENOENT", 403: "
 ReadError = Callable[[Mapping[str, Any]], SandboxError]
 
 
+class NoRoute(SandboxError):
+    """The gateway or the tool server is of a release that lacks a route."""
+
+
 def tool_error(error: Mapping[str, Any]) -> SandboxError:
     if error["code"] in (429, "resource_exhausted"):
         return error_for("TooManyRequests", error["message"])
-    if error["code"] == "data_loss":
+    if error["code"] in ("data_loss", "unavailable"):
         return Interrupted(error["message"], "Interrupted")
     return error_with_code(error["message"], TOOL_REASONS.get(error["code"], "ToolError"), error.get("errno"))
 
@@ -48,6 +56,8 @@ def file_error(error: Mapping[str, Any]) -> SandboxError:
 
 def basic_error(error: Mapping[str, Any]) -> SandboxError:
     """For the calls that have an MCP tool too. Their reason is ToolError either way."""
+    if error["code"] == "unavailable":  # The sandbox is ending, which is not the tool's error.
+        return tool_error(error)
     return error_with_code(error["message"], "ToolError", error.get("errno", IMPLIED_ERRNO.get(error["code"])))
 
 
@@ -67,12 +77,20 @@ async def retry(action: Callable[[], Awaitable[T]], deadline: float = math.inf) 
 class Stream:
     """The messages of a stream of Connect RPC."""
 
-    def __init__(self, response: Response) -> None:
+    def __init__(self, front: Front, response: Response) -> None:
+        self._front = front
         self._response = response
         self.close = response.close
 
     async def next(self, read_error: ReadError = tool_error) -> Any:
         """Returns None at the end."""
+        try:
+            return await self._next(read_error)
+        except (Interrupted, ToolError):
+            await self._front.raise_if_lost()
+            raise
+
+    async def _next(self, read_error: ReadError) -> Any:
         is_end, size = struct.unpack(">BI", await self._response.read_exactly(5))
         data = await self._response.read_exactly(size)
         with _http.reading():
@@ -85,6 +103,23 @@ class Stream:
         return None
 
 
+@dataclass(frozen=True)
+class Grant:
+    """A sandbox's token, and what its acquire has said about its users."""
+
+    token: str
+    full_root: bool
+    user: str | None
+
+
+class Grants:
+    """The current grant of a sandbox, and the requests for a new one. All copies of a Front share them."""
+
+    def __init__(self) -> None:
+        self.current: Grant | None = None
+        self.renewals: dict[asyncio.AbstractEventLoop, asyncio.Future[Grant | None]] = {}
+
+
 class Front:
     """One sandbox at the gateway, given its URL for MCP. Threads and event loops may share it."""
 
@@ -92,8 +127,29 @@ class Front:
         self.url = url
         self.client = client or Client()
         self._gateway, _, self._route = url.partition("/mcp/")
-        self._token: str | None = None
-        self._renewals: dict[asyncio.AbstractEventLoop, asyncio.Future[str | None]] = {}
+        # The image, size and network that the caller chose. A sandbox without them is not this one.
+        self.settings: Mapping[str, object] = {}
+        # If it is set, only this start of the tool server serves requests.
+        self.boot_id: str | None = None
+        self.fail_on_loss = False
+        self._user: str | None = None
+        self._grants = Grants()
+
+    def as_user(self, user: str | None) -> Front:
+        """Returns a front whose requests run as a user. None leaves the choice to the class."""
+        if user is None:
+            return self
+        if not isinstance(user, str) or not user:
+            raise wrong_option("user", user, 'the name of a user of the image, such as "root"')
+        front = copy.copy(self)
+        front._user = user
+        return front
+
+    async def until_restart(self) -> Front:
+        """Returns a front that reaches only the tool server that runs now, unless that is too old to tell."""
+        front = copy.copy(self)
+        front.boot_id = self.boot_id or await self.current_boot_id()
+        return front
 
     async def api(
         self, action: str, body: Mapping[str, object], headers: Mapping[str, str] | None = None,
@@ -108,7 +164,49 @@ class Front:
             return await response.json()
 
     def forget_token(self) -> None:
-        self._token = None
+        self._grants.current = None
+
+    async def call_tool(
+        self, tool: str, arguments: Mapping[str, Any], deadline: float, on_progress: _mcp.OnProgress | None = None,
+    ) -> dict[str, Any]:
+        """Calls a tool over MCP, which knows neither users, nor settings, nor boot IDs."""
+        if self._user:
+            raise _cannot_switch(self._user)
+        if self.settings:
+            await self._acquire({}, deadline)
+        async with self._in_same_boot(deadline):
+            return await _mcp.call(self.client, self.url, tool, arguments, deadline, on_progress)
+
+    async def current_boot_id(self, deadline: float = math.inf) -> str | None:
+        """Returns None if the gateway or the tool server is too old to have one."""
+        with await self.open("GET", "/health", deadline=deadline) as response:
+            return response.headers.get("Omnia-Boot-Id")
+
+    async def raise_if_lost(self) -> None:
+        """With fail_on_loss, it finds out whether a loss has caused an error. It resumes no sandbox."""
+        grant = self._grants.current
+        if not self.fail_on_loss or not grant:
+            return
+        try:
+            (await self._send(grant, "GET", "/health", deadline=_http.after(LOSS_CHECK_SECONDS))).close()
+        except (Lost, Ended):
+            raise
+        except SandboxError as error:
+            if error.reason == "Suspended":
+                raise self._lost() from error
+
+    @asynccontextmanager
+    async def _in_same_boot(self, deadline: float) -> AsyncIterator[None]:
+        if not self.fail_on_loss:
+            yield
+            return
+        await self.current_boot_id(deadline)
+        try:
+            yield
+        except (Interrupted, ToolError):
+            await self.raise_if_lost()
+            raise
+        await self.current_boot_id(deadline)
 
     async def open(
         self, method: str, path: str, query: Mapping[str, object] | None = None,
@@ -116,37 +214,73 @@ class Front:
         deadline: float = math.inf, read_error: ReadError = tool_error,
     ) -> Response:
         """Sends a request to the sandbox, once. A body that is streamed or large gets a new token first."""
-        given = {name: value for name, value in (query or {}).items() if value is not None}
-        url = f"{self._gateway}{path}?{urlencode(given, errors='surrogateescape')}".rstrip("?")
 
-        async def send(token: str) -> Response:
-            headers = {"Content-Type": content_type, "X-Access-Token": token, "Omnia-Accept-Notice": "true"}
-            return await _checked(await _http.send(self.client, method, url, headers, body, deadline), read_error)
-
-        if self._token and (body is None or isinstance(body, bytes) and len(body) <= SMALL_BODY_BYTES):
+        async def send(grant: Grant) -> Response:
+            if self._user and not grant.full_root and self._user != grant.user:
+                raise _cannot_switch(self._user)
             try:
-                return await send(self._token)
+                return await self._send(grant, method, path, query, body, content_type, deadline, read_error)
+            except Interrupted:
+                await self.raise_if_lost()
+                raise
+
+        grant = self._grants.current
+        if grant and (body is None or isinstance(body, bytes) and len(body) <= SMALL_BODY_BYTES):
+            try:
+                return await send(grant)
             except SandboxError as error:
                 if error.reason not in STALE_TOKEN:
                     raise
-        return await send(await self._renew_token(deadline))
+        return await send(await self._renew(deadline))
 
-    async def _renew_token(self, deadline: float) -> str:
-        """Resumes a suspended sandbox, and never creates one. Calls at once share a token, but not a failure."""
+    async def _send(
+        self, grant: Grant, method: str, path: str, query: Mapping[str, object] | None = None,
+        body: bytes | AsyncIterator[bytes] | None = None, content_type: str = "application/json",
+        deadline: float = math.inf, read_error: ReadError = tool_error,
+    ) -> Response:
+        query = {**(query or {}), "bootID": self.boot_id, "username": None if path == "/health" else self._user}
+        given = {name: value for name, value in query.items() if value is not None}
+        url = f"{self._gateway}{path}?{urlencode(given, errors='surrogateescape')}".rstrip("?")
+        headers = {"Content-Type": content_type, "X-Access-Token": grant.token, "Omnia-Accept-Notice": "true"}
+        response = await _http.send(self.client, method, url, headers, body, deadline)
+        if response.status == 410 and self.boot_id and "Omnia-Reason" not in response.headers:
+            response.close()
+            raise self._lost()
+        return await _checked(response, read_error)
+
+    def _lost(self) -> SandboxError:
+        message = "the sandbox has restarted or got a new pod, so its processes"
+        if self.fail_on_loss:
+            return Lost(message + " and its files outside of volumes are gone: create a new sandbox", "Lost")
+        return ToolError(message + " are gone", "NotFound")
+
+    async def _renew(self, deadline: float) -> Grant:
+        """Calls at once share a token, but not a failure."""
         loop = asyncio.get_running_loop()
-        if running := self._renewals.get(loop):
+        renewals = self._grants.renewals
+        if running := renewals.get(loop):
             await asyncio.wait([running], timeout=None if deadline == math.inf else deadline - time.monotonic())
             if running.done() and (shared := running.result()):
                 return shared
-        own = self._renewals[loop] = loop.create_future()
-        token = None
+        own = renewals[loop] = loop.create_future()
+        grant = None
         try:
-            token = str((await self.api("acquire", {"issueToken": True}, deadline=deadline, must_exist=True))["token"])
-            self._token = token
-            return token
+            answer = await self._acquire({"issueToken": True}, deadline)
+            info = answer.get("info") or {}
+            grant = Grant(str(answer["token"]), info.get("fullRoot", False), info.get("user"))
+            self._grants.current = grant
+            return grant
         finally:
-            self._renewals.pop(loop, None)
-            own.set_result(token)
+            renewals.pop(loop, None)
+            own.set_result(grant)
+
+    async def _acquire(self, body: Mapping[str, object], deadline: float) -> Any:
+        """Resumes a suspended sandbox, and never creates one. Somebody else may have, with the same session."""
+        answer = await self.api("acquire", body, deadline=deadline, must_exist=True)
+        if option := _settings.unconfirmed(self.settings, answer):
+            message = f"the session's sandbox no longer has the {option} setting that this one was created with"
+            raise Ended(message + ": create a new sandbox", "SandboxEnded")
+        return answer
 
     async def call(
         self, procedure: str, message: Mapping[str, object], *, deadline: float = math.inf,
@@ -165,7 +299,13 @@ class Front:
         data = json.dumps(message).encode()
         body = struct.pack(">BI", 0, len(data)) + data + suffix
         kind = "application/connect+json"
-        return Stream(await self.open("POST", procedure, None, body, kind, deadline=deadline, read_error=read_error))
+        response = await self.open("POST", procedure, None, body, kind, deadline=deadline, read_error=read_error)
+        return Stream(self, response)
+
+
+def _cannot_switch(user: str) -> SandboxError:
+    message = f"this sandbox cannot run anything as {user!r}: leave user out, or use a class with fullRoot"
+    return SandboxError(message + " (kubectl sandbox init --full-root writes one)", "Unsupported")
 
 
 async def _checked(response: Response, read_error: ReadError = tool_error) -> Response:
@@ -183,7 +323,7 @@ def _refusal(response: Response, text: str, read_error: ReadError) -> SandboxErr
         return error_for(reason, body["message"], response.retry_after()) if reason else read_error(body)
     if response.status == 404:
         message = "the gateway or this sandbox's tool server is too old for this call"
-        return SandboxError(message + ": upgrade, and create a new sandbox", "Unsupported")
+        return NoRoute(message + ": upgrade, and create a new sandbox", "Unsupported")
     if response.headers.get("Content-Security-Policy") == "sandbox":  # The gateway has passed it on from the sandbox.
         return interrupted(f"HTTP {response.status}: {text}")
     return response.status_error(text)

@@ -83,10 +83,11 @@ class Pty:
 
     def create(
         self, cmd: str | Sequence[str] | None = None, *, rows: int = 24, cols: int = 80, cwd: str | None = None,
-        envs: Mapping[str, str] | None = None, timeout: float | None = None,
+        envs: Mapping[str, str] | None = None, timeout: float | None = None, user: str | None = None,
     ) -> CommandHandle:
         """Starts a command in a new terminal, by default the class's shell. It is killed after timeout, if given."""
-        return blocking_handle(wait(self._async.create(cmd, rows=rows, cols=cols, cwd=cwd, envs=envs, timeout=timeout)))
+        creating = self._async.create(cmd, rows=rows, cols=cols, cwd=cwd, envs=envs, timeout=timeout, user=user)
+        return blocking_handle(wait(creating))
 
 
 class Watch:

@@ -9,11 +9,16 @@ from typing import Any
 
 from ._front import Front
 from ._results import parse_time
+from ._settings import MIB, amount
 
 
 @dataclass(frozen=True)
 class SandboxInfo:
-    """session, sandbox and instance are what Sandbox.connect takes. state is "starting", "running" or "suspended"."""
+    """session, sandbox and instance are what Sandbox.connect takes. state is "starting", "running" or "suspended".
+
+    cpu is in cores, and memory and disk are in MiB. They are None without a limit, as image is with an older server.
+    network is False if the sandbox was created with network=False.
+    """
 
     session: str
     sandbox: str
@@ -24,14 +29,22 @@ class SandboxInfo:
     created_at: datetime
     keep_until: datetime | None
     end_at: datetime | None
+    image: str | None = None
+    cpu: float | None = None
+    memory: int | None = None
+    disk: int | None = None
+    network: bool = True
 
 
 def info_of(item: Mapping[str, Any]) -> SandboxInfo:
     sandbox, instance = item["handle"].split("/")
     keep_until, end_at = (parse_time(item[name]) if name in item else None for name in ("keepUntil", "endAt"))
+    cpu, memory, disk = (amount(item.get(name)) for name in ("cpu", "memory", "disk"))
     return SandboxInfo(
         item["sessionID"], sandbox, instance, item["claimName"], item["state"].lower(), item.get("metadata", {}),
-        parse_time(item["createdAt"]), keep_until, end_at,
+        parse_time(item["createdAt"]), keep_until, end_at, image=item.get("image"), cpu=float(cpu) if cpu else None,
+        memory=memory // MIB if memory else None, disk=disk // MIB if disk else None,
+        network=not item.get("settings", {}).get("noNetwork"),
     )
 
 

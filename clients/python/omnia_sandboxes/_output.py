@@ -19,17 +19,18 @@ OnData = Callable[[bytes], object]
 
 
 class Tail:
-    """The last MiB of a stream."""
+    """The end of a stream."""
 
-    def __init__(self) -> None:
+    def __init__(self, size: int = KEPT_BYTES) -> None:
+        self._size = size
         self._data = bytearray()
         self.truncated = False
         self.decoder = codecs.getincrementaldecoder("utf-8")("replace")
 
     def add(self, data: bytes) -> None:
         self._data += data
-        if len(self._data) > KEPT_BYTES:
-            del self._data[:-KEPT_BYTES]
+        if len(self._data) > self._size:
+            del self._data[:-self._size]
             self.truncated = True
 
     def text(self, truncated: bool = False) -> str:
@@ -41,12 +42,12 @@ class Tail:
 class Transcript:
     """Collects the messages of a process's streams."""
 
-    def __init__(self) -> None:
+    def __init__(self, kept_bytes: int = KEPT_BYTES) -> None:
         self.offset = 0
         self.missed_bytes = 0
         self.notice: str | None = None
         self.end: Mapping[str, Any] | None = None
-        self._tails = {"stdout": Tail(), "stderr": Tail()}
+        self._tails = {"stdout": Tail(kept_bytes), "stderr": Tail(kept_bytes)}
 
     def take(self, message: Mapping[str, Any]) -> tuple[str, bytes] | None:
         """Returns the message's output, if it has any. A terminal writes to stdout."""

@@ -13,7 +13,7 @@ from ._blocking import notify
 from ._errors import Interrupted, NotReady, ToolError, error_for, interrupted
 from ._front import Front, Stream
 from ._http import PIECE_BYTES, after
-from ._output import OnData, OnText, Transcript
+from ._output import KEPT_BYTES, OnData, OnText, Transcript
 from ._results import CommandResult
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ class Process:
 
     def __init__(
         self, front: Front, pid: int, tag: str | None = None, on_stdout: OnText | None = None,
-        on_stderr: OnText | None = None,
+        on_stderr: OnText | None = None, kept_bytes: int = KEPT_BYTES,
     ) -> None:
         self.front = front
         self.pid = pid
@@ -37,7 +37,7 @@ class Process:
         self.selector: dict[str, object] = {"tag": tag} if tag else {"pid": pid}
         self.on_stdout = on_stdout
         self.on_stderr = on_stderr
-        self.transcript = Transcript()
+        self.transcript = Transcript(kept_bytes)
 
     async def attach(self, deadline: float = math.inf) -> Stream:
         request = {"process": self.selector, "offset": self.transcript.offset}

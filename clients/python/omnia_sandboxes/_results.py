@@ -11,7 +11,7 @@ EntryType = Literal["file", "directory", "symlink", "other"]
 
 @dataclass(frozen=True)
 class CommandResult:
-    """stdout and stderr hold at most the last MiB each. truncated says that a beginning is missing.
+    """stdout and stderr hold at most the last max_output_bytes each. truncated says that a beginning is missing.
 
     notice says which files or processes the sandbox has lost since the last call, and why.
     """

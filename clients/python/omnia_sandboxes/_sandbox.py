@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import builtins
 import os
-from collections.abc import Callable, Generator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Generator, Mapping, Sequence
 from typing import IO, Any, Literal, overload
 
 from ._asyncio import AsyncSandbox
@@ -18,7 +18,7 @@ from ._front import Front
 from ._handles import CodeContexts, CommandHandle, Pty, Watch, blocking_handle, pieces_of
 from ._info import SandboxInfo
 from ._metrics import Metrics
-from ._output import OnText
+from ._output import KEPT_BYTES, OnText
 from ._process import AsyncCommandHandle
 from ._results import CommandResult as CommandResult
 from ._results import Disruption as Disruption
@@ -46,17 +46,26 @@ class Sandbox:
         mount_role: str | None = None, mount_id: str | None = None, replaces_session: str | None = None, delegation: str | None = None,
         envs: Mapping[str, str] | None = None, metadata: Mapping[str, str] | None = None,
         keep_for: float | None = None, end_after: float | None = None, suspend_at_end: bool = False, client: Client | None = None,
+        image: str | None = None, cpu: float | str | None = None,
+        memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
+        fail_on_loss: bool = False, on_progress: OnText | None = None,
     ) -> Sandbox:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. The default session is a random one.
 
         envs are variables for all its commands, and metadata is what list finds it by. Both are fixed when the sandbox is created.
         keep_for and end_after are as the methods of these names. With suspend_at_end it is suspended where it would otherwise end.
+
+        image, cpu, memory and disk replace the class's, as far as it allows. cpu is a number of cores or a quantity.
+        memory and disk are a number of MiB or a quantity such as "2Gi". network=False gives up the class's network.
+        With fail_on_loss, calls raise Lost once the sandbox has restarted or got a new pod.
+        timeout may be up to 6 hours, and on_progress hears what the sandbox waits for.
         """
         return cls._of(wait(AsyncSandbox.create(
             runtime, session, sandbox, namespace, timeout=timeout, instance=instance, port=port, path=path,
             transport=transport, mount_role=mount_role, mount_id=mount_id, replaces_session=replaces_session,
             delegation=delegation, envs=envs, metadata=metadata, keep_for=keep_for, end_after=end_after,
-            suspend_at_end=suspend_at_end, client=client,
+            suspend_at_end=suspend_at_end, client=client, image=image, cpu=cpu, memory=memory, disk=disk,
+            network=network, fail_on_loss=fail_on_loss, on_progress=on_progress,
         )))
 
     @classmethod
@@ -74,7 +83,7 @@ class Sandbox:
     @classmethod
     def _of(cls, acquired: AsyncSandbox) -> Sandbox:
         sandbox = cls(acquired._front.url, acquired.session, acquired.mcp_url)
-        sandbox._front.client = acquired._front.client
+        vars(sandbox._front).update(vars(acquired._front))  # Its commands and files already refer to this front.
         return sandbox
 
     @classmethod
@@ -84,6 +93,16 @@ class Sandbox:
     ) -> builtins.list[SandboxInfo]:
         """Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count as use."""
         return wait(AsyncSandbox.list(runtime, namespace, metadata=metadata, state=state, client=client))
+
+    @classmethod
+    def kill_all(
+        cls, runtime: str, namespace: str | None = None, *, metadata: Mapping[str, str], client: Client | None = None,
+    ) -> int:
+        """Ends the runtime's sandboxes that have all of this metadata, without grace, and returns their number.
+
+        If one cannot be ended, it ends the others and then raises the error.
+        """
+        return wait(AsyncSandbox.kill_all(runtime, namespace, metadata=metadata, client=client))
 
     def get_info(self) -> SandboxInfo:
         """Describes the sandbox. It does not count as use."""
@@ -167,88 +186,100 @@ class Commands:
     @overload
     def run(
         self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ..., timeout: float | None = ...,
-        on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *, stdin: str | None = ..., background: Literal[False] = ...,
+        on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *, stdin: str | bytes | None = ..., background: Literal[False] = ...,
+        user: str | None = ..., max_output_bytes: int = ...,
     ) -> CommandResult: ...
     @overload
     def run(
         self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ..., timeout: float | None = ...,
-        on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *, stdin: str | bool | None = ..., background: Literal[True],
+        on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *, stdin: str | bytes | bool | None = ..., background: Literal[True],
+        user: str | None = ..., max_output_bytes: int = ...,
     ) -> CommandHandle: ...
     def run(
         self, cmd: str | Sequence[str], cwd: str | None = None, envs: Mapping[str, str] | None = None, timeout: float | None = None,
-        on_stdout: Callable[[str], object] | None = None, on_stderr: Callable[[str], object] | None = None, *, stdin: str | bool | None = None,
-        background: bool = False,
+        on_stdout: Callable[[str], object] | None = None, on_stderr: Callable[[str], object] | None = None, *, stdin: str | bytes | bool | None = None,
+        background: bool = False, user: str | None = None, max_output_bytes: int = KEPT_BYTES,
     ) -> CommandResult | CommandHandle:
         """Runs a string with the class's shell, or a list without a shell, once. Neither an exit code nor the timeout raises an error.
 
         timeout=0 means no limit, which is the default in the background. There, stdin=True keeps the input open for send_stdin.
+        user needs a class with fullRoot. The result keeps the last max_output_bytes of each stream.
         """
         run: Callable[..., Any] = self._async.run
-        outcome = wait(run(cmd, cwd, envs, timeout, on_stdout, on_stderr, stdin=stdin, background=background))
+        outcome = wait(run(
+            cmd, cwd, envs, timeout, on_stdout, on_stderr, stdin=stdin, background=background, user=user,
+            max_output_bytes=max_output_bytes,
+        ))
         return blocking_handle(outcome) if isinstance(outcome, AsyncCommandHandle) else outcome
 
 
 class Files:
-    """The files of a sandbox. Relative paths start in its working folder."""
+    """The files of a sandbox. Relative paths start in its working folder. user needs a class with fullRoot."""
 
     def __init__(self, url: str, front: Front | None = None) -> None:
         self._front = front or Front(url)
         self._async = AsyncFiles(self._front)
 
     @overload
-    def read(self, path: str, format: Literal["stream"], *, max_bytes: int = ...) -> Generator[bytes, None, None]: ...
+    def read(self, path: str, format: Literal["stream"], *, max_bytes: int = ..., user: str | None = ...) -> Generator[bytes, None, None]: ...
     @overload
-    def read(self, path: str, format: Literal["text"] = "text", *, max_bytes: int = ..., timeout: float = ...) -> str: ...
+    def read(self, path: str, format: Literal["text"] = "text", *, max_bytes: int = ..., timeout: float = ..., user: str | None = ...) -> str: ...
     @overload
-    def read(self, path: str, format: Literal["bytes"], *, max_bytes: int = ..., timeout: float = ...) -> bytes: ...
-    def read(self, path: str, format: str = "text", *, max_bytes: int = MAX_READ_BYTES, timeout: float = FILE_SECONDS) -> str | bytes | Generator[bytes, None, None]:
+    def read(self, path: str, format: Literal["bytes"], *, max_bytes: int = ..., timeout: float = ..., user: str | None = ...) -> bytes: ...
+    def read(
+        self, path: str, format: str = "text", *, max_bytes: int = MAX_READ_BYTES, timeout: float = FILE_SECONDS,
+        user: str | None = None,
+    ) -> str | bytes | Generator[bytes, None, None]:
         """Reads a whole file of at most max_bytes within timeout seconds, as UTF-8 text or as bytes. A stream yields its pieces, without a timeout."""
         if format == "stream":
-            return pieces_of(self._front, path, max_bytes)
-        read: Callable[..., Any] = self._async.read
-        return wait(read(path, format, max_bytes=max_bytes, timeout=timeout))
+            return pieces_of(self._front.as_user(user), path, max_bytes)
+        read: Callable[..., Coroutine[Any, Any, str | bytes]] = self._async.read
+        return wait(read(path, format, max_bytes=max_bytes, timeout=timeout, user=user))
 
-    def write(self, path: str, data: str | bytes | IO[bytes] | IO[str]) -> None:
+    def write(self, path: str, data: str | bytes | IO[bytes] | IO[str], *, user: str | None = None) -> None:
         """Replaces a file by text, bytes or what an open file holds, and makes missing folders. A write that breaks off leaves the old file."""
-        wait(self._async.write(path, data))
+        wait(self._async.write(path, data, user=user))
 
-    def upload(self, local: str | os.PathLike[str], path: str) -> None:
+    def upload(self, local: str | os.PathLike[str], path: str, *, user: str | None = None) -> None:
         """Copies a local file to a path, or what is in a local folder into a folder. Modes, times and symbolic links are kept."""
-        wait(self._async.upload(local, path))
+        wait(self._async.upload(local, path, user=user))
 
     def download(
         self, path: str, local: str | os.PathLike[str], *, max_bytes: int = MAX_DOWNLOAD_BYTES, max_entries: int = MAX_DOWNLOAD_ENTRIES,
+        user: str | None = None,
     ) -> builtins.list[str]:
         """Copies a file to a local path, or what is in a folder into a local folder.
 
         It returns what it has skipped: links that lead outside, and entries that the local system cannot create.
         """
-        return wait(self._async.download(path, local, max_bytes=max_bytes, max_entries=max_entries))
+        return wait(self._async.download(path, local, max_bytes=max_bytes, max_entries=max_entries, user=user))
 
-    def get_info(self, path: str) -> Entry:
+    def get_info(self, path: str, *, user: str | None = None) -> Entry:
         """Describes a file, a folder or a link, with its absolute path."""
-        return wait(self._async.get_info(path))
+        return wait(self._async.get_info(path, user=user))
 
-    def make_dir(self, path: str) -> bool:
+    def make_dir(self, path: str, *, user: str | None = None) -> bool:
         """Makes a folder with its missing parents, and returns False if it exists."""
-        return wait(self._async.make_dir(path))
+        return wait(self._async.make_dir(path, user=user))
 
-    def rename(self, old_path: str, new_path: str) -> Entry:
+    def rename(self, old_path: str, new_path: str, *, user: str | None = None) -> Entry:
         """Moves a file or a folder, also to another volume."""
-        return wait(self._async.rename(old_path, new_path))
+        return wait(self._async.rename(old_path, new_path, user=user))
 
-    def watch_dir(self, path: str, recursive: bool = False, timeout: float | None = None) -> Watch:
+    def watch_dir(
+        self, path: str, recursive: bool = False, timeout: float | None = None, *, user: str | None = None,
+    ) -> Watch:
         """Watches a folder from now on. After timeout seconds, the iteration raises TimeoutError."""
-        return Watch(self._front, path, recursive, timeout)
+        return Watch(self._front.as_user(user), path, recursive, timeout)
 
-    def list(self, path: str = ".", depth: int = 1) -> list[Entry]:
+    def list(self, path: str = ".", depth: int = 1, *, user: str | None = None) -> list[Entry]:
         """Lists a folder, up to 8 levels deep."""
-        return wait(self._async.list(path, depth))
+        return wait(self._async.list(path, depth, user=user))
 
-    def exists(self, path: str) -> bool:
+    def exists(self, path: str, *, user: str | None = None) -> bool:
         """Says whether a file or folder exists. It follows symbolic links."""
-        return wait(self._async.exists(path))
+        return wait(self._async.exists(path, user=user))
 
-    def remove(self, path: str, recursive: bool = False) -> None:
+    def remove(self, path: str, recursive: bool = False, *, user: str | None = None) -> None:
         """Removes a file or an empty folder. With recursive, it removes a folder and its content."""
-        wait(self._async.remove(path, recursive))
+        wait(self._async.remove(path, recursive, user=user))

@@ -1,0 +1,82 @@
+"""The image, the size and the network that a caller chooses for one sandbox."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Mapping
+from fractions import Fraction
+from typing import Any
+
+from ._errors import wrong_option
+
+MIB = 1 << 20
+QUANTITY = re.compile(r"(\d{1,20}(?:\.\d{0,20})?|\.\d{1,20})(?:([eE][-+]?\d{1,2})|([KMGTPE]i|[numkMGTPE])?)", re.ASCII)
+FACTORS = {
+    **{unit: Fraction(1000) ** power for power, unit in enumerate(["n", "u", "m", "", *"kMGTPE"], -3)},
+    **{unit + "i": Fraction(1024) ** power for power, unit in enumerate("KMGTPE", 1)},
+}
+
+
+def amount(quantity: object) -> Fraction | None:
+    """Returns the value of a Kubernetes quantity such as "500m" or "2Gi", or None if it is not one."""
+    match = QUANTITY.fullmatch(quantity) if isinstance(quantity, str) else None
+    if not match:
+        return None
+    number, exponent, unit = match.groups("")
+    return Fraction(number + exponent) * FACTORS[unit]
+
+
+def is_number(value: object) -> bool:
+    return isinstance(value, (int, float)) and not isinstance(value, bool) and math.isfinite(value)
+
+
+def chosen(
+    image: str | None, cpu: float | str | None, memory: float | str | None, disk: float | str | None, network: bool,
+) -> dict[str, object]:
+    """Checks the options, and returns those that were given as the API's settings."""
+    settings: dict[str, object] = {}
+    if image is not None:
+        if not isinstance(image, str) or image.split() != [image]:
+            raise wrong_option("image", image, 'a reference such as "registry.example.com/team/app:1"')
+        settings["image"] = image
+    if cpu is not None:
+        settings["cpu"] = _cpu(cpu)
+    if memory is not None:
+        settings["memory"] = _size("memory", memory)
+    if disk is not None:
+        settings["disk"] = _size("disk", disk)
+    if not isinstance(network, bool):
+        raise wrong_option("network", network, "True or False")
+    if not network:
+        settings["noNetwork"] = True
+    return settings
+
+
+def unconfirmed(settings: Mapping[str, object], answer: Mapping[str, Any]) -> str | None:
+    """Returns the option of the first setting that the answer to an acquire does not confirm."""
+    confirmed = answer.get("settings") or {}
+    for name, value in settings.items():
+        if _canonical(name, confirmed.get(name)) != _canonical(name, value):
+            return "network" if name == "noNetwork" else name
+    return None
+
+
+def _canonical(name: str, value: object) -> object:
+    """Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth."""
+    return math.ceil((amount(value) or 0) * 1000) if name in ("cpu", "memory", "disk") else value
+
+
+def _cpu(cores: float | str) -> str:
+    quantity = f"{round(float(cores) * 1000)}m" if is_number(cores) else cores
+    if (amount(quantity) or 0) < FACTORS["m"]:
+        raise wrong_option("cpu", cores, 'a number of cores from 0.001, or a quantity such as "500m"')
+    return str(quantity)
+
+
+def _size(option: str, size: float | str) -> str:
+    """Less than a MiB is a mistake: "512" means bytes, and "512m" thousandths of a byte."""
+    quantity = f"{math.floor(float(size))}Mi" if is_number(size) else size
+    if (amount(quantity) or 0) < MIB:
+        raise wrong_option(option, size, 'a number of MiB from 1, or a quantity of at least 1Mi such as "2Gi"')
+    return str(quantity)
