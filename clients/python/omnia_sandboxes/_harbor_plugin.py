@@ -1,0 +1,84 @@
+"""The plugin for Harbor's jobs. An environment sees only its own trial, and not that trial's result."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from uuid import UUID
+
+from harbor.environments.factory import EnvironmentFactory
+from harbor.job import Job
+from harbor.models.job.result import JobResult
+from harbor.models.task.config import TaskConfig, VerifierEnvironmentMode
+from harbor.models.task.paths import TaskPaths
+from harbor.models.task.verifier_mode import resolve_verifier_environment_definition
+from harbor.models.trial.config import TrialConfig
+from harbor.models.trial.paths import TrialPaths
+from harbor.trial.hooks import TrialHookEvent
+from harbor.trial.network_policy import resolve_trial_network_plan
+
+from . import _harbor_faults, _harbor_task
+
+
+class OmniaPlugin:
+    """Refuses unsupported tasks before any trial runs, and lets a fault take the place of a trial's earlier error."""
+
+    def __init__(self) -> None:
+        self._running: dict[UUID, _harbor_faults.Faults] = {}
+
+    async def on_job_start(self, job: Job) -> None:
+        if refusals := sorted(set(_refusals(job))):
+            heading = "No trial has run. Change these tasks, or leave them out with --exclude-task-name:"
+            raise SystemExit("\n  ".join([heading, *refusals]))
+        job.on_trial_started(self._on_trial_started)
+        job.on_trial_ended(self._on_trial_ended)
+
+    async def on_job_end(self, job_result: JobResult) -> None:
+        """Each trial has ended its own sandboxes."""
+
+    async def _on_trial_started(self, event: TrialHookEvent) -> None:
+        faults = _harbor_faults.of_trial(event.trial_id)
+        faults.result = event.result
+        self._running[event.trial_id] = faults
+
+    async def _on_trial_ended(self, event: TrialHookEvent) -> None:
+        self._running.pop(event.trial_id, None)
+
+
+def _refusals(job: Job) -> Iterator[str]:
+    # A job has no public list of its trials.
+    for trial in job._remaining_trial_configs:
+        paths = TaskPaths(job._task_download_results[trial.task.get_task_id()].path)
+        try:
+            _check(trial, paths)
+        except (ValueError, RuntimeError) as error:
+            yield f"{trial.task.get_task_id().get_name()}: {error}"
+
+
+def _check(trial: TrialConfig, paths: TaskPaths) -> None:
+    """Constructs the environments that the trial would, which validates them and starts nothing."""
+    task = TaskConfig.model_validate_toml(paths.config_path.read_text(encoding="utf-8"))
+    construct = partial(
+        EnvironmentFactory.create_environment_from_config, trial.environment, environment_name=paths.task_dir.name,
+        session_id=trial.trial_name, trial_paths=TrialPaths(trial.trials_dir / trial.trial_name),
+    )
+    is_verified = not trial.verifier.disable
+    if trial.environment.force_build and not trial.is_regrade:
+        _harbor_task.refuse_build(paths.environment_dir)
+    for step in task.steps or [None]:
+        separate = resolve_verifier_environment_definition(task, paths, step, validate_inputs=False)
+        mode = VerifierEnvironmentMode.SEPARATE if separate else VerifierEnvironmentMode.SHARED
+        plan = resolve_trial_network_plan(
+            task, trial.agent, trial.environment, trial.verifier, step, verifier_mode=mode,
+        )
+        phases = [plan.agent_phase, plan.verifier_phase] if is_verified and not separate else [plan.agent_phase]
+        if not trial.is_regrade:
+            construct(
+                environment_dir=paths.environment_dir, task_env_config=task.environment,
+                mounts=trial.environment.mounts, network_policy=plan.agent_env_baseline, phase_network_policies=phases,
+            )
+        if is_verified and separate:
+            construct(
+                environment_dir=separate.directory, task_env_config=separate.config,
+                network_policy=plan.verifier_env_baseline, phase_network_policies=[plan.verifier_phase],
+            )

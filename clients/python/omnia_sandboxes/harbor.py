@@ -1,0 +1,250 @@
+"""Runs Harbor's trials in sandboxes: harbor run --env omnia_sandboxes.harbor:OmniaEnvironment --plugin omnia"""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import posixpath
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+from typing import Any, TypeVar
+
+from harbor.environments.base import BaseEnvironment, ExecResult
+from harbor.environments.capabilities import EnvironmentCapabilities, EnvironmentResourceCapabilities
+from harbor.environments.options import EnvironmentOptions
+from harbor.models.task.config import HealthcheckConfig, NetworkMode, TaskOS
+from harbor.utils.logger import logger
+from pydantic import Field
+
+from . import _blocking, _harbor_commands, _harbor_faults, _harbor_task, _harness
+from ._asyncio import AsyncSandbox
+from ._errors import Interrupted, SandboxError, ToolError
+from ._front import retry
+from ._harbor_faults import RuntimeRequestError
+from ._harbor_plugin import OmniaPlugin
+
+__all__ = ["OmniaEnvironment", "OmniaPlugin", "RuntimeRequestError"]
+
+T = TypeVar("T")
+# Harbor's Docker environment transfers files as root, whoever runs the commands.
+ROOT = "root"
+# How long a sandbox may take to show that it is still there.
+PROBE_SECONDS = 20
+
+
+class OmniaOptions(EnvironmentOptions):
+    """What --environment-kwarg may set."""
+
+    runtime: str | None = Field(default=None, description="The AgentRuntime. The default is $OMNIA_SANDBOX_RUNTIME.")
+
+
+@functools.cache
+def _run_in(runtime: str) -> _harness.Run:
+    return _harness.Run("harbor", runtime, logger=logger.getChild(__name__))
+
+
+class OmniaEnvironment(BaseEnvironment):
+    """One sandbox with the task's image, size and network. Its class must have full root."""
+
+    options_model = OmniaOptions
+    options: OmniaOptions
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self._image_defaults = _harbor_task.image_defaults(self.environment_dir)
+        self._starting: asyncio.Task[None] | None = None
+        self._sandbox: AsyncSandbox | None = None
+        self._last_call_was_cancelled = False
+
+    @staticmethod
+    def type() -> str:
+        return "omnia"
+
+    @property
+    def capabilities(self) -> EnvironmentCapabilities:
+        return EnvironmentCapabilities(disable_internet=True)
+
+    @classmethod
+    def resource_capabilities(cls) -> EnvironmentResourceCapabilities:
+        return EnvironmentResourceCapabilities(cpu_limit=True, memory_limit=True, fractional_cpus=True)
+
+    @classmethod
+    def preflight(cls, kwargs: dict[str, Any] | None = None) -> None:
+        """Checks that the gateway answers for the runtime, so that a wrong setup does not fail every trial."""
+
+        async def reach(runtime: str | None) -> None:
+            run = _run_in(_harness.runtime_name(runtime))
+            await AsyncSandbox.list(run.runtime, metadata=run.metadata, client=await _harness.client())
+
+        options = cls._parse_options_model(OmniaOptions, kwargs)
+        try:
+            _blocking.wait(reach(options.runtime))
+        except SandboxError as error:
+            raise SystemExit(f"Omnia sandboxes are not available: {error}") from None
+
+    def _validate_definition(self) -> None:
+        """Harbor would refuse some of these itself, but one at a time and without the task's name."""
+        config = self.task_env_config
+        found = _harbor_task.unsupported(self.environment_dir, config.docker_image)
+        if config.gpus or config.tpu:
+            found.append(f"{'GPUs' if config.gpus else 'TPUs'} (leave the task out)")
+        if config.os != TaskOS.LINUX:
+            found.append(f"the operating system {config.os.value} (leave the task out)")
+        if self.network_policy.network_mode == NetworkMode.ALLOWLIST:
+            found.append("an allow-list of hosts (use the network mode public, and let the class limit the hosts)")
+        if self._host_mounts:
+            found.append("mounts from the host (put the files into the image)")
+        if found:
+            raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}, which has {'; '.join(found)}")
+
+    @functools.cached_property
+    def _faults(self) -> _harbor_faults.Faults:
+        """Harbor sets context_id only after the constructor."""
+        return _harbor_faults.of_trial(self.context_id)
+
+    @property
+    def _run(self) -> _harness.Run:
+        return _run_in(_harness.runtime_name(self.options.runtime))
+
+    async def start(self, force_build: bool) -> None:
+        """Starts the sandbox. After half of the task's build timeout it returns, and the next call waits instead.
+
+        That timeout is meant for a build, and a sandbox may be queued for as long as other trials take. Harbor sets no
+        time limit on its next call.
+        """
+        if force_build:
+            _harbor_task.refuse_build(self.environment_dir)
+        self._starting = asyncio.create_task(self._start())
+        try:
+            await asyncio.wait([self._starting], timeout=self.task_env_config.build_timeout_sec / 2)
+        except asyncio.CancelledError:
+            self._starting.cancel()
+            raise
+        if self._starting.done():
+            self._starting.result()
+        else:
+            self.logger.debug("The sandbox is not ready yet. The trial waits for it beyond its build timeout.")
+
+    async def _start(self) -> None:
+        config = self.task_env_config
+        metadata = {
+            "job": self.trial_paths.trial_dir.parent.name, "task": self.environment_name, "trial": self.session_id,
+        }
+        with self._faults.watching():
+            self._sandbox = await self._run.create(
+                self.session_id, image=config.docker_image, cpu=self._effective_cpus, memory=self._effective_memory_mb,
+                disk=self._effective_storage_mb, network=not self._network_disabled, metadata=metadata,
+            )
+        if workdir := config.workdir:
+            await self._repeat(lambda sandbox: sandbox.files.make_dir(workdir, user=ROOT))
+        if entrypoint := self._image_defaults.entrypoint:
+            async with self._call() as sandbox:  # The arguments are the command that Harbor gives a container.
+                await sandbox.commands.run(
+                    [*entrypoint, "sh", "-c", "sleep infinity"], envs=self._startup_env(), background=True,
+                    user=self._image_defaults.user,
+                )
+        await self._upload_environment_dir_after_start()
+        result = await self.ensure_dirs(self._mount_targets(writable_only=True))
+        if result and result.return_code:
+            raise RuntimeError(f"could not create the folders for the logs: {result.stderr}")
+
+    async def run_healthcheck(self, healthcheck: HealthcheckConfig | None = None) -> None:
+        await self._started()
+        await super().run_healthcheck(healthcheck)
+
+    async def stop(self, delete: bool) -> None:
+        """Ends the sandbox, and raises a fault that the trial may have swallowed.
+
+        As in Docker, where it only decides about images and volumes, delete=False does not keep the container.
+        """
+        try:
+            if self._starting:
+                self._starting.cancel()
+                await asyncio.gather(self._starting, return_exceptions=True)
+            if self._sandbox and self._last_call_was_cancelled:
+                await self._probe(self._sandbox)
+        finally:
+            sandbox = self._sandbox
+            self._sandbox = None
+            if sandbox:
+                await self._run.end(sandbox)
+        self._faults.check()
+
+    async def _probe(self, sandbox: AsyncSandbox) -> None:
+        """Finds out whether a call that Harbor has timed out was waiting for a sandbox that is gone."""
+        try:
+            await asyncio.wait_for(sandbox.files.exists("/"), PROBE_SECONDS)
+        except SandboxError as error:
+            self._faults.record(error)
+        except asyncio.TimeoutError:
+            self._faults.record(Interrupted(f"it has not answered for {PROBE_SECONDS} seconds", "Interrupted"))
+
+    async def _started(self) -> AsyncSandbox:
+        starting = self._starting
+        if starting and starting is not asyncio.current_task() and not starting.cancelling():
+            await starting
+        if self._sandbox is None:
+            raise RuntimeError(f"the sandbox of {self.session_id} is not running")
+        return self._sandbox
+
+    @asynccontextmanager
+    async def _call(self) -> AsyncIterator[AsyncSandbox]:
+        self._faults.check()
+        sandbox = await self._started()
+        self._last_call_was_cancelled = False
+        try:
+            with self._faults.watching():
+                yield sandbox
+        except asyncio.CancelledError:
+            self._last_call_was_cancelled = True
+            raise
+
+    async def _repeat(self, action: Callable[[AsyncSandbox], Awaitable[T]]) -> T:
+        """Makes a call that is safe to repeat, so that the end of a gateway does not cost the trial."""
+        async with self._call() as sandbox:
+            return await retry(lambda: action(sandbox))
+
+    async def exec(
+        self, command: str, cwd: str | None = None, env: dict[str, str] | None = None, timeout_sec: int | None = None,
+        user: str | int | None = None,
+    ) -> ExecResult:
+        """Runs a command with bash. As in Docker, a timeout is a RuntimeError, and a cancelled command runs on."""
+        user = self._resolve_user(user)
+        name = self._image_defaults.user if user is None else str(user)
+        async with self._call() as sandbox:
+            result = await _harbor_commands.run(
+                sandbox, command, cwd=cwd or self.task_env_config.workdir, envs=self._merge_env(env),
+                timeout=timeout_sec, user=name, on_output=self._output_callback(),
+            )
+        if result.truncated:
+            self.logger.warning("Kept only the last %d bytes of a command's output", _harbor_commands.MAX_OUTPUT_BYTES)
+        if result.timed_out:
+            raise RuntimeError(f"Command timed out after {timeout_sec} seconds")
+        return ExecResult(stdout=result.stdout, stderr=result.stderr, return_code=result.exit_code)
+
+    async def upload_file(self, source_path: Path | str, target_path: str) -> None:
+        if target_path.endswith("/") or await self._repeat(lambda sandbox: _is_folder(sandbox, target_path)):
+            target_path = posixpath.join(target_path, Path(source_path).name)
+        await self._repeat(lambda sandbox: sandbox.files.upload(source_path, target_path, user=ROOT))
+
+    async def upload_dir(self, source_dir: Path | str, target_dir: str) -> None:
+        await self._repeat(lambda sandbox: sandbox.files.upload(source_dir, target_dir, user=ROOT))
+
+    async def download_file(self, source_path: str, target_path: Path | str) -> None:
+        if Path(target_path).is_dir():
+            target_path = Path(target_path, posixpath.basename(source_path))
+        await self._download(source_path, target_path)
+
+    async def download_dir(self, source_dir: str, target_dir: Path | str) -> None:
+        await self._download(source_dir, target_dir)
+
+    async def _download(self, source: str, target: Path | str) -> None:
+        if skipped := await self._repeat(lambda sandbox: sandbox.files.download(source, target, user=ROOT)):
+            self.logger.warning("Did not download %d entries of %s, such as %r", len(skipped), source, skipped[0])
+
+
+async def _is_folder(sandbox: AsyncSandbox, path: str) -> bool:
+    with suppress(ToolError):
+        return (await sandbox.files.get_info(path, user=ROOT)).type == "directory"
+    return False

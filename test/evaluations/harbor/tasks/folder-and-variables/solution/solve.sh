@@ -1,0 +1,3 @@
+#!/bin/bash
+set -o errexit
+echo "$REGION $REPORT_YEAR" >title.txt

@@ -1,0 +1,3 @@
+#!/bin/bash
+set -o errexit
+awk -F, '{ sum += $2 } END { print sum }' sales.csv >total.txt
