@@ -1,6 +1,6 @@
 // How long a call may take, and when it is repeated.
 import { setTimeout as sleep } from "node:timers/promises";
-import { Interrupted, NotReady, SandboxError } from "./errors.js";
+import { SandboxError } from "./errors.js";
 import { interrupted } from "./gateway.js";
 
 // A call gets this long beyond its own work, for example to resume its sandbox.
@@ -49,25 +49,4 @@ export async function retry(action, signal) {
     }
   }
   return action();
-}
-
-/**
- * Repeats an acquire until the sandbox is ready. The attempt may report what the sandbox waits for.
- * @param {(signal: AbortSignal, report: (status: string) => void) => Promise<unknown>} attempt
- */
-export async function untilReady(attempt, timeout = 180) {
-  const signal = AbortSignal.timeout(Math.min(Math.ceil(timeout * 1000), maxTimerMs));
-  let status = "the gateway has not answered";
-  for (let delay = 0.2; !signal.aborted; delay = Math.min(delay * 2, 2)) {
-    try {
-      await attempt(signal, (text) => (status = text));
-      return;
-    } catch (error) {
-      if (signal.aborted) break;
-      if (!(error instanceof NotReady || error instanceof Interrupted)) throw error;
-      status = error.message;
-      await sleep((error.retryAfter ?? delay) * 1000, undefined, { signal }).catch(() => {});
-    }
-  }
-  throw new NotReady(`the sandbox is not ready after ${timeout} seconds: ${status}`, "NotReady");
 }

@@ -21,6 +21,10 @@ export class NotReady extends SandboxError {}
 export class Limit extends SandboxError {}
 /** The sandbox no longer exists, or has failed. */
 export class Ended extends SandboxError {}
+/** The sandbox was created with failOnLoss, and has restarted or got a new pod since. */
+export class Lost extends SandboxError {}
+/** The requested image does not exist, or may not be pulled. */
+export class ImageNotFound extends SandboxError {}
 /** The token is not valid, or does not allow this. */
 export class Forbidden extends SandboxError {}
 /** No result arrived. The call may have run in part or in full. */

@@ -1,7 +1,8 @@
 // Commands and files by MCP, for a gateway or a sandbox that does not have the stream for them. Every call tries the
 // stream first, so an upgrade takes effect at once.
+import { isUtf8 } from "node:buffer";
 import { Interrupted, SandboxError, ToolError } from "./errors.js";
-import { call } from "./gateway.js";
+import { Tail } from "./tail.js";
 import { tooLarge } from "./transfer.js";
 
 const pieceBytes = 1 << 20;
@@ -27,29 +28,42 @@ export function orElse(outcome, fallback) {
  * @returns {Promise<import("./index.js").CommandResult>}
  */
 export async function run(front, cmd, options) {
-  const { cwd, envs, stdin, timeout, onStdout, onStderr, signal } = options;
+  const { cwd, envs, timeout, onStdout, onStderr, maxOutputBytes, signal } = options;
+  const stdin = textOf(options.stdin);
   const args = { [typeof cmd === "string" ? "command" : "args"]: cmd, cwd, env: envs, stdin, timeout_seconds: timeout };
   const callbacks = new Map([["stdout", onStdout], ["stderr", onStderr]]);
   /** @type {import("./gateway.js").RequestOptions["onProgress"]} */
   const onProgress = onStdout || onStderr ? (stream, text) => callbacks.get(stream ?? "")?.(text) : undefined;
-  const { structuredContent: result, _meta } = await call(front, "run_command", args, { onProgress, signal });
+  const { structuredContent: result, _meta } = await front.callTool("run_command", args, { onProgress, signal });
   const notice = result.sandbox_notice ?? _meta?.["sandbox.omnia/notice"];
+  const [stdout, stderr] = [result.stdout, result.stderr].map((text) => {
+    const tail = new Tail(maxOutputBytes);
+    tail.add(Buffer.from(text ?? ""));
+    return tail;
+  });
   return {
-    stdout: result.stdout,
-    stderr: result.stderr,
+    stdout: stdout.text(),
+    stderr: stderr.text(),
     exitCode: result.exit_code,
     timedOut: result.timed_out,
-    truncated: result.truncated,
+    truncated: result.truncated || stdout.truncated || stderr.truncated,
     ...(result.out_of_memory && { outOfMemory: true }),
     ...(notice && { notice }),
   };
+}
+
+/** @param {string | Uint8Array | undefined} stdin */
+function textOf(stdin) {
+  if (!(stdin instanceof Uint8Array)) return stdin;
+  if (isUtf8(stdin)) return Buffer.from(stdin).toString();
+  throw new SandboxError("this gateway or sandbox takes only UTF-8 text as stdin: write the bytes to a file", "Unsupported");
 }
 
 /** @param {Front} front @param {string} path @param {number} maxBytes @param {AbortSignal} signal */
 export async function read(front, path, maxBytes, signal) {
   const pieces = [];
   for (let offset = 0, earlierSize = 0; ; ) {
-    const result = await call(front, "read_file", { path, offset, length: pieceBytes }, { signal });
+    const result = await front.callTool("read_file", { path, offset, length: pieceBytes }, { signal });
     const { content, encoding, eof, size } = result.structuredContent;
     if (size < earlierSize) {
       throw new Interrupted(`${path} became shorter while it was read: read it again`, "Interrupted");
@@ -67,13 +81,13 @@ export async function read(front, path, maxBytes, signal) {
 export async function write(front, path, bytes, signal) {
   for (let offset = 0; offset < Math.max(bytes.length, 1); offset += pieceBytes) {
     const content = bytes.toString("base64", offset, offset + pieceBytes);
-    await call(front, "write_file", { path, content, encoding: "base64", append: offset > 0 }, { signal });
+    await front.callTool("write_file", { path, content, encoding: "base64", append: offset > 0 }, { signal });
   }
 }
 
 /** @param {Front} front @param {{path: string, depth?: number}} args @param {AbortSignal} signal */
 export async function list(front, args, signal) {
-  return (await call(front, "list_files", args, { signal })).structuredContent;
+  return (await front.callTool("list_files", args, { signal })).structuredContent;
 }
 
 /** @param {Front} front @param {string} path @param {AbortSignal} signal */
@@ -90,5 +104,5 @@ export async function exists(front, path, signal) {
 
 /** @param {Front} front @param {{path: string, recursive?: boolean}} args @param {AbortSignal} signal */
 export async function remove(front, args, signal) {
-  await call(front, "remove_file", args, { signal });
+  await front.callTool("remove_file", args, { signal });
 }

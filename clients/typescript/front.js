@@ -1,14 +1,19 @@
 // The gateway's routes beside MCP: its API for one sandbox, and the streams that the sandbox's own token opens.
-import { Interrupted, SandboxError, ToolError } from "./errors.js";
-import { errorFor, errorText, interrupted, mustExist, optional, statusError } from "./gateway.js";
+import { unconfirmed } from "./choices.js";
+import { Ended, Interrupted, Lost, SandboxError, ToolError } from "./errors.js";
+import { call, errorFor, errorText, interrupted, mustExist, optional, statusError } from "./gateway.js";
+import { wrongOption } from "./options.js";
 import { isWhole, transportOf } from "./transport.js";
 
 // A sandbox is not trusted, so nothing that it sends as one message may be larger.
 const maxMessageBytes = 32 << 20;
 // The gateway gives these reasons before it has passed a request on. A new token may cure them.
 const staleToken = ["Unauthorized", "Suspended", "SandboxEnded"];
+// How long a call that has broken off waits to learn whether its sandbox has restarted.
+const lossCheckMs = 30_000;
 // After refusing a larger request, the gateway may reset the connection before its answer has been read.
 const maxRefusedBytes = 128 << 10;
+const noRoute = "the gateway or this sandbox's tool server is too old for this call: upgrade, and create a new sandbox";
 /** @type {Record<string, string>} */
 const toolReasons = { 404: "NotFound", not_found: "NotFound", 409: "Conflict", already_exists: "AlreadyExists" };
 // A tool server of an earlier release sends no errno.
@@ -16,7 +21,8 @@ const toolReasons = { 404: "NotFound", not_found: "NotFound", 409: "Conflict", a
 const fileCodes = { 404: "ENOENT", not_found: "ENOENT", 403: "EACCES", permission_denied: "EACCES" };
 
 /** @typedef {import("node:http").IncomingMessage} IncomingMessage */
-/** @typedef {{code: string | number, message: string, errno?: unknown}} Failure An error of the tool server. */
+/** @typedef {{code: string | number, message: string, errno?: unknown, reason?: unknown}} Failure An error of the tool server. */
+/** @typedef {{token: string, fullRoot?: boolean, user?: string}} Grant A sandbox's token, and the users that it may name. */
 /**
  * @typedef {object} CallOptions
  * @property {AbortSignal} [signal]
@@ -42,6 +48,10 @@ export class Response {
     this.#message = message;
     this.#chunks = message[Symbol.asyncIterator]();
     this.#signal = signal;
+  }
+
+  get headers() {
+    return this.#message.headers;
   }
 
   /** The size of the body if it was announced, or else 0. */
@@ -130,7 +140,9 @@ function parse(data) {
 }
 
 /** @param {Failure} failure @param {string} path The route that has failed. @param {CallOptions} options */
-function toolError({ code, message, errno }, path, { oneReason }) {
+function toolError({ code, message, errno, reason }, path, { oneReason }) {
+  if (code === "unavailable") return new Interrupted(message, "Interrupted"); // The sandbox is ending.
+  if (reason === "UnknownUser") return new ToolError(message, reason);
   if (!oneReason && (code === 429 || code === "resource_exhausted")) return errorFor("TooManyRequests", message);
   if (!oneReason && code === "data_loss") return new Interrupted(message, "Interrupted");
   const error = new ToolError(message, (!oneReason && toolReasons[code]) || "ToolError");
@@ -155,17 +167,31 @@ async function refusal(message, path, options) {
     const fromSandbox = message.headers["content-security-policy"] === "sandbox";
     return fromSandbox ? interrupted(`HTTP ${message.statusCode}`) : statusError(message, text);
   }
-  return new SandboxError("the gateway or this sandbox's tool server is too old for this call: upgrade, and create a new sandbox", "Unsupported");
+  return new SandboxError(noRoute, "Unsupported");
+}
+
+/** Reports whether the gateway or the tool server is of a release that lacks a route. @param {unknown} error */
+export const lacksRoute = (error) => error instanceof SandboxError && error.message === noRoute;
+
+/** @param {string} user */
+function cannotSwitch(user) {
+  const remedy = "leave user out, or use a class with fullRoot (kubectl sandbox init --full-root writes one)";
+  return new SandboxError(`this sandbox cannot run anything as "${user}": ${remedy}`, "UserUnsupported");
 }
 
 /** One sandbox at the gateway. */
 export class Front {
   #base;
   #route;
+  /** All copies of a front share it. @type {{current?: Grant, renewal?: Promise<Grant>}} */
+  #grants = {};
   /** @type {string | undefined} */
-  #token;
-  /** @type {Promise<string> | undefined} */
-  #renewal;
+  #user;
+  /** A sandbox without this image, size and network is not this one. @type {import("./choices.js").Choices} */
+  choices = {};
+  /** If it is set, only this start of the tool server serves requests. @type {string | undefined} */
+  bootId;
+  failOnLoss = false;
 
   /** @param {string} url The sandbox's URL for MCP. */
   constructor(url, transport = transportOf()) {
@@ -175,6 +201,31 @@ export class Front {
     this.transport = transport;
     this.#base = origin + pathname.slice(0, at);
     this.#route = pathname.slice(at + "/mcp/".length) + search;
+  }
+
+  /** Returns a front whose requests run as a user. Without one, the class decides. @param {string | undefined} user */
+  asUser(user) {
+    if (user === undefined) return this;
+    if (typeof user !== "string" || !user) throw wrongOption("user", user, 'a user of the image, such as "root"');
+    const front = this.#copy();
+    front.#user = user;
+    return front;
+  }
+
+  /** Returns a front that reaches only the tool server that runs now, unless that is too old to tell. */
+  async untilRestart() {
+    const front = this.#copy();
+    front.bootId ??= await this.currentBootId();
+    return front;
+  }
+
+  #copy() {
+    const front = new Front(this.url, this.transport);
+    front.#grants = this.#grants;
+    front.choices = this.choices;
+    front.bootId = this.bootId;
+    front.failOnLoss = this.failOnLoss;
+    return front;
   }
 
   /**
@@ -194,24 +245,80 @@ export class Front {
   }
 
   forgetToken() {
-    this.#token = undefined;
+    this.#grants.current = undefined;
   }
 
   /**
-   * Resumes a suspended sandbox, and never creates one. Calls at once share a token, but not a failure.
-   * @param {AbortSignal} [signal]
-   * @returns {Promise<string>}
+   * Calls a tool over MCP, which knows neither users, nor choices, nor boot IDs.
+   * @param {string} name @param {object} args @param {import("./gateway.js").RequestOptions} options
    */
-  async #renewToken(signal) {
-    const shared = this.#renewal && (await untilAborted(this.#renewal, signal));
-    if (shared) return shared;
-    const existing = new Front(mustExist(this.url), this.transport);
-    const own = existing.api("acquire", { issueToken: true }, { signal }).then(({ token }) => String(token));
-    this.#renewal = own;
+  async callTool(name, args, options) {
+    const { signal } = options;
+    if (this.#user) throw cannotSwitch(this.#user);
+    if (Object.keys(this.choices).length) await this.#acquire({}, signal);
+    if (this.failOnLoss) await this.currentBootId(signal);
+    const result = await call(this, name, args, options).catch(async (error) => {
+      throw await this.#lossOr(error, signal);
+    });
+    if (this.failOnLoss) await this.currentBootId(signal);
+    return result;
+  }
+
+  /** Returns undefined if the gateway or the tool server is too old to have one. @param {AbortSignal} [signal] */
+  async currentBootId(signal) {
+    const response = await this.open("GET", "/health", { signal });
+    await response.json();
+    return response.headers["omnia-boot-id"]?.toString();
+  }
+
+  /**
+   * Returns the error, or with failOnLoss the loss that has caused it. It resumes no sandbox.
+   * @param {unknown} error @param {AbortSignal} [signal]
+   */
+  async #lossOr(error, signal) {
+    const grant = this.#grants.current;
+    const suspect = error instanceof Interrupted || error instanceof ToolError;
+    if (!this.failOnLoss || !grant || !suspect || signal?.aborted) return error;
     try {
-      return (this.#token = await own);
+      await (await this.#sendWith(grant, "GET", "/health", { signal: AbortSignal.timeout(lossCheckMs) })).json();
+    } catch (found) {
+      if (found instanceof Lost || found instanceof Ended) return found;
+      if (found instanceof SandboxError && found.reason === "Suspended") return this.#lost();
+    }
+    return error;
+  }
+
+  #lost() {
+    const message = "the sandbox has restarted or got a new pod, so its processes";
+    if (!this.failOnLoss) return new ToolError(`${message} are gone`, "NotFound");
+    return new Lost(`${message} and its files outside of volumes are gone: create a new sandbox`, "Lost");
+  }
+
+  /**
+   * Resumes a suspended sandbox, and never creates one. Somebody else may have, with the same session.
+   * @param {object} body @param {AbortSignal} [signal]
+   */
+  async #acquire(body, signal) {
+    const answer = await new Front(mustExist(this.url), this.transport).api("acquire", body, { signal });
+    const option = unconfirmed(this.choices, answer);
+    if (!option) return answer;
+    const message = `the session's sandbox no longer has the ${option} setting that this one was created with`;
+    throw new Ended(`${message}: create a new sandbox`, "SandboxEnded");
+  }
+
+  /** Calls at once share a token, but not a failure. @param {AbortSignal} [signal] @returns {Promise<Grant>} */
+  async #renew(signal) {
+    const grants = this.#grants;
+    const shared = grants.renewal && (await untilAborted(grants.renewal, signal));
+    if (shared) return shared;
+    const own = this.#acquire({ issueToken: true }, signal).then(({ token, info }) => {
+      return { token: String(token), fullRoot: info?.fullRoot, user: info?.user };
+    });
+    grants.renewal = own;
+    try {
+      return (grants.current = await own);
     } finally {
-      this.#renewal = undefined;
+      grants.renewal = undefined;
     }
   }
 
@@ -219,22 +326,34 @@ export class Front {
    * Sends a request to the sandbox, once. A large body, or one that cannot be sent again, gets a new token first.
    * @param {string} method @param {string} path @param {Request} [request]
    */
-  async open(method, path, { query, type = "application/json", ...request } = {}) {
-    // A missing path must not become the name "undefined".
-    const search = new URLSearchParams(Object.entries(query ?? {}).filter(([, value]) => value != null));
-    const send = (/** @type {string} */ token) => {
-      const headers = { "Content-Type": type, "Omnia-Accept-Notice": "true", "X-Access-Token": token };
-      const idempotent = request.idempotent || method === "GET";
-      return this.#send(method, `${path}?${search}`, { ...request, headers, idempotent });
+  async open(method, path, request = {}) {
+    const send = (/** @type {Grant} */ grant) => {
+      const username = this.#user;
+      if (username && !grant.fullRoot && username !== grant.user) throw cannotSwitch(username);
+      const query = { ...request.query, ...(username && { username }) };
+      return this.#sendWith(grant, method, path, { ...request, query }).catch(async (error) => {
+        throw error instanceof Interrupted ? await this.#lossOr(error, request.signal) : error;
+      });
     };
-    if (this.#token && isWhole(request.body) && Buffer.byteLength(request.body ?? "") <= maxRefusedBytes) {
+    const grant = this.#grants.current;
+    if (grant && isWhole(request.body) && Buffer.byteLength(request.body ?? "") <= maxRefusedBytes) {
       try {
-        return await send(this.#token);
+        return await send(grant);
       } catch (error) {
         if (!(error instanceof SandboxError && staleToken.includes(error.reason))) throw error;
       }
     }
-    return send(await this.#renewToken(request.signal));
+    return send(await this.#renew(request.signal));
+  }
+
+  /** @param {Grant} grant @param {string} method @param {string} path @param {Request} request */
+  #sendWith(grant, method, path, { query, type = "application/json", ...request }) {
+    // A missing path must not become the name "undefined".
+    const search = new URLSearchParams(Object.entries(query ?? {}).filter(([, value]) => value != null));
+    if (this.bootId) search.set("bootID", this.bootId);
+    const headers = { "Content-Type": type, "Omnia-Accept-Notice": "true", "X-Access-Token": grant.token };
+    const idempotent = request.idempotent || method === "GET";
+    return this.#send(method, `${path}?${search}`, { ...request, headers, idempotent });
   }
 
   /**
@@ -247,12 +366,12 @@ export class Front {
 
   /**
    * Yields the messages of a stream of Connect RPC. The input follows the request's message as it is.
-   * @param {string} procedure @param {object} message @param {CallOptions & {input?: string}} [options]
+   * @param {string} procedure @param {object} message @param {CallOptions & {input?: string | Uint8Array}} [options]
    * @returns {AsyncGenerator<any, void>}
    */
   async *stream(procedure, message, { input, ...options } = {}) {
     const json = Buffer.from(JSON.stringify(message));
-    const body = Buffer.concat([Buffer.alloc(5), json, Buffer.from(input || "")]);
+    const body = Buffer.concat([Buffer.alloc(5), json, input instanceof Uint8Array ? input : Buffer.from(input || "")]);
     body.writeUInt32BE(json.length, 1);
     const response = await this.open("POST", procedure, { ...options, body, type: "application/connect+json" });
     try {
@@ -265,6 +384,8 @@ export class Front {
       }
       // Only a response that was read to its end leaves its connection for the next request.
       await response.read().catch(() => {});
+    } catch (error) {
+      throw await this.#lossOr(error, options.signal);
     } finally {
       response.close();
     }
@@ -273,6 +394,10 @@ export class Front {
   /** @param {string} method @param {string} path @param {import("./transport.js").Request & CallOptions} request */
   async #send(method, path, request) {
     const message = await this.transport.send(method, this.#base + path, request);
+    if (message.statusCode === 410 && path.includes("bootID=") && !message.headers["omnia-reason"]) {
+      message.destroy();
+      throw this.#lost();
+    }
     if (Number(message.statusCode) >= 300) throw await refusal(message, path, request);
     return new Response(message, request.signal);
   }
@@ -280,8 +405,8 @@ export class Front {
 
 /**
  * Returns another call's result; undefined if that fails, or if the signal aborts first.
- * @param {Promise<string>} other @param {AbortSignal} [signal]
- * @returns {Promise<string | undefined>}
+ * @param {Promise<Grant>} other @param {AbortSignal} [signal]
+ * @returns {Promise<Grant | undefined>}
  */
 function untilAborted(other, signal) {
   return new Promise((resolve) => {

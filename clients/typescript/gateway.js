@@ -1,6 +1,6 @@
 // MCP over HTTP, and the errors that the gateway's answers stand for.
 import { text } from "node:stream/consumers";
-import { Ended, Forbidden, Interrupted, Limit, NotReady, SandboxError, ToolError } from "./errors.js";
+import { Ended, Forbidden, ImageNotFound, Interrupted, Limit, NotReady, SandboxError, ToolError } from "./errors.js";
 import { describe } from "./proxies.js";
 
 const protocolVersion = "2026-07-28";
@@ -18,6 +18,8 @@ const errorClasses = [
   [Limit, /^(Max.*|TooManyRequests)$/],
   [Ended, /^(SandboxEnded|SandboxFailed)$/],
   [Forbidden, /^(Forbidden|Unauthorized|DelegationRefused|MountNotGranted|MountNotPermitted|SandboxesDisabled)$/],
+  [Forbidden, /^(SettingNotPermitted|FullRootNotAllowed)$/],
+  [ImageNotFound, /^ImageNotFound$/],
   [Interrupted, /^Interrupted$/],
   [ToolError, /^ToolError$/],
 ];

@@ -7,7 +7,7 @@ export { CodeContexts } from "./code.js";
  * @property {import("./client.js").Client} [client] The gateway and the credential. The default is the environment's.
  * @property {string} [sandbox] One of the runtime's sandboxes. The default is its only one.
  * @property {string} [namespace]
- * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180.
+ * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180, and create's limit 6 hours.
  * @property {string} [instance] Tells apart several sandboxes of one name in a session.
  * @property {string} [port] The name of the port of an image's own MCP server.
  * @property {string} [path] The path of that server.
@@ -20,8 +20,20 @@ export { CodeContexts } from "./code.js";
  * @property {number} [keepFor] As the method of this name.
  * @property {number} [endAfter] As the method of this name.
  * @property {boolean} [suspendAtEnd] Suspends the sandbox where it would otherwise end.
+ * @property {string} [image] It replaces the class's image, if the class allows that. So do cpu, memory and disk.
+ * @property {number | string} [cpu] A number of cores, or a quantity such as "500m".
+ * @property {number | string} [memory] A number of MiB, or a quantity such as "2Gi".
+ * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
+ * @property {boolean} [network] false gives up the network of the class.
  */
-/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings} CreateOptions */
+/**
+ * @typedef {object} WaitOptions
+ * @property {boolean} [failOnLoss] Calls throw Lost once the sandbox has restarted or got a new pod.
+ * @property {(text: string) => unknown} [onProgress] Hears what the sandbox waits for.
+ * @property {AbortSignal} [signal] Cancels the wait.
+ */
+/** @typedef {{user?: string}} UserOption Another user than the class's needs a class with fullRoot. */
+/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings & WaitOptions} CreateOptions */
 /**
  * @typedef {object} SandboxInfo session, sandbox and instance are what connect takes.
  * @property {string} session
@@ -33,6 +45,11 @@ export { CodeContexts } from "./code.js";
  * @property {Date} createdAt
  * @property {Date} [keepUntil]
  * @property {Date} [endAt]
+ * @property {string} [image] An older server leaves it out.
+ * @property {number} [cpu] The limit in cores.
+ * @property {number} [memory] The limit in MiB.
+ * @property {number} [disk] The limit in MiB.
+ * @property {boolean} network It is false if the sandbox was created with network: false.
  */
 /**
  * @typedef {object} Metrics CPU is in cores, and the rest in bytes. A figure is missing if the sandbox cannot tell it,
@@ -48,18 +65,21 @@ export { CodeContexts } from "./code.js";
  */
 /** @typedef {{name: string, type: "create" | "write" | "remove" | "rename" | "chmod"}} FileEvent */
 /** @typedef {{stop: () => void, done: Promise<void>}} Watch done is rejected if the watch ends for another reason than stop. */
+/** @typedef {string | Uint8Array} Input */
 /**
  * @typedef {object} RunOptions
  * @property {string} [cwd]
  * @property {Record<string, string>} [envs]
- * @property {string} [stdin]
+ * @property {Input} [stdin]
+ * @property {string} [user] Another user than the class's needs a class with fullRoot.
+ * @property {number} [maxOutputBytes] How much of the end of each stream the result keeps. The default is 1 MiB.
  * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
  * @property {AbortSignal} [signal] Cancels the call, which kills the command.
  */
 /**
- * @typedef {Omit<RunOptions, "stdin"> & {background: true, stdin?: string | boolean}} BackgroundOptions
+ * @typedef {Omit<RunOptions, "stdin"> & {background: true, stdin?: string | Uint8Array | boolean}} BackgroundOptions
  * There is no timeout by default, and stdin: true keeps the input open for sendStdin.
  */
 /**
@@ -68,7 +88,7 @@ export { CodeContexts } from "./code.js";
  * @property {string} stderr
  * @property {number} exitCode
  * @property {boolean} timedOut
- * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last MiB.
+ * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last maxOutputBytes.
  * @property {boolean} [outOfMemory] A process was killed at the sandbox's memory limit while the command ran.
  * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
  */
@@ -106,6 +126,17 @@ export class Sandbox {
         metadata?: Record<string, string>;
         state?: SandboxInfo["state"];
     }): Promise<SandboxInfo[]>;
+    /**
+     * Ends the runtime's sandboxes that have all of this metadata, without grace, and returns their number. If one cannot
+     * be ended, it ends the others and then throws the error.
+     * @param {string} runtime
+     * @param {{metadata: Record<string, string>, client?: import("./client.js").Client, namespace?: string}} options
+     */
+    static killAll(runtime: string, options: {
+        metadata: Record<string, string>;
+        client?: import("./client.js").Client;
+        namespace?: string;
+    }): Promise<number>;
     /** @private @param {Front} front @param {string} session @param {string} mcpUrl */
     private constructor();
     /** @readonly */
@@ -200,6 +231,7 @@ export class Commands {
  * @typedef {object} ReadLimits
  * @property {number} [maxBytes] The size of the largest file that is read. The default is 256 MiB.
  * @property {number} [timeout] After how many seconds the read fails. The default is 600.
+ * @property {string} [user]
  */
 /** The files of a sandbox. Relative paths start in its working folder. */
 export class Files {
@@ -224,65 +256,65 @@ export class Files {
     /**
      * Yields the pieces of a file, without a timeout.
      * @overload
-     * @param {string} path @param {{format: "stream", maxBytes?: number}} options @returns {Promise<AsyncIterable<Uint8Array>>}
+     * @param {string} path @param {{format: "stream", maxBytes?: number} & UserOption} options @returns {Promise<AsyncIterable<Uint8Array>>}
      */
     read(path: string, options: {
         format: "stream";
         maxBytes?: number;
-    }): Promise<AsyncIterable<Uint8Array>>;
+    } & UserOption): Promise<AsyncIterable<Uint8Array>>;
     /**
      * Replaces a file by text, bytes or a stream, and makes missing folders. A write that breaks off leaves the old file.
-     * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data
+     * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data @param {UserOption} [options]
      */
-    write(path: string, data: string | Uint8Array | AsyncIterable<Uint8Array | string>): Promise<void>;
+    write(path: string, data: string | Uint8Array | AsyncIterable<Uint8Array | string>, options?: UserOption): Promise<void>;
     /**
      * Copies a local file to a path, or what is in a local folder into a folder.
      * Modes, modification times and symbolic links are kept.
-     * @param {string} local @param {string} path @param {{signal?: AbortSignal}} [options]
+     * @param {string} local @param {string} path @param {{signal?: AbortSignal} & UserOption} [options]
      */
     upload(local: string, path: string, options?: {
         signal?: AbortSignal;
-    }): Promise<void>;
+    } & UserOption): Promise<void>;
     /**
      * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
-     * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal}} [options]
+     * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal} & UserOption} [options]
      * @returns {Promise<string[]>} What it left out: links that lead outside, and entries that this system cannot create.
      */
     download(path: string, local: string, options?: {
         maxBytes?: number;
         maxEntries?: number;
         signal?: AbortSignal;
-    }): Promise<string[]>;
-    /** Describes a file, a folder or a link, with its absolute path. @param {string} path */
-    getInfo(path: string): Promise<import("./index.js").Entry>;
-    /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path */
-    makeDir(path: string): Promise<boolean>;
-    /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath */
-    rename(oldPath: string, newPath: string): Promise<import("./index.js").Entry>;
+    } & UserOption): Promise<string[]>;
+    /** Describes a file, a folder or a link, with its absolute path. @param {string} path @param {UserOption} [options] */
+    getInfo(path: string, options?: UserOption): Promise<import("./index.js").Entry>;
+    /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path @param {UserOption} [options] */
+    makeDir(path: string, options?: UserOption): Promise<boolean>;
+    /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath @param {UserOption} [options] */
+    rename(oldPath: string, newPath: string, options?: UserOption): Promise<import("./index.js").Entry>;
     /**
      * Watches a folder from now on. An event's name is relative to it.
-     * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean}} [options]
+     * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean} & UserOption} [options]
      */
     watchDir(path: string, onEvent: (event: FileEvent) => unknown, options?: {
         recursive?: boolean;
-    }): Promise<import("./index.js").Watch>;
+    } & UserOption): Promise<import("./index.js").Watch>;
     /**
      * Lists a folder, up to 8 levels deep.
-     * @param {string} [path] @param {{depth?: number}} [options]
+     * @param {string} [path] @param {{depth?: number} & UserOption} [options]
      * @returns {Promise<Entry[]>}
      */
     list(path?: string, options?: {
         depth?: number;
-    }): Promise<Entry[]>;
-    /** Says whether a file or folder exists. It follows symbolic links. @param {string} path */
-    exists(path: string): Promise<boolean>;
+    } & UserOption): Promise<Entry[]>;
+    /** Says whether a file or folder exists. It follows symbolic links. @param {string} path @param {UserOption} [options] */
+    exists(path: string, options?: UserOption): Promise<boolean>;
     /**
      * Removes a file or an empty folder. With recursive, it removes a folder and its content.
-     * @param {string} path @param {{recursive?: boolean}} [options]
+     * @param {string} path @param {{recursive?: boolean} & UserOption} [options]
      */
     remove(path: string, options?: {
         recursive?: boolean;
-    }): Promise<void>;
+    } & UserOption): Promise<void>;
     #private;
 }
 export type ClientOptions = import("./client.js").ClientOptions;
@@ -301,7 +333,7 @@ export type ConnectOptions = {
     sandbox?: string | undefined;
     namespace?: string | undefined;
     /**
-     * How many seconds to wait for the sandbox. The default is 180.
+     * How many seconds to wait for the sandbox. The default is 180, and create's limit 6 hours.
      */
     timeout?: number | undefined;
     /**
@@ -342,6 +374,46 @@ export type Settings = {
      * Suspends the sandbox where it would otherwise end.
      */
     suspendAtEnd?: boolean | undefined;
+    /**
+     * It replaces the class's image, if the class allows that. So do cpu, memory and disk.
+     */
+    image?: string | undefined;
+    /**
+     * A number of cores, or a quantity such as "500m".
+     */
+    cpu?: string | number | undefined;
+    /**
+     * A number of MiB, or a quantity such as "2Gi".
+     */
+    memory?: string | number | undefined;
+    /**
+     * A number of MiB, or a quantity such as "10Gi".
+     */
+    disk?: string | number | undefined;
+    /**
+     * false gives up the network of the class.
+     */
+    network?: boolean | undefined;
+};
+export type WaitOptions = {
+    /**
+     * Calls throw Lost once the sandbox has restarted or got a new pod.
+     */
+    failOnLoss?: boolean | undefined;
+    /**
+     * Hears what the sandbox waits for.
+     */
+    onProgress?: ((text: string) => unknown) | undefined;
+    /**
+     * Cancels the wait.
+     */
+    signal?: AbortSignal | undefined;
+};
+/**
+ * Another user than the class's needs a class with fullRoot.
+ */
+export type UserOption = {
+    user?: string;
 };
 export type CreateOptions = ConnectOptions & {
     session?: string;
@@ -349,7 +421,7 @@ export type CreateOptions = ConnectOptions & {
     mountId?: string;
     replacesSession?: string;
     delegation?: string;
-} & Settings;
+} & Settings & WaitOptions;
 /**
  * session, sandbox and instance are what connect takes.
  */
@@ -363,6 +435,26 @@ export type SandboxInfo = {
     createdAt: Date;
     keepUntil?: Date | undefined;
     endAt?: Date | undefined;
+    /**
+     * An older server leaves it out.
+     */
+    image?: string | undefined;
+    /**
+     * The limit in cores.
+     */
+    cpu?: number | undefined;
+    /**
+     * The limit in MiB.
+     */
+    memory?: number | undefined;
+    /**
+     * The limit in MiB.
+     */
+    disk?: number | undefined;
+    /**
+     * It is false if the sandbox was created with network: false.
+     */
+    network: boolean;
 };
 /**
  * CPU is in cores, and the rest in bytes. A figure is missing if the sandbox cannot tell it,
@@ -401,10 +493,19 @@ export type Watch = {
     stop: () => void;
     done: Promise<void>;
 };
+export type Input = string | Uint8Array;
 export type RunOptions = {
     cwd?: string | undefined;
     envs?: Record<string, string> | undefined;
-    stdin?: string | undefined;
+    stdin?: Input | undefined;
+    /**
+     * Another user than the class's needs a class with fullRoot.
+     */
+    user?: string | undefined;
+    /**
+     * How much of the end of each stream the result keeps. The default is 1 MiB.
+     */
+    maxOutputBytes?: number | undefined;
     /**
      * After how many seconds the command is killed. 0 means never. The default is the class's.
      */
@@ -421,7 +522,7 @@ export type RunOptions = {
  */
 export type BackgroundOptions = Omit<RunOptions, "stdin"> & {
     background: true;
-    stdin?: string | boolean;
+    stdin?: string | Uint8Array | boolean;
 };
 export type CommandResult = {
     stdout: string;
@@ -429,7 +530,7 @@ export type CommandResult = {
     exitCode: number;
     timedOut: boolean;
     /**
-     * The beginning of stdout or stderr is missing: each holds at most the last MiB.
+     * The beginning of stdout or stderr is missing: each holds at most the last maxOutputBytes.
      */
     truncated: boolean;
     /**
@@ -476,6 +577,7 @@ export type ReadLimits = {
      * After how many seconds the read fails. The default is 600.
      */
     timeout?: number | undefined;
+    user?: string | undefined;
 };
 import * as processes from "./process.js";
 export { CommandHandle, Pty } from "./process.js";

@@ -1,14 +1,16 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // Run commands and work with files in Omnia sandboxes. `npm run types` generates the .d.ts files from the comments.
-import { isUtf8 } from "node:buffer";
+import { constants, isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
-import { callSeconds, retry, slackSeconds, untilReady, within } from "./attempts.js";
+import { Acquisition, checkTimeout, discard } from "./acquire.js";
+import { callSeconds, retry, slackSeconds, within } from "./attempts.js";
+import { amount, choicesOf, mib } from "./choices.js";
 import { CodeContexts, runCode } from "./code.js";
-import { SandboxError } from "./errors.js";
+import { Ended, NotReady, SandboxError } from "./errors.js";
 import * as files from "./files.js";
 import { Front } from "./front.js";
 import * as gateway from "./gateway.js";
-import { checked, tolerated, warnOnce } from "./options.js";
+import { checked, tolerated, warnOnce, wrongOption } from "./options.js";
 import * as processes from "./process.js";
 import { run } from "./run.js";
 import * as transfer from "./transfer.js";
@@ -27,15 +29,18 @@ export { CommandHandle, Pty } from "./process.js";
 
 const maxReadBytes = 256 << 20;
 const connectOptions = "client sandbox namespace timeout instance port path transport";
-const createOptions = "session mountRole mountId replacesSession delegation";
-const runOptions = "cwd envs stdin timeout onStdout onStderr signal background";
+const createOptions = "session mountRole mountId replacesSession delegation failOnLoss onProgress signal";
+const settingOptions = "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk network";
+const runOptions = "cwd envs stdin timeout onStdout onStderr signal background user maxOutputBytes";
+// How many sandboxes killAll ends at once.
+const killsAtOnce = 16;
 
 /**
  * @typedef {object} ConnectOptions
  * @property {import("./client.js").Client} [client] The gateway and the credential. The default is the environment's.
  * @property {string} [sandbox] One of the runtime's sandboxes. The default is its only one.
  * @property {string} [namespace]
- * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180.
+ * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180, and create's limit 6 hours.
  * @property {string} [instance] Tells apart several sandboxes of one name in a session.
  * @property {string} [port] The name of the port of an image's own MCP server.
  * @property {string} [path] The path of that server.
@@ -49,9 +54,23 @@ const runOptions = "cwd envs stdin timeout onStdout onStderr signal background";
  * @property {number} [keepFor] As the method of this name.
  * @property {number} [endAfter] As the method of this name.
  * @property {boolean} [suspendAtEnd] Suspends the sandbox where it would otherwise end.
+ * @property {string} [image] It replaces the class's image, if the class allows that. So do cpu, memory and disk.
+ * @property {number | string} [cpu] A number of cores, or a quantity such as "500m".
+ * @property {number | string} [memory] A number of MiB, or a quantity such as "2Gi".
+ * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
+ * @property {boolean} [network] false gives up the network of the class.
  */
 
-/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings} CreateOptions */
+/**
+ * @typedef {object} WaitOptions
+ * @property {boolean} [failOnLoss] Calls throw Lost once the sandbox has restarted or got a new pod.
+ * @property {(text: string) => unknown} [onProgress] Hears what the sandbox waits for.
+ * @property {AbortSignal} [signal] Cancels the wait.
+ */
+
+/** @typedef {{user?: string}} UserOption Another user than the class's needs a class with fullRoot. */
+
+/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings & WaitOptions} CreateOptions */
 
 /**
  * @typedef {object} SandboxInfo session, sandbox and instance are what connect takes.
@@ -64,6 +83,11 @@ const runOptions = "cwd envs stdin timeout onStdout onStderr signal background";
  * @property {Date} createdAt
  * @property {Date} [keepUntil]
  * @property {Date} [endAt]
+ * @property {string} [image] An older server leaves it out.
+ * @property {number} [cpu] The limit in cores.
+ * @property {number} [memory] The limit in MiB.
+ * @property {number} [disk] The limit in MiB.
+ * @property {boolean} network It is false if the sandbox was created with network: false.
  */
 
 /**
@@ -83,11 +107,15 @@ const runOptions = "cwd envs stdin timeout onStdout onStderr signal background";
 
 /** @typedef {{stop: () => void, done: Promise<void>}} Watch done is rejected if the watch ends for another reason than stop. */
 
+/** @typedef {string | Uint8Array} Input */
+
 /**
  * @typedef {object} RunOptions
  * @property {string} [cwd]
  * @property {Record<string, string>} [envs]
- * @property {string} [stdin]
+ * @property {Input} [stdin]
+ * @property {string} [user] Another user than the class's needs a class with fullRoot.
+ * @property {number} [maxOutputBytes] How much of the end of each stream the result keeps. The default is 1 MiB.
  * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
@@ -95,7 +123,7 @@ const runOptions = "cwd envs stdin timeout onStdout onStderr signal background";
  */
 
 /**
- * @typedef {Omit<RunOptions, "stdin"> & {background: true, stdin?: string | boolean}} BackgroundOptions
+ * @typedef {Omit<RunOptions, "stdin"> & {background: true, stdin?: string | Uint8Array | boolean}} BackgroundOptions
  * There is no timeout by default, and stdin: true keeps the input open for sendStdin.
  */
 
@@ -105,7 +133,7 @@ const runOptions = "cwd envs stdin timeout onStdout onStderr signal background";
  * @property {string} stderr
  * @property {number} exitCode
  * @property {boolean} timedOut
- * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last MiB.
+ * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last maxOutputBytes.
  * @property {boolean} [outOfMemory] A process was killed at the sandbox's memory limit while the command ran.
  * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
  */
@@ -148,29 +176,34 @@ export class Sandbox {
    * @param {string} runtime @param {CreateOptions} [options]
    */
   static async create(runtime, options = {}) {
-    const { envs, metadata, keepFor, endAfter, suspendAtEnd } = tolerated(
-      "Sandbox.create", options, `${connectOptions} ${createOptions} envs metadata keepFor endAfter suspendAtEnd`,
-    );
+    const given = tolerated("Sandbox.create", options, `${connectOptions} ${createOptions} ${settingOptions}`);
+    const { envs, metadata, keepFor, endAfter, suspendAtEnd, timeout, failOnLoss = false, onProgress, signal } = given;
+    checkTimeout(timeout);
+    const choices = choicesOf(given);
+    if (typeof failOnLoss !== "boolean") throw wrongOption("failOnLoss", failOnLoss, "true or false");
+    if (onProgress && typeof onProgress !== "function") throw wrongOption("onProgress", onProgress, "a function");
+    signal?.throwIfAborted();
     const session = options.session ?? randomUUID();
     const front = frontOf(runtime, session, options);
-    const mount = {
+    front.choices = choices;
+    const headers = gateway.withoutEmpty({
       "Omnia-Mount-Role": options.mountRole, "Omnia-Mount-Id": options.mountId,
       "Omnia-Replaces-Session": options.replacesSession, "X-Omnia-Delegation": options.delegation,
-    };
+    });
+    const hasChoices = Object.keys(choices).length > 0;
+    const hasSettings = hasChoices || [envs, metadata, keepFor, endAfter, suspendAtEnd].some((value) => value !== undefined);
+    const settings = { variables: envs, metadata, suspendAtEnd, ...choices };
+    const acquisition = new Acquisition(front, { timeout, headers, onProgress, signal });
     try {
-      if ([envs, metadata, keepFor, endAfter, suspendAtEnd].some((setting) => setting !== undefined)) {
-        const body = { settings: { variables: envs, metadata, suspendAtEnd }, keepForSeconds: keepFor, endAfterSeconds: endAfter };
-        const headers = gateway.withoutEmpty(mount);
-        await untilReady((signal) => front.api("acquire", body, { headers, signal }), options.timeout ?? 180);
-      } else {
-        await acquire(front.transport, front.url, mount, options.timeout);
-      }
+      await acquisition.create(hasSettings ? { settings, keepForSeconds: keepFor, endAfterSeconds: endAfter } : undefined);
+      if (failOnLoss) await acquisition.failOnLoss();
     } catch (error) {
       // Nobody else knows a random session, so nobody else could release it.
-      if (session !== options.session) await gateway.release(front).catch(() => {});
+      if (session !== options.session) await discard(front, signal?.aborted || error instanceof NotReady).catch(() => {});
       throw error;
     }
-    return new Sandbox(front, session, front.url);
+    // Once the sandbox has ended, a call to the plain URL would create one without these options.
+    return new Sandbox(front, session, hasChoices || failOnLoss ? gateway.mustExist(front.url) : front.url);
   }
 
   /**
@@ -179,7 +212,7 @@ export class Sandbox {
    */
   static async connect(runtime, session, options = {}) {
     const front = frontOf(runtime, session, tolerated("Sandbox.connect", options, connectOptions));
-    await acquire(front.transport, gateway.mustExist(front.url), {}, options.timeout);
+    await new Acquisition(front, { timeout: options.timeout }).connect(gateway.mustExist(front.url));
     return new Sandbox(front, session, gateway.mustExist(front.url));
   }
 
@@ -201,6 +234,33 @@ export class Sandbox {
       query.continue = page.continue;
     } while (query.continue);
     return found;
+  }
+
+  /**
+   * Ends the runtime's sandboxes that have all of this metadata, without grace, and returns their number. If one cannot
+   * be ended, it ends the others and then throws the error.
+   * @param {string} runtime
+   * @param {{metadata: Record<string, string>, client?: import("./client.js").Client, namespace?: string}} options
+   */
+  static async killAll(runtime, options) {
+    const { client, namespace, metadata } = checked(options ?? {}, "client namespace metadata");
+    // JSON leaves out what is undefined, and the search would then find more.
+    const values = typeof metadata === "object" ? Object.values(metadata ?? {}) : [];
+    if (!values.length || values.some((value) => typeof value !== "string")) {
+      throw wrongOption("metadata", metadata, "at least one key, and a string for each, so that not every sandbox ends");
+    }
+    const found = await Sandbox.list(runtime, { client, namespace, metadata });
+    const remaining = found.values();
+    /** @type {unknown[]} */
+    const errors = [];
+    await Promise.all(Array.from({ length: killsAtOnce }, async () => {
+      for (const { session, sandbox, instance } of remaining) {
+        const front = frontOf(runtime, session, { client, namespace, sandbox, instance });
+        await retry(() => front.api("end", {})).catch((error) => error instanceof Ended || errors.push(error));
+      }
+    }));
+    if (errors.length) throw errors[0];
+    return found.length;
   }
 
   /** Describes the sandbox. It does not count as use. */
@@ -259,7 +319,7 @@ export class Sandbox {
    */
   async call(tool, args = {}, options = {}) {
     const { signal, timeout = callSeconds } = tolerated("sandbox.call", options, "signal timeout");
-    return within(timeout, (signal) => gateway.call(this.#front, tool, args, { signal }), signal);
+    return within(timeout, (signal) => this.#front.callTool(tool, args, { signal }), signal);
   }
 
   /**
@@ -331,8 +391,9 @@ export class Commands {
    */
   async run(cmd, options = {}) {
     const given = tolerated("commands.run", options, runOptions);
-    const { background, stdin, cwd, envs, timeout, onStdout, onStderr, signal } = given;
-    const rest = { cwd, envs, timeout, onStdout, onStderr, signal };
+    const { background, stdin, cwd, envs, timeout, onStdout, onStderr, signal, user, maxOutputBytes } = given;
+    const rest = { cwd, envs, timeout, onStdout, onStderr, signal, user, maxOutputBytes };
+    if (maxOutputBytes !== undefined) checkOutputLimit(maxOutputBytes);
     if (background) return processes.run(this.#front, cmd, { ...rest, stdin });
     if (stdin === true) throw new TypeError("stdin: true needs background: true: otherwise give the input as a string");
     return run(this.#front, cmd, { ...rest, stdin: stdin || undefined });
@@ -343,6 +404,7 @@ export class Commands {
  * @typedef {object} ReadLimits
  * @property {number} [maxBytes] The size of the largest file that is read. The default is 256 MiB.
  * @property {number} [timeout] After how many seconds the read fails. The default is 600.
+ * @property {string} [user]
  */
 
 /** The files of a sandbox. Relative paths start in its working folder. */
@@ -368,18 +430,19 @@ export class Files {
   /**
    * Yields the pieces of a file, without a timeout.
    * @overload
-   * @param {string} path @param {{format: "stream", maxBytes?: number}} options @returns {Promise<AsyncIterable<Uint8Array>>}
+   * @param {string} path @param {{format: "stream", maxBytes?: number} & UserOption} options @returns {Promise<AsyncIterable<Uint8Array>>}
    */
   /**
    * @param {string} path @param {{format?: "text" | "bytes" | "stream"} & ReadLimits} [options]
    * @returns {Promise<string | Uint8Array | AsyncIterable<Uint8Array>>}
    */
   async read(path, options = {}) {
-    const given = tolerated("files.read", options, "format maxBytes timeout");
+    const given = tolerated("files.read", options, "format maxBytes timeout user");
+    const front = this.#front.asUser(given.user);
     const { format = "text", maxBytes = maxReadBytes, timeout } = given;
-    if (format === "stream") return transfer.read(this.#front, path, maxBytes);
+    if (format === "stream") return transfer.read(front, path, maxBytes);
     if (format !== "text" && format !== "bytes") warnOnce(`files.read: format is "${format}": give "text", "bytes" or "stream"`);
-    const data = await files.read(this.#front, path, maxBytes, timeout);
+    const data = await files.read(front, path, maxBytes, timeout);
     if (format === "bytes") return data;
     if (!isUtf8(data)) throw new SandboxError(`${path} is not UTF-8 text: read it with { format: "bytes" }`, "NotText");
     return data.toString();
@@ -387,78 +450,92 @@ export class Files {
 
   /**
    * Replaces a file by text, bytes or a stream, and makes missing folders. A write that breaks off leaves the old file.
-   * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data
+   * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data @param {UserOption} [options]
    */
-  async write(path, data) {
-    if (typeof data === "object" && Symbol.asyncIterator in data) return transfer.write(this.#front, { path }, data);
-    await files.write(this.#front, path, Buffer.from(data));
+  async write(path, data, options = {}) {
+    const front = this.#frontFor("files.write", options);
+    if (typeof data === "object" && Symbol.asyncIterator in data) return transfer.write(front, { path }, data);
+    await files.write(front, path, Buffer.from(data));
   }
 
   /**
    * Copies a local file to a path, or what is in a local folder into a folder.
    * Modes, modification times and symbolic links are kept.
-   * @param {string} local @param {string} path @param {{signal?: AbortSignal}} [options]
+   * @param {string} local @param {string} path @param {{signal?: AbortSignal} & UserOption} [options]
    */
   async upload(local, path, options = {}) {
-    await transfer.upload(this.#front, local, path, checked(options, "signal").signal);
+    const { signal, user } = checked(options, "signal user");
+    await transfer.upload(this.#front.asUser(user), local, path, signal);
   }
 
   /**
    * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
-   * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal}} [options]
+   * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal} & UserOption} [options]
    * @returns {Promise<string[]>} What it left out: links that lead outside, and entries that this system cannot create.
    */
   async download(path, local, options = {}) {
-    const { maxBytes = 4 * 2 ** 30, maxEntries = 200_000, signal } = checked(options, "maxBytes maxEntries signal");
-    return transfer.download(this.#front, path, local, { maxBytes, maxEntries, signal });
+    const { maxBytes = 4 * 2 ** 30, maxEntries = 200_000, signal, user } = checked(options, "maxBytes maxEntries signal user");
+    return transfer.download(this.#front.asUser(user), path, local, { maxBytes, maxEntries, signal });
   }
 
-  /** Describes a file, a folder or a link, with its absolute path. @param {string} path */
-  getInfo(path) {
-    return retry(() => transfer.describe(this.#front, "Stat", { path }));
+  /** Describes a file, a folder or a link, with its absolute path. @param {string} path @param {UserOption} [options] */
+  async getInfo(path, options = {}) {
+    return retry(() => transfer.describe(this.#frontFor("files.getInfo", options), "Stat", { path }));
   }
 
-  /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path */
-  makeDir(path) {
-    return transfer.makeDir(this.#front, path);
+  /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path @param {UserOption} [options] */
+  async makeDir(path, options = {}) {
+    return transfer.makeDir(this.#frontFor("files.makeDir", options), path);
   }
 
-  /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath */
-  rename(oldPath, newPath) {
-    return transfer.describe(this.#front, "Move", { source: oldPath, destination: newPath });
+  /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath @param {UserOption} [options] */
+  async rename(oldPath, newPath, options = {}) {
+    return transfer.describe(this.#frontFor("files.rename", options), "Move", { source: oldPath, destination: newPath });
   }
 
   /**
    * Watches a folder from now on. An event's name is relative to it.
-   * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean}} [options]
+   * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean} & UserOption} [options]
    */
   async watchDir(path, onEvent, options = {}) {
-    return transfer.watch(this.#front, path, checked(options, "recursive").recursive, onEvent);
+    const { recursive, user } = checked(options, "recursive user");
+    return transfer.watch(this.#front.asUser(user), path, recursive, onEvent);
   }
 
   /**
    * Lists a folder, up to 8 levels deep.
-   * @param {string} [path] @param {{depth?: number}} [options]
+   * @param {string} [path] @param {{depth?: number} & UserOption} [options]
    * @returns {Promise<Entry[]>}
    */
   async list(path = ".", options = {}) {
-    const { depth } = tolerated("files.list", options, "depth");
-    return files.list(this.#front, { path, depth });
+    const { depth, user } = tolerated("files.list", options, "depth user");
+    return files.list(this.#front.asUser(user), { path, depth });
   }
 
-  /** Says whether a file or folder exists. It follows symbolic links. @param {string} path */
-  async exists(path) {
-    return files.exists(this.#front, path);
+  /** Says whether a file or folder exists. It follows symbolic links. @param {string} path @param {UserOption} [options] */
+  async exists(path, options = {}) {
+    return files.exists(this.#frontFor("files.exists", options), path);
   }
 
   /**
    * Removes a file or an empty folder. With recursive, it removes a folder and its content.
-   * @param {string} path @param {{recursive?: boolean}} [options]
+   * @param {string} path @param {{recursive?: boolean} & UserOption} [options]
    */
   async remove(path, options = {}) {
-    const { recursive } = tolerated("files.remove", options, "recursive");
-    await files.remove(this.#front, { path, recursive });
+    const { recursive, user } = tolerated("files.remove", options, "recursive user");
+    await files.remove(this.#front.asUser(user), { path, recursive });
   }
+
+  /** For the methods whose only option is the user. @param {string} call @param {UserOption} options */
+  #frontFor(call, options) {
+    return this.#front.asUser(tolerated(call, options, "user").user);
+  }
+}
+
+/** The result holds strings, and their length is limited. @param {number} bytes */
+function checkOutputLimit(bytes) {
+  if (Number.isInteger(bytes) && bytes >= 1 && bytes <= constants.MAX_STRING_LENGTH) return;
+  throw wrongOption("maxOutputBytes", bytes, `a whole number from 1 to ${constants.MAX_STRING_LENGTH}`);
 }
 
 /** @param {any} item @returns {SandboxInfo} */
@@ -467,6 +544,11 @@ function infoOf(item) {
   return {
     session: item.sessionID, sandbox, instance, claim: item.claimName, state: item.state.toLowerCase(), metadata: item.metadata ?? {},
     createdAt: new Date(item.createdAt), ...(item.keepUntil && { keepUntil: new Date(item.keepUntil) }), ...(item.endAt && { endAt: new Date(item.endAt) }),
+    ...(item.image && { image: item.image }),
+    ...(item.cpu && { cpu: amount(item.cpu) }),
+    ...(item.memory && { memory: Math.floor(amount(item.memory) / mib) }),
+    ...(item.disk && { disk: Math.floor(amount(item.disk) / mib) }),
+    network: !item.settings?.noNetwork,
   };
 }
 
@@ -474,15 +556,4 @@ function infoOf(item) {
 function frontOf(runtime, session, options) {
   const transport = transportOf(options.client);
   return new Front(transport.settings.sandboxUrl(runtime, session, options), transport);
-}
-
-/**
- * @param {gateway.Transport} transport @param {string} url @param {Record<string, string | undefined>} headers
- * @param {number} [timeout]
- */
-function acquire(transport, url, headers, timeout) {
-  return untilReady((signal, report) => {
-    const onProgress = (/** @type {unknown} */ _, /** @type {string} */ text) => report(text);
-    return gateway.request(transport, url, "tools/list", {}, { headers, signal, onProgress });
-  }, timeout);
 }

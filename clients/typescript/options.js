@@ -1,3 +1,5 @@
+import { inspect } from "node:util";
+
 const warnings = new Set();
 
 /** Returns a message for each option that is not known. @param {object} options @param {string} names */
@@ -30,6 +32,11 @@ export function tolerated(call, options, names) {
   if (typeof options !== "object" || options === null) return {};
   for (const complaint of complaints(options, names)) warnOnce(`${call}: ${complaint}`);
   return options;
+}
+
+/** @param {string} name @param {unknown} value @param {string} remedy */
+export function wrongOption(name, value, remedy) {
+  return new TypeError(`${name} is ${inspect(value).slice(0, 100)}: give ${remedy}`);
 }
 
 /** @param {string} warning */

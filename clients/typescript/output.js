@@ -12,10 +12,16 @@ import { Tail } from "./tail.js";
 
 /** The output of a process: it goes to the callbacks, and its end is kept for the result. */
 export class Output {
-  #stdout = { tail: new Tail(), decoder: new StringDecoder() };
-  #stderr = { tail: new Tail(), decoder: new StringDecoder() };
+  #stdout;
+  #stderr;
   /** How many bytes the process had written up to the last that were taken. */
   offset = 0;
+
+  /** @param {number} [maxBytes] How much of each stream the result keeps. */
+  constructor(maxBytes) {
+    this.#stdout = { tail: new Tail(maxBytes), decoder: new StringDecoder() };
+    this.#stderr = { tail: new Tail(maxBytes), decoder: new StringDecoder() };
+  }
 
   /**
    * @param {{stdout?: string, stderr?: string, pty?: string}} data An event of the process, in base64.

@@ -2,27 +2,29 @@
  * Starts a process. Its output is followed from the start if there is a callback.
  * @param {any} front @param {string | readonly string[]} cmd
  * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object,
- *   signal?: AbortSignal}} options
+ *   user?: string, maxOutputBytes?: number, signal?: AbortSignal}} options
  * @param {OutputCallbacks} callbacks
  */
-export function start(front: any, cmd: string | readonly string[], { cwd, envs, timeout, stdin, pty, signal }: {
+export function start(front: any, cmd: string | readonly string[], { cwd, envs, timeout, stdin, pty, user, maxOutputBytes, signal }: {
     cwd?: string;
     envs?: Record<string, string>;
     timeout?: number;
     stdin?: boolean;
     pty?: object;
+    user?: string;
+    maxOutputBytes?: number;
     signal?: AbortSignal;
 }, callbacks: OutputCallbacks): Promise<CommandHandle>;
 /**
  * Starts a command in the background, and sends it its input. It kills the command if that fails.
  * @param {any} front @param {string | readonly string[]} cmd
- * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | boolean}} options
+ * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | Uint8Array | boolean}} options
  */
-export function run(front: any, cmd: string | readonly string[], { cwd, envs, stdin, timeout, onStdout, onStderr, signal }: Omit<import("./index.js").RunOptions, "stdin"> & {
-    stdin?: string | boolean;
+export function run(front: any, cmd: string | readonly string[], { stdin, onStdout, onStderr, ...options }: Omit<import("./index.js").RunOptions, "stdin"> & {
+    stdin?: string | Uint8Array | boolean;
 }): Promise<CommandHandle>;
-/** Fails at once if the sandbox does not know the process. @param {any} front @param {number} pid */
-export function connect(front: any, pid: number): Promise<CommandHandle>;
+/** Fails at once if the sandbox does not know the process. @param {any} sandbox @param {number} pid */
+export function connect(sandbox: any, pid: number): Promise<CommandHandle>;
 /** @param {any} front @returns {Promise<ProcessInfo[]>} */
 export function list(front: any): Promise<ProcessInfo[]>;
 /**
@@ -32,19 +34,21 @@ export function list(front: any): Promise<ProcessInfo[]>;
  * @property {(data: Uint8Array) => unknown} [onData] Gets the bytes of all streams.
  */
 /** @typedef {{pid: number, cmd: string, args: string[], cwd?: string}} ProcessInfo */
-/** @typedef {OutputCallbacks & {cmd?: string | readonly string[], rows?: number, cols?: number, cwd?: string, envs?: Record<string, string>, timeout?: number}} PtyOptions */
+/** @typedef {OutputCallbacks & {cmd?: string | readonly string[], rows?: number, cols?: number, cwd?: string, envs?: Record<string, string>, timeout?: number, user?: string}} PtyOptions */
 /** A process in a sandbox. It runs whether or not anybody waits for it, and keeps its sandbox in use only while somebody follows its output. */
 export class CommandHandle {
     /**
      * @param {any} front @param {number} pid
-     * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController}} [options]
+     * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController,
+     *   maxOutputBytes?: number}} [options]
      */
-    constructor(front: any, pid: number, { tag, notice, callbacks, stream, abort }?: {
+    constructor(front: any, pid: number, { tag, notice, callbacks, stream, abort, maxOutputBytes }?: {
         tag?: string;
         notice?: string;
         callbacks?: OutputCallbacks;
         stream?: AsyncGenerator<any, void>;
         abort?: AbortController;
+        maxOutputBytes?: number;
     });
     /** @readonly */
     readonly pid: number;
@@ -112,4 +116,5 @@ export type PtyOptions = OutputCallbacks & {
     cwd?: string;
     envs?: Record<string, string>;
     timeout?: number;
+    user?: string;
 };

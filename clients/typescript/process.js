@@ -7,6 +7,7 @@ import { checked, milliseconds, processConfig } from "./options.js";
 import { Output } from "./output.js";
 
 const service = "/process.Process/";
+const ptyOptions = "cmd rows cols cwd envs timeout user onStdout onStderr onData";
 const inputPieceBytes = 1 << 20;
 // The pauses in seconds before each new attempt to attach. They outlast the restart of a gateway.
 const reattachDelays = [0, 0.2, 0.5, 1, 2, 4, 8];
@@ -18,14 +19,14 @@ const reattachDelays = [0, 0.2, 0.5, 1, 2, 4, 8];
  * @property {(data: Uint8Array) => unknown} [onData] Gets the bytes of all streams.
  */
 /** @typedef {{pid: number, cmd: string, args: string[], cwd?: string}} ProcessInfo */
-/** @typedef {OutputCallbacks & {cmd?: string | readonly string[], rows?: number, cols?: number, cwd?: string, envs?: Record<string, string>, timeout?: number}} PtyOptions */
+/** @typedef {OutputCallbacks & {cmd?: string | readonly string[], rows?: number, cols?: number, cwd?: string, envs?: Record<string, string>, timeout?: number, user?: string}} PtyOptions */
 
 /** A process in a sandbox. It runs whether or not anybody waits for it, and keeps its sandbox in use only while somebody follows its output. */
 export class CommandHandle {
   #front;
   #selector;
   #notice;
-  #output = new Output();
+  #output;
   /** @type {OutputCallbacks} */
   #callbacks = {};
   /** @type {import("./output.js").End | undefined} */
@@ -35,10 +36,12 @@ export class CommandHandle {
 
   /**
    * @param {any} front @param {number} pid
-   * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController}} [options]
+   * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController,
+   *   maxOutputBytes?: number}} [options]
    */
-  constructor(front, pid, { tag, notice, callbacks = {}, stream, abort } = {}) {
+  constructor(front, pid, { tag, notice, callbacks = {}, stream, abort, maxOutputBytes } = {}) {
     this.#front = front;
+    this.#output = new Output(maxOutputBytes);
     this.#notice = notice;
     // Another process may get the pid after a restart of the sandbox, but not the tag.
     this.#selector = tag ? { tag } : { pid };
@@ -164,36 +167,36 @@ export class CommandHandle {
  * Starts a process. Its output is followed from the start if there is a callback.
  * @param {any} front @param {string | readonly string[]} cmd
  * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object,
- *   signal?: AbortSignal}} options
+ *   user?: string, maxOutputBytes?: number, signal?: AbortSignal}} options
  * @param {OutputCallbacks} callbacks
  */
-export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, signal }, callbacks) {
+export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, user, maxOutputBytes, signal }, callbacks) {
   if (!cmd.length) throw new TypeError("cmd is empty: give a command line, or a program and its arguments");
   signal?.throwIfAborted();
   const tag = randomUUID();
   const abort = new AbortController();
   const process = processConfig(cmd, { cwd, envs });
   const request = { process, tag, stdin: stdin ?? false, pty, timeoutMs: milliseconds(timeout) };
-  const stream = front.stream(`${service}Start`, request, { signal: abort.signal });
+  const stream = front.asUser(user).stream(`${service}Start`, request, { signal: abort.signal });
   const { value } = await stream.next();
   if (!value) throw interrupted("the stream ended early");
   const { event, notice } = value;
   if (Object.values(callbacks).some(Boolean)) {
-    return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort });
+    return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort, maxOutputBytes });
   }
   await stream.return();
-  return new CommandHandle(front, event.start.pid, { tag, notice });
+  return new CommandHandle(front, event.start.pid, { tag, notice, maxOutputBytes });
 }
 
 /**
  * Starts a command in the background, and sends it its input. It kills the command if that fails.
  * @param {any} front @param {string | readonly string[]} cmd
- * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | boolean}} options
+ * @param {Omit<import("./index.js").RunOptions, "stdin"> & {stdin?: string | Uint8Array | boolean}} options
  */
-export async function run(front, cmd, { cwd, envs, stdin, timeout, onStdout, onStderr, signal }) {
-  const handle = await start(front, cmd, { cwd, envs, timeout, stdin: Boolean(stdin), signal }, { onStdout, onStderr });
+export async function run(front, cmd, { stdin, onStdout, onStderr, ...options }) {
+  const handle = await start(front, cmd, { ...options, stdin: Boolean(stdin) }, { onStdout, onStderr });
   try {
-    if (stdin && typeof stdin === "string") {
+    if (stdin instanceof Uint8Array || (stdin && typeof stdin === "string")) {
       await handle.sendStdin(stdin).then(() => handle.closeStdin()).catch((error) => {
         if (!(error instanceof ToolError)) throw error; // The process need not read all of it.
       });
@@ -205,8 +208,9 @@ export async function run(front, cmd, { cwd, envs, stdin, timeout, onStdout, onS
   }
 }
 
-/** Fails at once if the sandbox does not know the process. @param {any} front @param {number} pid */
-export async function connect(front, pid) {
+/** Fails at once if the sandbox does not know the process. @param {any} sandbox @param {number} pid */
+export async function connect(sandbox, pid) {
+  const front = await sandbox.untilRestart(); // After a restart, the pid is another's.
   const stream = front.stream(`${service}Connect`, { process: { pid }, offset: 0 });
   const { value } = await stream.next();
   await stream.return();
@@ -233,7 +237,8 @@ export class Pty {
    * @param {PtyOptions} [options]
    */
   async create(options = {}) {
-    const { cmd = ["", "-i"], rows, cols, cwd, envs, timeout, ...callbacks } = checked(options, "cmd rows cols cwd envs timeout onStdout onStderr onData");
-    return start(this.#front, cmd, { cwd, envs: { TERM: "xterm-256color", ...envs }, timeout, pty: { size: { rows, cols } } }, callbacks);
+    const { cmd = ["", "-i"], rows, cols, cwd, envs, timeout, user, ...callbacks } = checked(options, ptyOptions);
+    const pty = { size: { rows, cols } };
+    return start(this.#front, cmd, { cwd, envs: { TERM: "xterm-256color", ...envs }, timeout, user, pty }, callbacks);
   }
 }

@@ -8,6 +8,9 @@ import { Output } from "./output.js";
 import * as processes from "./process.js";
 import { keptBytes } from "./tail.js";
 
+// The tool server can withhold all output but this much of its end.
+const maxTailBytes = 1 << 20;
+
 /** @typedef {import("./front.js").Front} Front */
 /** @typedef {import("./index.js").RunOptions} RunOptions */
 
@@ -19,8 +22,9 @@ export function run(front, cmd, options) {
   if (!cmd?.length) throw new ToolError("cmd is empty: give a command line, or a list of arguments", "ToolError");
   if (given < 0) throw new ToolError(`timeout is ${given}: give a number of seconds, or 0 for no limit`, "ToolError");
   if (timeout === 0) return runAsProcess(front, cmd, { ...options, timeout });
+  const asUser = front.asUser(options.user);
   const seconds = timeout === undefined ? callSeconds : timeout + slackSeconds;
-  return within(seconds, (signal) => runOnce(front, cmd, { ...options, timeout, signal }), options.signal);
+  return within(seconds, (signal) => runOnce(asUser, cmd, { ...options, timeout, signal }), options.signal);
 }
 
 /**
@@ -30,12 +34,17 @@ export function run(front, cmd, options) {
 async function runAsProcess(front, cmd, options) {
   // The callback makes the handle follow the output from its first byte.
   const handle = await processes.run(front, cmd, { ...options, onStdout: options.onStdout ?? (() => {}) });
+  let result;
   try {
-    return await handle.wait({ signal: options.signal });
+    result = await handle.wait({ signal: options.signal });
   } catch (error) {
     await Promise.allSettled([handle.disconnect(), handle.kill()]);
     throw error;
   }
+  const needsAllOutput = front.failOnLoss || (options.maxOutputBytes ?? 0) > keptBytes;
+  if (!handle.missedBytes || !needsAllOutput) return result;
+  const lost = `the command has run, but ${handle.missedBytes} bytes of its output were lost while its connection was broken`;
+  throw new Interrupted(`${lost}: run it again, or redirect its output to a file`, "Interrupted");
 }
 
 /**
@@ -43,14 +52,15 @@ async function runAsProcess(front, cmd, options) {
  * @param {Front} front @param {string | readonly string[]} cmd @param {RunOptions} options
  */
 async function runOnce(front, cmd, options) {
-  const { stdin, timeout, onStdout, onStderr, signal } = options;
+  const { stdin, timeout, onStdout, onStderr, maxOutputBytes = keptBytes, signal } = options;
   const request = {
     process: processConfig(cmd, options),
     timeoutMs: timeout && milliseconds(timeout),
     // Without a callback, what the result cannot hold need not cross the network.
-    tailBytes: onStdout || onStderr ? 0 : keptBytes,
+    tailBytes: onStdout || onStderr || maxOutputBytes > maxTailBytes ? 0 : maxOutputBytes,
   };
-  const messages = front.stream("/process.Process/Run", request, { input: stdin && String(stdin), signal, oneReason: true });
+  const input = stdin instanceof Uint8Array ? stdin : stdin && String(stdin);
+  const messages = front.stream("/process.Process/Run", request, { input, signal, oneReason: true });
   let first;
   try {
     first = await messages.next();
@@ -58,7 +68,7 @@ async function runOnce(front, cmd, options) {
     if (!fallback.isNeeded(error)) throw error;
     return fallback.run(front, cmd, options);
   }
-  const output = new Output();
+  const output = new Output(maxOutputBytes);
   let end;
   let inCallback = false;
   try {

@@ -47,6 +47,8 @@ def tool_error(error: Mapping[str, Any]) -> SandboxError:
         return error_for("TooManyRequests", error["message"])
     if error["code"] in ("data_loss", "unavailable"):
         return Interrupted(error["message"], "Interrupted")
+    if error.get("reason") == "UnknownUser":
+        return ToolError(error["message"], "UnknownUser")
     return error_with_code(error["message"], TOOL_REASONS.get(error["code"], "ToolError"), error.get("errno"))
 
 
@@ -56,7 +58,7 @@ def file_error(error: Mapping[str, Any]) -> SandboxError:
 
 def basic_error(error: Mapping[str, Any]) -> SandboxError:
     """For the calls that have an MCP tool too. Their reason is ToolError either way."""
-    if error["code"] == "unavailable":  # The sandbox is ending, which is not the tool's error.
+    if error["code"] == "unavailable" or error.get("reason") == "UnknownUser":  # MCP has neither.
         return tool_error(error)
     return error_with_code(error["message"], "ToolError", error.get("errno", IMPLIED_ERRNO.get(error["code"])))
 
@@ -305,7 +307,7 @@ class Front:
 
 def _cannot_switch(user: str) -> SandboxError:
     message = f"this sandbox cannot run anything as {user!r}: leave user out, or use a class with fullRoot"
-    return SandboxError(message + " (kubectl sandbox init --full-root writes one)", "Unsupported")
+    return SandboxError(message + " (kubectl sandbox init --full-root writes one)", "UserUnsupported")
 
 
 async def _checked(response: Response, read_error: ReadError = tool_error) -> Response:

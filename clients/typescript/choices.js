@@ -1,0 +1,73 @@
+// The image, the size and the network that a caller chooses for one sandbox.
+import { wrongOption } from "./options.js";
+
+export const mib = 2 ** 20;
+const quantityPattern = /^(\d+\.?\d*|\.\d+)(?:([eE][-+]?\d{1,2})|([KMGTPE]i|[numkMGTPE])?)$/;
+/** @type {Record<string, number>} */
+const factors = Object.fromEntries([
+  ...["n", "u", "m", "", "k", "M", "G", "T", "P", "E"].map((unit, i) => [unit, 1000 ** (i - 3)]),
+  ...["Ki", "Mi", "Gi", "Ti", "Pi", "Ei"].map((unit, i) => [unit, 1024 ** (i + 1)]),
+]);
+
+/** @typedef {{image?: string, cpu?: string, memory?: string, disk?: string, noNetwork?: true}} Choices */
+
+/** Returns the value of a Kubernetes quantity such as "500m" or "2Gi", or NaN if it is not one. @param {unknown} text */
+export function amount(text) {
+  const match = typeof text === "string" && quantityPattern.exec(text);
+  if (!match) return NaN;
+  const [, number, exponent = "", unit = ""] = match;
+  const factor = factors[unit];
+  // A division is exact where a product with 0.001 is not.
+  return factor < 1 ? Number(number) / Math.round(1 / factor) : Number(number + exponent) * factor;
+}
+
+/**
+ * Checks the options, and returns those that were given as the API's settings.
+ * @param {import("./index.js").Settings} options
+ * @returns {Choices}
+ */
+export function choicesOf({ image, cpu, memory, disk, network = true }) {
+  if (image !== undefined && !(typeof image === "string" && /^\S+$/.test(image))) {
+    throw wrongOption("image", image, 'a reference such as "registry.example.com/team/app:1"');
+  }
+  if (typeof network !== "boolean") throw wrongOption("network", network, "true or false");
+  return {
+    ...(image !== undefined && { image }),
+    ...(cpu !== undefined && { cpu: cpuOf(cpu) }),
+    ...(memory !== undefined && { memory: sizeOf("memory", memory) }),
+    ...(disk !== undefined && { disk: sizeOf("disk", disk) }),
+    ...(!network && { noNetwork: true }),
+  };
+}
+
+/**
+ * Returns the option of the first choice that the answer to an acquire does not confirm.
+ * @param {Choices} choices @param {{settings?: Record<string, unknown>} | undefined} answer
+ */
+export function unconfirmed(choices, answer) {
+  for (const [name, value] of Object.entries(choices)) {
+    const confirmed = answer?.settings?.[name];
+    // Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth.
+    const isQuantity = ["cpu", "memory", "disk"].includes(name);
+    const same = isQuantity ? Math.abs(amount(confirmed) - amount(value)) < 0.00099 : confirmed === value;
+    if (!same) return name === "noNetwork" ? "network" : name;
+  }
+  return undefined;
+}
+
+/** @param {number | string} cores */
+function cpuOf(cores) {
+  const quantity = typeof cores === "number" ? `${Math.round(cores * 1000)}m` : cores;
+  if (amount(quantity) >= 0.001) return quantity;
+  throw wrongOption("cpu", cores, 'a number of cores from 0.001, or a quantity such as "500m"');
+}
+
+/**
+ * Less than a MiB is a mistake: "512" means bytes, and "512m" thousandths of a byte.
+ * @param {string} option @param {number | string} size
+ */
+function sizeOf(option, size) {
+  const quantity = typeof size === "number" ? `${Math.floor(size)}Mi` : size;
+  if (amount(quantity) >= mib) return quantity;
+  throw wrongOption(option, size, 'a number of MiB from 1, or a quantity of at least 1Mi such as "2Gi"');
+}
