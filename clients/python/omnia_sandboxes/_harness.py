@@ -92,8 +92,15 @@ class Run:
         # The sessions that this run must end, each with its renewal once its sandbox is ready.
         self._sessions: dict[str, futures.Future[None] | None] = {}
         self._last_warning = -math.inf
+        self._checked = False
         self._pid = os.getpid()
         atexit.register(self._end_at_exit)
+
+    async def check(self) -> None:
+        """Fails if the gateway cannot be reached, or the caller may not use the runtime. It asks only once."""
+        if not self._checked:
+            await AsyncSandbox.list(self.runtime, metadata=self.metadata, client=await client())
+            self._checked = True
 
     async def create(
         self, name: str, *, image: str | None = None, cpu: float | str | None = None, memory: int | str | None = None,
@@ -133,11 +140,14 @@ class Run:
             self._forget(session)
         await _shielded(self._end_matching({}))
 
-    async def keep(self, sandbox: AsyncSandbox) -> None:
-        """Leaves a sandbox running for KEPT_SECONDS, also after the program has ended."""
-        self._forget(sandbox.session)
-        extend = functools.partial(_lease.set_lifetime, sandbox, KEPT_SECONDS)
-        await _shielded(self._persist(f"keep sandbox {sandbox.session}", extend))
+    async def keep(self, *sandboxes: AsyncSandbox) -> None:
+        """Leaves sandboxes running for KEPT_SECONDS, also after the program has ended."""
+        calls = []
+        for sandbox in sandboxes:
+            self._forget(sandbox.session)
+            extend = functools.partial(_lease.set_lifetime, sandbox, KEPT_SECONDS)
+            calls.append(_shielded(self._persist(f"keep sandbox {sandbox.session}", extend)))
+        await asyncio.gather(*calls)
 
     def _forget(self, session: str) -> None:
         if renewal := self._sessions.pop(session, None):

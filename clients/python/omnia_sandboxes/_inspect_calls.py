@@ -1,0 +1,190 @@
+"""A sample's commands and files, with the results and errors that Inspect AI defines for them.
+
+Inspect shows some errors to the model and goes on: TimeoutError, SandboxUnavailableError and those of files. So only
+what the task has caused is raised as one of these. Everything else is a fault, and stays a SandboxError.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import os
+import posixpath
+import time
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import TypeVar
+
+from inspect_ai.util import (
+    ExecResult,
+    OutputLimitExceededError,
+    SandboxEnvironmentLimits,
+    SandboxTimeoutError,
+    SandboxUserUnsupportedError,
+)
+
+from ._asyncio import AsyncSandbox
+from ._errors import Interrupted, Limit, NotReady, SandboxError, ToolError
+from ._inspect_config import Healthcheck, OmniaConfig
+from ._process import AsyncCommandHandle
+
+T = TypeVar("T")
+
+# How long a call is repeated while the gateway or the sandbox cannot be reached.
+OUTAGE_SECONDS = 60
+# The timeout of a command that has none. The class's default is meant for models, and is far too short.
+UNLIMITED_SECONDS = 365 * 24 * 3600
+# How long the service's command is watched for an early failure, and the pause between two health checks.
+SETTLE_SECONDS = 1
+USER_REASONS = ("UnknownUser", "UserUnsupported")
+
+
+class Calls:
+    """The calls to one sandbox. After its first fault, every call raises that fault."""
+
+    def __init__(self, sandbox: AsyncSandbox, config: OmniaConfig) -> None:
+        self.sandbox = sandbox
+        self.fault: SandboxError | None = None
+        self._config = config
+        self._folder = config.working_dir or "."
+
+    async def prepare(self) -> None:
+        """Does what Docker does before a container counts as started."""
+        files = self.sandbox.files
+        if self._config.working_dir:
+            await self._call(partial(files.make_dir, self._folder), repeatable=True)
+        else:
+            self._folder = (await self._call(partial(files.get_info, "."), repeatable=True)).path
+        if self._config.user:  # An unknown user fails here, and not in the model's first tool call.
+            await self._call(partial(files.get_info, "/", user=self._config.user), repeatable=True)
+        if wanted := self._config.architecture:
+            found = (await self.exec(["uname", "-m"])).stdout.strip()
+            if found != wanted:
+                message = f"the task's platform needs {wanted}, but its sandbox runs on {found or 'an unknown one'}"
+                raise SandboxError(message + ": use a class that selects such nodes", "Configuration")
+        service = await self._start_service() if self._config.command else None
+        if self._config.healthcheck:
+            await self._wait_until_healthy(self._config.healthcheck, service)
+        elif service:
+            await self._settle(service)
+
+    async def exec(
+        self, command: Sequence[str], stdin: str | bytes | None = None, cwd: str | None = None,
+        env: Mapping[str, str] | None = None, user: str | None = None, timeout: float | None = None,
+    ) -> ExecResult[str]:
+        variables = {**self._config.env, **(env or {})}
+        _refuse_null_bytes(*command, *variables, *variables.values())
+        run = partial(
+            self.sandbox.commands.run, command, self._path(cwd), variables, timeout or UNLIMITED_SECONDS, stdin=stdin,
+            user=user or self._config.user, max_output_bytes=SandboxEnvironmentLimits.MAX_EXEC_OUTPUT_SIZE,
+        )
+        try:
+            result = await self._call(run)
+        except ToolError as error:
+            if error is self.fault:
+                raise
+            if isinstance(error, PermissionError):
+                raise _os_error(error, command[0]) from error
+            # These are a shell's exit codes for a program that is missing, and for one that cannot start.
+            return ExecResult(False, 127 if error.code == "ENOENT" else 126, "", f"{error}\n")
+        if result.timed_out:
+            message = f"the command was killed at its timeout of {timeout} seconds"
+            raise SandboxTimeoutError(message, result.stdout + result.stderr or None, reason="command")
+        return ExecResult(result.exit_code == 0, result.exit_code, result.stdout, result.stderr)
+
+    async def read(self, file: str, user: str | None) -> bytes:
+        limit = SandboxEnvironmentLimits.MAX_READ_FILE_SIZE
+        read = partial(self.sandbox.files.read, self._path(file), "bytes", max_bytes=limit, user=self._file_user(user))
+        try:
+            return await self._call(read, repeatable=True)
+        except SandboxError as error:
+            if error is self.fault:
+                raise
+            if isinstance(error, NotADirectoryError):  # Inspect's callers do not expect it for a missing file.
+                raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), file) from error
+            if isinstance(error, ToolError):
+                raise _os_error(error, file) from error
+            raise OutputLimitExceededError(SandboxEnvironmentLimits.MAX_READ_FILE_SIZE_STR, None) from error
+
+    async def write(self, file: str, contents: str | bytes, user: str | None) -> None:
+        write = partial(self.sandbox.files.write, self._path(file), contents, user=self._file_user(user))
+        try:
+            await self._call(write, repeatable=True)
+        except ToolError as error:
+            if error is self.fault:
+                raise
+            raise _os_error(error, file) from error
+
+    async def _call(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
+        """Repeats an action that has not reached the sandbox, or that may run twice. It records a fault."""
+        temporary = (NotReady, Limit, Interrupted) if repeatable else (NotReady, Limit)
+        deadline = time.monotonic() + OUTAGE_SECONDS
+        while not self.fault:
+            try:
+                return await action()
+            except SandboxError as error:
+                if error.reason in USER_REASONS:
+                    raise SandboxUserUnsupportedError(str(error)) from error
+                if error.reason == "TooLarge" or (isinstance(error, ToolError) and error.code):
+                    raise
+                if isinstance(error, temporary) and time.monotonic() < deadline:
+                    await asyncio.sleep(min(error.retry_after or 0.5, 5))
+                else:
+                    self.fault = self.fault or error
+        raise self.fault
+
+    def _path(self, path: str | None) -> str:
+        _refuse_null_bytes(path or "")
+        return posixpath.join(self._folder, path) if path else self._folder
+
+    def _file_user(self, user: str | None) -> str | None:
+        if user == "":  # The default user may be root, which this caller has not asked for.
+            raise SandboxUserUnsupportedError("user is empty: give a user's name, or None")
+        return user or self._config.user
+
+    async def _start_service(self) -> AsyncCommandHandle:
+        config = self._config
+        # Its input stays open, because some programs end with it.
+        return await self._call(lambda: self.sandbox.commands.run(
+            config.command, self._folder, config.env, background=True, stdin=True, user=config.user,
+        ))
+
+    async def _settle(self, service: AsyncCommandHandle | None) -> None:
+        """Waits for SETTLE_SECONDS, and fails if the service's command has failed."""
+        pause = time.monotonic() + SETTLE_SECONDS
+        with suppress(TimeoutError):
+            result = await self._call(partial(service.wait, timeout=SETTLE_SECONDS)) if service else None
+            if result and result.exit_code != 0:
+                output = (result.stdout + result.stderr)[-2000:]
+                raise SandboxError(f"the service's command has exited with {result.exit_code}: {output}", "ServiceFailed")
+        await asyncio.sleep(pause - time.monotonic())
+
+    async def _wait_until_healthy(self, check: Healthcheck, service: AsyncCommandHandle | None) -> None:
+        deadline = time.monotonic() + check.deadline
+        while True:
+            await self._settle(service)
+            try:
+                result = await self.exec(check.command, timeout=check.timeout)
+            except SandboxTimeoutError as error:
+                outcome = str(error)
+            else:
+                if result.success:
+                    return
+                outcome = f"exit code {result.returncode}: {(result.stdout + result.stderr)[-2000:]}"
+            if time.monotonic() >= deadline:
+                message = f"the service's healthcheck has not passed within {check.deadline:g} seconds: {outcome}"
+                raise SandboxError(message, "ServiceFailed")
+
+
+def _refuse_null_bytes(*texts: object) -> None:
+    """Inspect shows the model a ValueError with Python's own words for it."""
+    if any("\0" in str(text) for text in texts):
+        raise ValueError("embedded null byte")
+
+
+def _os_error(error: ToolError, path: str) -> OSError:
+    """Returns the error of a local file, with the path as the caller gave it."""
+    number = getattr(errno, str(error.code), errno.EIO)
+    kind = PermissionError if isinstance(error, PermissionError) else OSError
+    return kind(number, os.strerror(number), path)

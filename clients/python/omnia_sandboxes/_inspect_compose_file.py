@@ -1,0 +1,113 @@
+"""Reads the text of a compose file as Docker Compose does: its YAML, its variables and its units."""
+
+from __future__ import annotations
+
+import functools
+import re
+from collections.abc import Mapping
+from typing import Any
+
+import yaml
+
+_VARIABLE = re.compile(r"\$(?:(?P<dollar>\$)|(?P<name>[A-Za-z_]\w*)|\{)", re.ASCII)
+_EXPRESSION = re.compile(r"([A-Za-z_]\w*)(?:(:?)([-+?])(.*))?", re.ASCII | re.DOTALL)
+_SIZE = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?", re.IGNORECASE)
+_DURATION_PART = re.compile(r"(\d+(?:\.\d+)?)(us|ms|s|m|h)")
+_UNIT_SECONDS = {"us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
+
+
+class _Loader(yaml.SafeLoader):
+    """Reads every scalar but null as text. PyYAML would turn a variable's value of 3.10 into 3.1, and no into False."""
+
+    yaml_implicit_resolvers = {
+        first: [(tag, pattern) for tag, pattern in resolvers if tag.endswith((":null", ":merge"))]
+        for first, resolvers in yaml.SafeLoader.yaml_implicit_resolvers.items()
+    }
+
+
+@functools.lru_cache(maxsize=16)
+def _parse(text: str) -> Any:
+    """All samples of a task usually share one file."""
+    try:
+        return yaml.load(text, _Loader)
+    except yaml.YAMLError as error:
+        raise ValueError(f"it is not valid YAML: {error}") from None
+
+
+def load(text: str, variables: Mapping[str, str]) -> Any:
+    """Returns the document as dicts, lists, strings and None, with the variables substituted in its values."""
+
+    def resolve(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {key: resolve(item) for key, item in value.items()}
+        if isinstance(value, list):
+            return [resolve(item) for item in value]
+        return None if value is None else substitute(str(value), variables)
+
+    return resolve(_parse(text))
+
+
+def substitute(text: str, variables: Mapping[str, str]) -> str:
+    """Replaces $NAME, ${NAME}, ${NAME:-default}, ${NAME:+alternative}, ${NAME:?error} and $$."""
+    result = ""
+    position = 0
+    while match := _VARIABLE.search(text, position):
+        result += text[position : match.start()]
+        position = match.end()
+        if match["dollar"]:
+            result += "$"
+        elif match["name"]:
+            result += variables.get(match["name"], "")
+        else:
+            end = _closing_brace(text, position)
+            result += _evaluate(text[position:end], variables)
+            position = end + 1
+    return result + text[position:]
+
+
+def _closing_brace(text: str, start: int) -> int:
+    depth = 1
+    for index in range(start, len(text)):
+        depth += {"{": 1, "}": -1}.get(text[index], 0)
+        if depth == 0:
+            return index
+    raise ValueError(f"{text!r} lacks a closing brace: write $$ for a dollar sign")
+
+
+def _evaluate(expression: str, variables: Mapping[str, str]) -> str:
+    match = _EXPRESSION.fullmatch(expression)
+    if not match:
+        raise ValueError(f"${{{expression}}} is not a valid variable: write $$ for a dollar sign")
+    name, colon, operator, argument = match.groups()
+    value = variables.get(name, "")
+    is_set = bool(value) if colon else name in variables
+    if operator == "+":
+        return substitute(argument, variables) if is_set else ""
+    if is_set or not operator:
+        return value
+    if operator == "?":
+        raise ValueError(f"the variable {name} is required: {substitute(argument, variables) or 'set it'}")
+    return substitute(argument, variables)
+
+
+def size_in_bytes(key: str, text: object) -> int:
+    """Docker's units are binary: 1g and 1gb are both 1 GiB."""
+    match = _SIZE.fullmatch(str(text))
+    if not match:
+        raise ValueError(f"{key} is {text!r}: give a size such as 512m or 2g")
+    exponent = " kmgt".index((match[2] or " ").lower())
+    return int(float(match[1]) * 1024**exponent)
+
+
+def seconds(key: str, text: object) -> float:
+    if text == "0":
+        return 0
+    if not isinstance(text, str) or not text or _DURATION_PART.sub("", text):
+        raise ValueError(f"{key} is {text!r}: give a duration such as 30s or 1m30s")
+    return sum(float(number) * _UNIT_SECONDS[unit] for number, unit in _DURATION_PART.findall(text))
+
+
+def number(key: str, text: object) -> float:
+    if not re.fullmatch(r"\d+(\.\d*)?|\.\d+", str(text)):
+        raise ValueError(f"{key} is {text!r}: give a number")
+    return float(str(text))
