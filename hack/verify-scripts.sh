@@ -2,8 +2,8 @@
 # Lints Python with ruff and JavaScript with oxlint, and checks the types of all but tests with mypy and tsc.
 # It leaves out the files in hack/tools/scripts/unchecked.list, which are older than these checks.
 # With --install-only it only installs these tools.
-# The evaluation harnesses take too long to install, so their types count as Any. With --providers it only checks the
-# providers, against the real types in the environments that test/evaluations/install.sh has made.
+# The evaluation harnesses take too long to install, so their types count as Any. With --provider HARNESS it only checks
+# that harness's provider, against the real types in the environment that test/evaluations/install.sh has made.
 set -o errexit -o nounset -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -29,18 +29,19 @@ sources() { checked "$@" | { grep -vE '(^|/)(test|testdata)/|(^|/)test_[^/]*$|\.
 # on_input runs a command on the files that its input names, unless there are none.
 on_input() { xargs --no-run-if-empty --delimiter='\n' "$@"; }
 
-# check_provider checks the files of the provider for the harness $1, whose import name is $2.
-check_provider() {
-	local python=bin/python-$1/bin/python
-	"$python_env/bin/mypy" --strict --follow-imports=silent --cache-dir "bin/mypy-$1" --python-executable "$python" \
-		--python-version "$("$python" -c 'import sys; print("%d.%d" % sys.version_info[:2])')" \
-		"clients/python/omnia_sandboxes/$2.py" $(checked "clients/python/omnia_sandboxes/_$1_*.py")
-}
+# provider prints the files of the provider for a harness.
+provider() { checked "clients/python/omnia_sandboxes/$1*.py" "clients/python/omnia_sandboxes/_$1_*.py"; }
+providers() { provider inspect && provider harbor; }
+mypy=("$python_env/bin/mypy" --strict --follow-imports=silent)
+# PyYAML has no types.
+provider_mypy=("${mypy[@]}" --disable-error-code import-untyped --allow-subclassing-any)
 
 install_python_tools
-if [[ ${1:-} == --providers ]]; then
-	check_provider inspect inspect_ai
-	check_provider harbor harbor
+if [[ ${1:-} == --provider ]]; then
+	python=bin/python-${2:?name the harness: inspect or harbor}/bin/python
+	version=$("$python" -c 'import sysconfig; print(sysconfig.get_python_version())')
+	provider "$2" | on_input "${provider_mypy[@]}" --cache-dir ".mypy_cache/$2" \
+		--python-executable "$python" --python-version "$version"
 	exit
 fi
 hack/install-packages.sh
@@ -49,8 +50,9 @@ hack/install-packages.sh
 [[ ${1:-} != --install-only ]] || exit 0
 
 checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
-sources '*.py' | PYTHONPATH=bin/python on_input "$python_env/bin/mypy" --strict --follow-imports=silent \
-	--config-file "$config/mypy.ini"
+sources '*.py' | grep -vxF "$(providers)" | PYTHONPATH=bin/python on_input "${mypy[@]}"
+providers | PYTHONPATH=bin/python on_input "${provider_mypy[@]}" --cache-dir .mypy_cache/providers \
+	--ignore-missing-imports --allow-untyped-decorators --no-warn-return-any --no-warn-unused-ignores
 checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings \
 	--ignore-pattern '*.d.ts' # tsc writes those
 sources '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict --skipLibCheck \

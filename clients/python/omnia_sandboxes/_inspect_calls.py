@@ -37,6 +37,8 @@ OUTAGE_SECONDS = 60
 UNLIMITED_SECONDS = 365 * 24 * 3600
 # How long the service's command is watched for an early failure, and the pause between two health checks.
 SETTLE_SECONDS = 1
+# How much of a failed command's output an error quotes.
+QUOTED_CHARACTERS = 2000
 USER_REASONS = ("UnknownUser", "UserUnsupported")
 
 
@@ -95,9 +97,11 @@ class Calls:
 
     async def read(self, file: str, user: str | None) -> bytes:
         limit = SandboxEnvironmentLimits.MAX_READ_FILE_SIZE
-        read = partial(self.sandbox.files.read, self._path(file), "bytes", max_bytes=limit, user=self._file_user(user))
         try:
-            return await self._call(read, repeatable=True)
+            return await self._call(
+                lambda: self.sandbox.files.read(self._path(file), "bytes", max_bytes=limit, user=self._file_user(user)),
+                repeatable=True,
+            )
         except SandboxError as error:
             if error is self.fault:
                 raise
@@ -156,8 +160,9 @@ class Calls:
         with suppress(TimeoutError):
             result = await self._call(partial(service.wait, timeout=SETTLE_SECONDS)) if service else None
             if result and result.exit_code != 0:
-                output = (result.stdout + result.stderr)[-2000:]
-                raise SandboxError(f"the service's command has exited with {result.exit_code}: {output}", "ServiceFailed")
+                output = (result.stdout + result.stderr)[-QUOTED_CHARACTERS:]
+                message = f"the service's command has exited with {result.exit_code}: {output}"
+                raise SandboxError(message, "ServiceFailed")
         await asyncio.sleep(pause - time.monotonic())
 
     async def _wait_until_healthy(self, check: Healthcheck, service: AsyncCommandHandle | None) -> None:
@@ -171,7 +176,7 @@ class Calls:
             else:
                 if result.success:
                     return
-                outcome = f"exit code {result.returncode}: {(result.stdout + result.stderr)[-2000:]}"
+                outcome = f"exit code {result.returncode}: {(result.stdout + result.stderr)[-QUOTED_CHARACTERS:]}"
             if time.monotonic() >= deadline:
                 message = f"the service's healthcheck has not passed within {check.deadline:g} seconds: {outcome}"
                 raise SandboxError(message, "ServiceFailed")

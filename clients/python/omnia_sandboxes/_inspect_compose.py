@@ -42,7 +42,9 @@ _CAUSES = {
     "ports": "a sandbox publishes no ports",
     "restart": "the command is started once",
 }
-_ARCHITECTURES = {"linux/amd64": "x86_64", "linux/x86_64": "x86_64", "linux/arm64": "aarch64", "linux/arm64/v8": "aarch64"}
+_ARCHITECTURES = {
+    "linux/amd64": "x86_64", "linux/x86_64": "x86_64", "linux/arm64": "aarch64", "linux/arm64/v8": "aarch64",
+}
 # Commands whose only purpose is to keep a container running, which a sandbox does anyway.
 _KEEP_ALIVE = re.compile(r"(\S*/)?(tail -[fF] /dev/null|sleep (inf|infinity)|(ba)?sh)")
 
@@ -207,5 +209,6 @@ def _healthcheck(check: Mapping[str, Any]) -> Healthcheck | None:
     interval = seconds("healthcheck.interval", check.get("interval", "0")) or 30
     start_period = seconds("healthcheck.start_period", check.get("start_period", "0"))
     retries = number("healthcheck.retries", check.get("retries", 0)) or 3
-    command = words if kind == "CMD" else ["/bin/sh", "-c", *words]
-    return Healthcheck(command=tuple(command), timeout=timeout, deadline=start_period + retries * (interval + timeout))
+    shell = () if kind == "CMD" else ("/bin/sh", "-c")
+    deadline = start_period + retries * (interval + timeout)
+    return Healthcheck(command=(*shell, *map(str, words)), timeout=timeout, deadline=deadline)

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, ConfigDict, Field
 
 
-class Healthcheck(BaseModel, frozen=True, extra="forbid"):
+class _Strict(BaseModel):
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+
+class Healthcheck(_Strict):
     """A command that must succeed within deadline seconds before a sample starts. One attempt has timeout seconds."""
 
     command: tuple[str, ...] = Field(min_length=1)
@@ -13,7 +17,7 @@ class Healthcheck(BaseModel, frozen=True, extra="forbid"):
     deadline: float = Field(default=180, gt=0)
 
 
-class OmniaConfig(BaseModel, frozen=True, extra="forbid"):
+class OmniaConfig(_Strict):
     """The sandbox of a task or a sample: sandbox=SandboxEnvironmentSpec("omnia", OmniaConfig(image=...)).
 
     What is left out comes from the runtime's class. As with Inspect's own default, there is no network unless the task

@@ -210,6 +210,5 @@ def _text_of(file: str) -> str:
         raise _refusal(file, error) from None
 
 
-def _refusal(source: str, cause: object) -> Exception:
-    refusal: Exception = PrerequisiteError(f"The sandbox omnia cannot run {source}: {cause}.")
-    return refusal
+def _refusal(source: str, cause: object) -> PrerequisiteError:
+    return PrerequisiteError(f"The sandbox omnia cannot run {source}: {cause}.")
