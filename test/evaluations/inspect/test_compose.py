@@ -1,0 +1,173 @@
+"""What the provider makes of a task's configuration. These tests need no cluster."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+from inspect_ai import Task, eval
+from inspect_ai._util.error import PrerequisiteError
+from inspect_ai.dataset import Sample
+from inspect_ai.solver import solver
+from inspect_ai.util import ComposeConfig, ComposeService, SandboxEnvironmentSpec
+from omnia_sandboxes._inspect_compose_file import substitute
+from omnia_sandboxes.inspect_ai import Healthcheck, OmniaConfig, _resolve
+
+
+def resolve(text: str, **metadata: object) -> OmniaConfig:
+    Path("compose.yaml").write_text(text)
+    return _resolve("compose.yaml", metadata)
+
+
+def service(keys: str, rest: str = "") -> str:
+    return f"services:\n  default: {{image: app, {keys}}}\n{rest}"
+
+
+def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PASSED", "from the shell")
+    Path(".env").write_text("REGISTRY=registry.example.com\nPASSED=from the file\n")
+    Path("app.env").write_text("A=overridden\nB='two words'\n")
+    assert resolve("""
+        x-common: &common
+          init: true
+          user: 1000:1000
+        services:
+          main:
+            <<: *common
+            x-default: true
+            image: ${REGISTRY}/app:${SAMPLE_METADATA_IMAGE_TAG}
+            build: .
+            platform: linux/amd64
+            working_dir: /app
+            env_file: [app.env, {path: absent.env, required: false}]
+            environment: {A: 3.10, FLAG: no, PASSED: null, UNSET_EVERYWHERE: null, PRICE: $$5}
+            entrypoint: [env]
+            command: server --name 'a b'
+            healthcheck: {test: curl localhost, interval: 1s, timeout: 500ms, retries: 4, start_period: 1m}
+            deploy: {resources: {limits: {cpus: 0.5, memory: 1.5gb}, reservations: {memory: 64m}}}
+            storage_opt: {size: 10G}
+            privileged: false
+            cap_add: []
+    """, **{"image tag": 7}) == OmniaConfig(
+        name="main", image="registry.example.com/app:7", architecture="x86_64", user="1000:1000", working_dir="/app",
+        env={"A": "3.10", "B": "two words", "FLAG": "no", "PASSED": "from the shell", "PRICE": "$5"},
+        command=("env", "server", "--name", "a b"), cpu=0.5, memory="1536Mi", disk="10240Mi", network=True,
+        healthcheck=Healthcheck(command=("/bin/sh", "-c", "curl localhost"), timeout=0.5, deadline=66),
+    )
+
+
+@pytest.mark.parametrize(("text", "field", "expected"), [
+    (service("network_mode: none"), "network", False),
+    (service("network_mode: bridge"), "network", True),
+    (service("networks: [a]", "networks: {a: {internal: true}}"), "network", False),
+    (service("", "networks: {default: {internal: true}}"), "network", False),
+    (service("networks: {a: , b: }", "networks: {a: {internal: true}, b: }"), "network", True),
+    (service("cpus: 2"), "cpu", 2),
+    (service("cpus: 0"), "cpu", None),
+    (service("mem_limit: 2g, memswap_limit: 2g"), "memory", "2048Mi"),
+    (service("mem_limit: 100000000"), "memory", "100000000"),
+    (service("environment: [A=b=c, EMPTY=]"), "env", {"A": "b=c", "EMPTY": ""}),
+    (service("command: tail -f /dev/null, restart: always"), "command", ()),
+    (service("entrypoint: [/bin/sleep], command: [infinity]"), "command", ()),
+    (service("command: [bash, -c, sleep infinity]"), "command", ()),
+    (service("command: /bin/bash, tty: true, stdin_open: true"), "command", ()),
+    (service("command: sh -c 'nginx; sleep infinity'"), "command", ("sh", "-c", "nginx; sleep infinity")),
+    (service("healthcheck: {test: [CMD, 'true']}"), "healthcheck", Healthcheck(command=("true",))),
+    (service("healthcheck: {test: [NONE]}"), "healthcheck", None),
+    (service("healthcheck: {disable: true}"), "healthcheck", None),
+])
+def test_a_key(text: str, field: str, expected: object) -> None:
+    assert getattr(resolve(text), field) == expected
+
+
+@pytest.mark.parametrize(("text", "expected"), [
+    ("$SET ${SET}x $UNSET.", "a ax ."),
+    ("${EMPTY:-d} ${EMPTY-d} ${UNSET-d} ${SET:-d}", "d  d a"),
+    ("${EMPTY:+d} ${EMPTY+d} ${UNSET+d} ${SET:+d}", " d  d"),
+    ("${UNSET:-${EMPTY:-${SET}}}!", "a!"),
+    ("$$SET $${SET} $ $1 ${EMPTY?}", "$SET ${SET} $ $1 "),
+    ("$DOLLAR", "$SET"),
+])
+def test_variables(text: str, expected: str) -> None:
+    assert substitute(text, {"SET": "a", "EMPTY": "", "DOLLAR": "$SET"}) == expected
+
+
+@pytest.mark.parametrize(("text", "named"), [
+    (service("", "  db: {image: db}"), "several services (default, db)"),
+    (service("gpus: all"), "gpus is not supported (a sandbox has no GPUs)"),
+    (service("runtime: nvidia"), "runtime is not supported"),
+    (service("deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}"), "devices is not supported"),
+    (service("privileged: true, volumes: ['.:/app']"), "(a sandbox is never privileged); volumes is not"),
+    ("services: {default: {build: .}}", "build without an image"),
+    ("services: {default: {init: true}}", "image is missing"),
+    (service("cap_drop: [ALL]"), "cap_drop is not supported"),
+    (service("read_only: true"), "read_only is not supported"),
+    (service("key_of_the_future: 1"), "key_of_the_future is not supported"),
+    (service("deploy: {replicas: 2}"), "deploy.replicas is not supported"),
+    (service("deploy: {resources: {limits: {pids: 9}}}"), "deploy.resources.limits.pids is not supported"),
+    (service("command: server, restart: always"), "restart is not supported"),
+    (service("mem_limit: 1g, memswap_limit: 2g"), "memswap_limit is not supported"),
+    (service("network_mode: host"), "network_mode host is not supported"),
+    (service("networks: {a: {aliases: [web]}}"), "networks.a.aliases is not supported"),
+    (service("networks: [a]", "networks: {a: {external: true}}"), "external network a"),
+    (service("platform: windows/amd64"), "platform windows/amd64"),
+    (service("", "include: [other.yaml]"), "include is not supported"),
+    (service("mem_limit: much"), "the memory limit is 'much'"),
+    (service("cpus: -1"), "cpus is '-1'"),
+    (service("working_dir: app"), "working_dir"),
+    (service("env_file: absent.env"), "absent.env does not exist"),
+    (service("command: \"echo 'a\""), "command cannot be split"),
+    (service("healthcheck: {interval: 1s}"), "healthcheck.test"),
+    (service("healthcheck: {test: ls, interval: soon}"), "healthcheck.interval is 'soon'"),
+    (service("user: '${UNSET_USER:?name one}'"), "UNSET_USER is required: name one"),
+    (service("user: '${UNSET_USER'"), "lacks a closing brace"),
+    (service("deploy: large"), "deploy is not a mapping"),
+    ("services: [", "not valid YAML"),
+    ("- a list", "the document is not a mapping"),
+    ("", "no services"),
+])
+def test_a_refusal_names_its_cause(text: str, named: str) -> None:
+    with pytest.raises(PrerequisiteError, match="cannot run compose.yaml: (?s:.*)" + re.escape(named)):
+        resolve(text)
+
+
+def test_a_compose_config_is_read_like_a_file() -> None:
+    config = ComposeConfig(services={"default": ComposeService(image="app", cpus=2, network_mode="none", init=True)})
+    assert _resolve(config, {}) == OmniaConfig(image="app", cpu=2)
+
+
+def test_without_a_configuration_there_is_no_network() -> None:
+    assert _resolve(None, {}).network is False
+
+
+def test_a_configuration_survives_the_log() -> None:
+    config = OmniaConfig(image="app", memory=512, env={"A": "b"}, healthcheck=Healthcheck(command=("true",)))
+    spec = SandboxEnvironmentSpec("omnia", config)
+    assert {SandboxEnvironmentSpec.model_validate_json(spec.model_dump_json())} == {spec}
+
+
+@pytest.mark.parametrize(("files", "named"), [
+    ({"Dockerfile": "FROM app"}, "a Dockerfile is not supported"),
+    ({"compose.yaml": service("", "  db: {image: db}")}, "several services"),
+    ({"compose.yaml": service("privileged: '${SAMPLE_METADATA_PRIVILEGED}'")}, "privileged is not supported"),
+])
+def test_an_evaluation_is_refused_before_any_sample_runs(files: dict[str, str], named: str) -> None:
+    """The task is written for Docker, and Inspect finds its files. Only the last sample asks for privileges."""
+    solved = []
+
+    @solver
+    def record():
+        async def solve(state, generate):
+            solved.append(state.sample_id)
+            return state
+
+        return solve
+
+    for name, text in files.items():
+        Path(name).write_text(text)
+    samples = [Sample("input", metadata={"privileged": privileged}) for privileged in (False, True)]
+    [log] = eval(Task(samples, solver=record(), sandbox="docker"), model="mockllm/model", sandbox="omnia")
+    assert log.status == "error"
+    assert named in log.error.message
+    assert solved == []
