@@ -33,15 +33,14 @@ on_input() { xargs --no-run-if-empty --delimiter='\n' "$@"; }
 provider() { checked "clients/python/omnia_sandboxes/$1*.py" "clients/python/omnia_sandboxes/_$1_*.py"; }
 providers() { provider inspect && provider harbor; }
 mypy=("$python_env/bin/mypy" --strict --follow-imports=silent)
-# PyYAML has no types.
-provider_mypy=("${mypy[@]}" --disable-error-code import-untyped --allow-subclassing-any)
 
 install_python_tools
 if [[ ${1:-} == --provider ]]; then
 	python=bin/python-${2:?name the harness: inspect or harbor}/bin/python
 	version=$("$python" -c 'import sysconfig; print(sysconfig.get_python_version())')
-	provider "$2" | on_input "${provider_mypy[@]}" --cache-dir ".mypy_cache/$2" \
-		--python-executable "$python" --python-version "$version"
+	# Harbor has no py.typed, and its syntax may be newer than the Python that runs mypy.
+	provider "$2" | on_input "${mypy[@]}" --cache-dir ".mypy_cache/$2" --python-executable "$python" \
+		--python-version "$version" --native-parser --follow-untyped-imports --untyped-calls-exclude yaml
 	exit
 fi
 hack/install-packages.sh
@@ -51,8 +50,9 @@ hack/install-packages.sh
 
 checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
 sources '*.py' | grep -vxF "$(providers)" | PYTHONPATH=bin/python on_input "${mypy[@]}"
-providers | PYTHONPATH=bin/python on_input "${provider_mypy[@]}" --cache-dir .mypy_cache/providers \
-	--ignore-missing-imports --allow-untyped-decorators --no-warn-return-any --no-warn-unused-ignores
+providers | PYTHONPATH=bin/python on_input "${mypy[@]}" --cache-dir .mypy_cache/providers \
+	--ignore-missing-imports --disable-error-code import-untyped --allow-subclassing-any --allow-untyped-decorators \
+	--no-warn-return-any --no-warn-unused-ignores
 checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings \
 	--ignore-pattern '*.d.ts' # tsc writes those
 sources '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict --skipLibCheck \
