@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -33,6 +34,7 @@ type SandboxAcquireSpec struct {
 	Declaration *Declaration
 	RequestedBy *RequestedBy
 	WaitSeconds *int32
+	KeepWaiting bool
 }
 
 type SandboxSettings struct {
@@ -42,6 +44,11 @@ type SandboxSettings struct {
 	AutoResume      bool
 	RequireNoEgress bool
 	PrivatePreviews bool
+	Image           string
+	CPU             *resource.Quantity
+	Memory          *resource.Quantity
+	Disk            *resource.Quantity
+	NoNetwork       bool
 }
 
 type Declaration struct {
@@ -60,6 +67,7 @@ type SandboxAcquireStatus struct {
 	Phase             Phase
 	Addresses         map[string]string
 	Mount             *SandboxMount
+	Settings          *SandboxSettings
 	Created           bool
 	WokenAt           *metav1.MicroTime
 	LastDisruption    *Disruption

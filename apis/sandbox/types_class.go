@@ -49,6 +49,8 @@ type SandboxClassSpec struct {
 	ImagePullSecrets  []corev1.LocalObjectReference
 	Args              []string
 	Env               []EnvVar
+	FullRoot          bool
+	AllowedSettings   *AllowedSettings
 	User              *ClassUser
 	UserNamespace     UserNamespaceMode
 	WorkingDir        string
@@ -88,6 +90,14 @@ type ClassPort struct {
 type ClassUser struct {
 	Name string
 	UID  *int64
+	Sudo bool
+}
+
+type AllowedSettings struct {
+	Images    []string
+	MaxCPU    *resource.Quantity
+	MaxMemory *resource.Quantity
+	MaxDisk   *resource.Quantity
 }
 
 type ToolServer struct {

@@ -50,6 +50,9 @@ type SandboxInfo struct {
 	Settings       *SandboxSettings
 	ToolPort       string
 	PreviewAddress PreviewAddress
+	Image          string
+	FullRoot       bool
+	User           string
 	CPU            *resource.Quantity
 	Memory         *resource.Quantity
 	Disk           *resource.Quantity

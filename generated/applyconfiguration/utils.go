@@ -45,6 +45,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.AgentToolApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AllowedService"):
 		return &sandboxv1alpha1.AllowedServiceApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AllowedSettings"):
+		return &sandboxv1alpha1.AllowedSettingsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("BoundConnection"):
 		return &sandboxv1alpha1.BoundConnectionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("BoundSession"):

@@ -40,6 +40,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.AgentSpec{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref),
 		v1alpha1.AgentTool{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref),
 		v1alpha1.AllowedService{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref),
+		v1alpha1.AllowedSettings{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedSettings(ref),
 		v1alpha1.BoundConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref),
 		v1alpha1.BoundSession{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundSession(ref),
 		v1alpha1.BrowserSession{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_BrowserSession(ref),
@@ -1512,6 +1513,58 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref common.Refe
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedSettings(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AllowedSettings are the images and sizes that a request may choose. The class's own are always allowed.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"images": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "images are patterns of image references (at most 64). Each is a registry, a repository, or a repository with a tag or digest, and may end in *, such as registry.example.com/team-a/*. The class's imagePullSecrets are used for all of them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"maxCPU": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxCPU is the largest settings.cpu.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"maxMemory": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxMemory is the largest settings.memory.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"maxDisk": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxDisk is the largest settings.disk.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			resource.Quantity{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -1942,9 +1995,16 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassUser(ref common.Reference
 					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid is the user ID (0 to 65535). Defaults to 65532, or to 0 if name is root. A class with a workspace must use 65532. Root runs only in its own user namespace, and has no capabilities.",
+							Description: "uid is the user ID (0 to 65535). Defaults to 65532, or to 0 if name is root. A class with a workspace must use 65532. Root runs only in its own user namespace, and has no capabilities unless the class has fullRoot.",
 							Type:        []string{"integer"},
 							Format:      "int64",
+						},
+					},
+					"sudo": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sudo lets the user run sudo without a password, if the image has that program. It requires fullRoot.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},
@@ -2128,9 +2188,22 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							},
 						},
 					},
+					"fullRoot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fullRoot makes a sandbox behave like a container that Docker started: root can install packages and switch users, and a command can run as any user of the image. The pod has a user namespace, and meets the baseline Pod Security Standard. The namespace needs the label sandbox.omnia/full-root=allowed. It requires toolServer, and rules out filesystem.workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"allowedSettings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allowedSettings lets a request choose another image or size. It requires toolServer.",
+							Ref:         ref(v1alpha1.AllowedSettings{}.OpenAPIModelName()),
+						},
+					},
 					"user": {
 						SchemaProps: spec.SchemaProps{
-							Description: "user is the user that the sandbox's processes run as. Defaults to the user ID 65532.",
+							Description: "user is the user that the sandbox's processes run as. Defaults to the user ID 65532. With fullRoot, it is the user of commands that name none, and defaults to root.",
 							Ref:         ref(v1alpha1.ClassUser{}.OpenAPIModelName()),
 						},
 					},
@@ -2143,7 +2216,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"workingDir": {
 						SchemaProps: spec.SchemaProps{
-							Description: "workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's working directory. With toolServer, it defaults to the first of these that exists: the workspace, the first scratch volume, /tmp.",
+							Description: "workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's working directory. With toolServer and without fullRoot, it defaults to the first of these that exists: the workspace, the first scratch volume, /tmp.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2362,7 +2435,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
+			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
 	}
 }
 
@@ -4443,6 +4516,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 							Format:      "int32",
 						},
 					},
+					"keepWaiting": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keepWaiting says that the caller will retry until the claim is Bound. While it does, a Queued or Pending claim does not expire, for up to 6 hours. The claim keeps its position in the queue for a minute after the call has ended, even if the connection broke.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"agentRuntime", "sessionID", "handle"},
 			},
@@ -4499,6 +4579,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 						SchemaProps: spec.SchemaProps{
 							Description: "mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.",
 							Ref:         ref(v1alpha1.SandboxMount{}.OpenAPIModelName()),
+						},
+					},
+					"settings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "settings confirms the claim's image, cpu, memory, disk and noNetwork, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
+							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
 					"created": {
@@ -4580,7 +4666,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxInfo{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxInfo{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -5338,9 +5424,22 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							},
 						},
 					},
+					"fullRoot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fullRoot makes a sandbox behave like a container that Docker started: root can install packages and switch users, and a command can run as any user of the image. The pod has a user namespace, and meets the baseline Pod Security Standard. The namespace needs the label sandbox.omnia/full-root=allowed. It requires toolServer, and rules out filesystem.workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"allowedSettings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allowedSettings lets a request choose another image or size. It requires toolServer.",
+							Ref:         ref(v1alpha1.AllowedSettings{}.OpenAPIModelName()),
+						},
+					},
 					"user": {
 						SchemaProps: spec.SchemaProps{
-							Description: "user is the user that the sandbox's processes run as. Defaults to the user ID 65532.",
+							Description: "user is the user that the sandbox's processes run as. Defaults to the user ID 65532. With fullRoot, it is the user of commands that name none, and defaults to root.",
 							Ref:         ref(v1alpha1.ClassUser{}.OpenAPIModelName()),
 						},
 					},
@@ -5353,7 +5452,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"workingDir": {
 						SchemaProps: spec.SchemaProps{
-							Description: "workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's working directory. With toolServer, it defaults to the first of these that exists: the workspace, the first scratch volume, /tmp.",
+							Description: "workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's working directory. With toolServer and without fullRoot, it defaults to the first of these that exists: the workspace, the first scratch volume, /tmp.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -5566,7 +5665,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
+			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
 	}
 }
 
@@ -6046,6 +6145,27 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 					"previewAddress": {
 						SchemaProps: spec.SchemaProps{
 							Description: "previewAddress is the class's toolServer.previewAddress.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image is the sandbox's image.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"fullRoot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fullRoot is true if the class has fullRoot, so that commands and file operations can name any user of the image.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is the name of the user that commands run as by default, if the class determines it.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -7009,7 +7129,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. All of them work with pools. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
+				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image, cpu, memory, disk or noNetwork make the sandbox differ from the pool's. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"variables": {
@@ -7070,9 +7190,43 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 							Format:      "",
 						},
 					},
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image replaces the class's image. It must match one of the class's allowedSettings.images.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"cpu": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cpu replaces the class's CPU limit, up to its allowedSettings.maxCPU. The request changes in proportion, as it does for memory and disk.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"memory": {
+						SchemaProps: spec.SchemaProps{
+							Description: "memory replaces the class's memory limit, up to its allowedSettings.maxMemory.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"disk": {
+						SchemaProps: spec.SchemaProps{
+							Description: "disk replaces the class's ephemeral storage limit, up to its allowedSettings.maxDisk. Each scratch volume on disk may use all of it.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"noNetwork": {
+						SchemaProps: spec.SchemaProps{
+							Description: "noNetwork gives the sandbox none of the Connections, Services and DNS of its class.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 			},
 		},
+		Dependencies: []string{
+			resource.Quantity{}.OpenAPIModelName()},
 	}
 }
 

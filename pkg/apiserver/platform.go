@@ -41,6 +41,9 @@ func (o *PlatformOptions) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar((*string)(&o.UserNamespaces), "user-namespaces", string(o.UserNamespaces),
 		"Whether sandboxes without a workspace or a RuntimeClass get a user namespace: Always, Never or Auto. With Auto, "+
 			"they get one once a probe pod has shown that user namespaces work on their kind of node. A class can override it.")
+	fs.StringSliceVar(&o.FullRootRuntimeClasses, "full-root-runtime-classes", o.FullRootRuntimeClasses,
+		"RuntimeClasses, separated by commas, with which a class with fullRoot runs without a user namespace. List only "+
+			"those that keep root away from the node's kernel, such as Kata or gVisor. The admission policy must list them too.")
 	fs.BoolVar(&o.ImageVolumes, "image-volumes", o.ImageVolumes,
 		"Mount the tool server as an image volume on kinds of node where a probe pod has shown that this works. Otherwise an init container copies it.")
 	fs.BoolVar(&o.ReserveDisk, "reserve-disk", o.ReserveDisk,
@@ -64,6 +67,11 @@ func (o *PlatformOptions) validate() []error {
 	for _, name := range o.PullSecrets {
 		if len(validation.IsDNS1123Subdomain(name)) > 0 {
 			errs = append(errs, fmt.Errorf("--image-pull-secret is %q: write the name of a Secret, without its namespace", name))
+		}
+	}
+	for _, name := range o.FullRootRuntimeClasses {
+		if len(validation.IsDNS1123Subdomain(name)) > 0 {
+			errs = append(errs, fmt.Errorf("--full-root-runtime-classes has %q: write the name of a RuntimeClass", name))
 		}
 	}
 	for _, err := range append(metav1validation.ValidateLabels(o.Labels, field.NewPath("--pod-label")),

@@ -120,13 +120,14 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		return nil, err
 	}
 	c.credentials.keys, c.credentials.ring = callerKeys, c.Keys.Ring
+	namespaces := c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()
 	claims, err := sandboxclaim.NewStorage(sandboxclaim.Config{
 		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
-		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()}.Find,
+		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: namespaces}.Find,
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Host.CoreV1()), Connections: connections.Find, Keys: c.Keys.Ring,
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
 		Sessions: sessions.Find, EnrolmentClass: c.EnrolmentClass, MaxKeep: c.MaxKeep, PreviewDomain: c.PreviewDomain,
-		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables,
+		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables, Namespaces: namespaces,
 	})
 	if err != nil {
 		return nil, err

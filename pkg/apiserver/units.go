@@ -23,13 +23,14 @@ import (
 
 // bodiesWithUnits has the type of each request body in which people write durations or quantities, by resource and subresource.
 var bodiesWithUnits = map[[2]string]reflect.Type{
-	{"sandboxclasses"}:         reflect.TypeFor[v1alpha1.SandboxClass](),
-	{"clustersandboxclasses"}:  reflect.TypeFor[v1alpha1.ClusterSandboxClass](),
-	{"agents"}:                 reflect.TypeFor[v1alpha1.Agent](),
-	{"trusttiers"}:             reflect.TypeFor[v1alpha1.TrustTier](),
-	{"agentsessions"}:          reflect.TypeFor[v1alpha1.AgentSession](),
-	{"sandboxclaims"}:          reflect.TypeFor[v1alpha1.SandboxClaim](),
-	{"sandboxclaims", "enrol"}: reflect.TypeFor[v1alpha1.SandboxEnrol](),
+	{"sandboxclasses"}:           reflect.TypeFor[v1alpha1.SandboxClass](),
+	{"clustersandboxclasses"}:    reflect.TypeFor[v1alpha1.ClusterSandboxClass](),
+	{"agents"}:                   reflect.TypeFor[v1alpha1.Agent](),
+	{"trusttiers"}:               reflect.TypeFor[v1alpha1.TrustTier](),
+	{"agentsessions"}:            reflect.TypeFor[v1alpha1.AgentSession](),
+	{"sandboxclaims"}:            reflect.TypeFor[v1alpha1.SandboxClaim](),
+	{"sandboxclaims", "acquire"}: reflect.TypeFor[v1alpha1.SandboxAcquire](),
+	{"sandboxclaims", "enrol"}:   reflect.TypeFor[v1alpha1.SandboxEnrol](),
 }
 
 // checkUnits rejects a write with a duration or quantity that cannot be decoded. The decoders' own errors do not name the field, and there is no

@@ -46,7 +46,7 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		alsoPrepare(&pod.Spec, image, &toolsMount, "--canary="+hostPort(network.ProxyIP, rules.CanaryPort),
 			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint, "--bundle="+v1alpha1.ToolsPath)
 		variables := slices.Concat(variablesOf(&s.Spec.Class), egress.Env, proxyVariables(s, pod.Name, network))
-		pod.Spec.Containers[0].Env = withOwnAddress(environment(variables))
+		pod.Spec.Containers[0].Env = withNodeAddresses(withOwnAddress(environment(variables)), &s.Spec.Class)
 		if hosts := patterns.Exact(connections.Hosts(egress)); len(hosts) > 0 { // for programs that know no proxy
 			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
 		}

@@ -27,9 +27,14 @@ func variablesOf(class *v1alpha1.SandboxClassSpec) []v1alpha1.EnvVar {
 }
 
 // describeDisk tells a pod's tool server which volume holds the working folder, for its metrics. If none does, the
-// metrics have no disk.
-func describeDisk(pod *corev1.PodSpec) {
+// metrics have no disk. With fullRoot they have the root file system, because programs write anywhere.
+func describeDisk(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	main := &pod.Containers[0]
+	if class.FullRoot {
+		limit := main.Resources.Limits.StorageEphemeral().Value()
+		main.Command = append(main.Command, "--disk=/", fmt.Sprintf("--disk-limit=%d", limit))
+		return
+	}
 	var name, at string
 	for _, mount := range main.VolumeMounts {
 		folder := path.Clean(mount.MountPath)

@@ -22,10 +22,18 @@ type Platform struct {
 	// ClassKeys are the keys of labels and annotations that a class may set.
 	ClassKeys      []string
 	UserNamespaces v1alpha1.UserNamespaceMode
+	// FullRootRuntimeClasses isolate a pod so well that a class with fullRoot needs no user namespace with them.
+	FullRootRuntimeClasses []string
 	// ImageVolumes mounts the tools as an image volume where a probe has shown that this works.
 	ImageVolumes bool
 	// ReserveDisk requests as much ephemeral storage as a sandbox may use. GKE Autopilot lowers each limit to its request.
 	ReserveDisk bool
+}
+
+// StandsInForUserNamespace reports whether a class with fullRoot has a RuntimeClass that replaces the user namespace.
+func (p Platform) StandsInForUserNamespace(class *v1alpha1.SandboxClassSpec) bool {
+	listed := class.RuntimeClassName != nil && slices.Contains(p.FullRootRuntimeClasses, *class.RuntimeClassName)
+	return class.FullRoot && listed && class.UserNamespace != v1alpha1.UserNamespaceAlways
 }
 
 // Adapt fits a new pod, or a pod template, to the cluster. The pod's own labels and annotations take precedence.

@@ -27,7 +27,8 @@ const (
 	tmpPath = "/tmp"
 )
 
-// tmpLimit is the size limit of /tmp. Every sandbox has this volume, because the policies of some clusters refuse a pod without volumes.
+// tmpLimit is the size limit of /tmp. Even a sandbox that needs no volume has this one, because the policies of some
+// clusters refuse a pod without volumes.
 var tmpLimit = resource.MustParse("512Mi")
 
 // outsideVolumes is what a pod may write to the disk outside of its volumes, if its class does not limit the disk.
@@ -53,12 +54,15 @@ func Protect(pod *corev1.Pod) {
 	pod.Annotations[v1alpha1.AnnotationDoNotDisrupt] = "true"
 }
 
-// Pod is the Sandbox's pod of this name. It meets the restricted Pod Security Standard, whatever the class says; as root, from the
-// standard's version 1.35.
+// Pod is the Sandbox's pod of this name. With fullRoot it meets the baseline Pod Security Standard. Otherwise it meets the
+// restricted one, whatever the class says; as root, from the standard's version 1.35.
 func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: meta(s, name), Spec: podSpec(&s.Spec.Class)}
 	if s.Spec.Class.ToolServer != nil {
 		runToolServer(&pod.Spec, &s.Spec)
+	}
+	if s.Spec.Class.FullRoot {
+		giveFullRoot(&pod.Spec, &s.Spec.Class)
 	}
 	if s.Spec.Agent != nil {
 		runAgent(&pod.Spec, s)
@@ -78,7 +82,7 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	}
 	if s.Spec.Class.ToolServer != nil {
 		pod.Annotations[v1alpha1.AnnotationExec] = "true"
-		describeDisk(&pod.Spec)
+		describeDisk(&pod.Spec, &s.Spec.Class)
 	}
 	// The pod is the only object with a Sandbox as its owner, because kubectl drain and PodDisruptionBudgets look for the controller of a pod.
 	pod.OwnerReferences = []metav1.OwnerReference{{
@@ -120,7 +124,7 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 			ImagePullPolicy: class.ImagePullPolicy,
 			Args:            slices.Clone(class.Args),
 			WorkingDir:      class.WorkingDir,
-			Env:             environment(variablesOf(class)),
+			Env:             withNodeAddresses(environment(variablesOf(class)), class),
 			Ports:           containerPorts(class.Ports),
 			Resources:       resources(class, volumes),
 			ReadinessProbe:  readiness(class),
@@ -248,7 +252,7 @@ func volumes(class *v1alpha1.SandboxClassSpec) ([]corev1.Volume, []corev1.Volume
 		add(v.Name, v.MountPath, v.SizeLimit, medium)
 		hasTmp = hasTmp || path.Clean(v.MountPath) == tmpPath
 	}
-	if !hasTmp {
+	if !hasTmp && !class.FullRoot { // a volume would hide what the image has there
 		add(v1alpha1.ReservedScratchName, tmpPath, tmpLimit, corev1.StorageMediumDefault)
 	}
 	if class.ToolServer != nil || len(class.Connections) > 0 {

@@ -32,10 +32,11 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 		addUser(pod, class)
 	}
 	main.WorkingDir = workdir(class)
-	main.Command = []string{
-		v1alpha1.ToolsProgram, "serve", fmt.Sprintf("--addr=:%d", toolPort(class).Port), "--workdir=" + literal(main.WorkingDir),
-		fmt.Sprintf("--max-saved-bytes=%d", savedOutputLimit(class)),
+	main.Command = []string{v1alpha1.ToolsProgram, "serve", fmt.Sprintf("--addr=:%d", toolPort(class).Port)}
+	if main.WorkingDir != "" {
+		main.Command = append(main.Command, "--workdir="+literal(main.WorkingDir))
 	}
+	main.Command = append(main.Command, fmt.Sprintf("--max-saved-bytes=%d", savedOutputLimit(class)))
 	tools := class.ToolServer
 	if tools.Shell != "" {
 		main.Command = append(main.Command, "--shell="+literal(tools.Shell))
@@ -113,10 +114,10 @@ func AwaitVariables(pod *corev1.Pod) {
 	pod.Spec.Containers[0].Command = append(pod.Spec.Containers[0].Command, "--await-variables")
 }
 
-// workdir is where commands run, and what relative paths begin at.
+// workdir is where commands run, and what relative paths begin at. It is empty if the image decides.
 func workdir(class *v1alpha1.SandboxClassSpec) string {
 	switch fs := class.Filesystem; {
-	case class.WorkingDir != "":
+	case class.WorkingDir != "", class.FullRoot:
 		return class.WorkingDir
 	case fs != nil && fs.Workspace != nil:
 		return fs.Workspace.MountPath

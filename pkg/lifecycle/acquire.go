@@ -46,6 +46,7 @@ const (
 	StepAwaitMigration                     // wait until the handle's claim of format 1 has today's name
 	StepReplace                            // delete the claim, which failed, and look again
 	StepWithdrawMount                      // delete the claim, whose declared mount was refused, and refuse whoever wants that mount
+	StepWithdrawImage                      // delete the claim, whose image was not found, and refuse the call
 
 	RefuseUnknown    // the URL names a claim that does not exist
 	RefuseOtherKey   // the claim of this name belongs to another runtime, session or handle
@@ -82,6 +83,8 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return RefuseOtherMount
 	case claim.Spec.ClassRef != in.Class && !v1alpha1.WrittenByAcquire(claim.Status.Conditions):
 		return RefuseOtherClass
+	case imageNotFound(claim) && !in.DryRun && !in.Renews && !in.Retries:
+		return StepWithdrawImage
 	case Terminal(claim.Status.Phase) && mayBeReplaced(in):
 		return StepReplace
 	case Terminal(claim.Status.Phase):
@@ -110,7 +113,16 @@ func NextStep(in AcquireFacts) AcquireStep {
 // NeedsFixing says whether a claim that is Pending for this reason stays so until somebody fixes something in the cluster. An acquire does
 // not wait for that, so that its caller learns at once what is wrong.
 func NeedsFixing(reason string) bool {
-	return reason == v1alpha1.ReasonPodRefused || reason == v1alpha1.ReasonNameTaken || reason == v1alpha1.ReasonEgressNotIsolated
+	switch reason {
+	case v1alpha1.ReasonPodRefused, v1alpha1.ReasonNameTaken, v1alpha1.ReasonEgressNotIsolated,
+		v1alpha1.ReasonFullRootNotAllowed:
+		return true
+	}
+	return false
+}
+
+func imageNotFound(claim *v1alpha1.SandboxClaim) bool {
+	return v1alpha1.ReadyCondition(claim.Status.Conditions).Reason == v1alpha1.ReasonImageNotFound
 }
 
 func stepWithoutClaim(in AcquireFacts) AcquireStep {
@@ -139,10 +151,11 @@ func mayBeReplaced(in AcquireFacts) bool {
 }
 
 // causeFixed says whether the cause of a claim's failure has been fixed. An acquire has already checked that the AgentRuntime exists and
-// allows sandboxes, and it checks the Connections before it creates a claim.
+// allows sandboxes, and it checks the Connections, the settings and the permission for full root before it creates a claim.
 func causeFixed(in AcquireFacts) bool {
 	switch reason := v1alpha1.ReadyCondition(in.Claim.Status.Conditions).Reason; reason {
-	case v1alpha1.ReasonAgentRuntimeNotFound, v1alpha1.ReasonSandboxesDisabled:
+	case v1alpha1.ReasonAgentRuntimeNotFound, v1alpha1.ReasonSandboxesDisabled, v1alpha1.ReasonSettingNotPermitted,
+		v1alpha1.ReasonFullRootNotAllowed:
 		return true
 	case v1alpha1.ReasonClassNotFound:
 		return in.ClassExists

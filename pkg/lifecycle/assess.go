@@ -187,10 +187,13 @@ func assessObjects(seen Observed) Assessment {
 	case pod.Name != "" && pod.LastExit != "":
 		return sandboxPending(v1alpha1.ReasonPodNotReady, fmt.Sprintf("pod %s is not ready: %s", pod.Name, pod.LastExit))
 	case pod.Name != "" && !seen.Starting:
-		return sandboxPending(v1alpha1.ReasonPodNotReady, fmt.Sprintf("pod %s is not ready yet", pod.Name))
+		return sandboxPending(v1alpha1.ReasonPodNotReady, notReadyYet(pod.Name))
 	}
 	return sandboxPending(v1alpha1.ReasonCreating, CreatingMessage)
 }
+
+// notReadyYet is the message for a pod whose status names no cause.
+func notReadyYet(pod string) string { return "pod " + pod + " is not ready yet" }
 
 // notPrepared assesses a Sandbox whose init container has failed.
 func notPrepared(pod PodObserved) Assessment {

@@ -37,6 +37,8 @@ type Places struct {
 	Sessions    connections.Sessions
 	// Seal is the server's newest.
 	Seal keys.Seal
+	// FullRootRefusal is what that function returns for the namespace. It matters only if a class has fullRoot.
+	FullRootRefusal string
 	// Storage is the namespace's workspace volume. It matters only if a pool or an Unbound claim has a class with a workspace.
 	Storage Storage
 	// OfNamespace are the claims of all runtimes in the namespace. They matter only if an Unbound claim MayBeNested.
@@ -50,6 +52,16 @@ type Classes map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec
 func (c Classes) AnyHasWorkspace() bool {
 	for _, class := range c {
 		if class != nil && hasWorkspace(class) {
+			return true
+		}
+	}
+	return false
+}
+
+// AnyHasFullRoot reports whether one of the classes needs the namespace's permission for full root.
+func (c Classes) AnyHasFullRoot() bool {
+	for _, class := range c {
+		if class != nil && class.FullRoot {
 			return true
 		}
 	}
@@ -231,7 +243,7 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 // resolve is Resolve for a Sandbox that is to be created, which must wait if it needs a volume and there is none.
 func (p Places) resolve(class *v1alpha1.SandboxClassSpec, request Request) (*v1alpha1.SandboxSpec, Verdict) {
 	spec, verdict := Resolve(class, request, Environment{
-		Connections: p.Connections, Sessions: p.Sessions, Seal: p.Seal,
+		Connections: p.Connections, Sessions: p.Sessions, Seal: p.Seal, FullRootRefusal: p.FullRootRefusal,
 		ToolsImage: p.ToolsImage, Volume: ptr.Deref(p.Storage.Volume, v1alpha1.WorkspaceVolume{}), Limits: p.Limits,
 	})
 	if spec != nil && spec.Workspace != nil && p.Storage.Volume == nil {

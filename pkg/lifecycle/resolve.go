@@ -39,6 +39,8 @@ type Environment struct {
 	Connections connections.Finder
 	Sessions    connections.Sessions
 	Seal        keys.Seal
+	// FullRootRefusal is what that function returns for the namespace. It matters only for a class with fullRoot.
+	FullRootRefusal string
 
 	// Acquire leaves the rest empty. It only looks for a free Sandbox, and Fits does not need them.
 	ToolsImage string
@@ -50,22 +52,25 @@ type Environment struct {
 // controller and pools all get their specs here, and a claim gets a free Sandbox only if that Fits the result. So a
 // setting that changes the pod is applied here, to the spec. The class is shared with a cache, and must not be changed.
 func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment) (*v1alpha1.SandboxSpec, Verdict) {
+	if class.FullRoot && env.FullRootRefusal != "" {
+		return nil, failed(v1alpha1.ReasonFullRootNotAllowed, env.FullRootRefusal)
+	}
+	if why := notPermitted(request.ClassRef.Name, class, request.Settings); why != "" {
+		return nil, failed(v1alpha1.ReasonSettingNotPermitted, why)
+	}
+	class = WithSettings(class, request.Settings)
 	spec := &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: request.Runtime, Sandbox: request.Sandbox, ClassRef: request.ClassRef, Class: *class,
 		Workspace: workspaceFor(class, request, env),
 	}
 	var refusal *connections.Refusal
-	spec.Egress, refusal = connections.Bind(class, request.Connections, env.Connections, env.Seal)
-	if refusal == nil {
-		refusal = env.Sessions.Add(spec.Egress, class, request.Connections, env.Connections)
-	}
-	if refusal != nil {
+	if spec.Egress, refusal = egressFor(class, request, env); refusal != nil {
 		return nil, failed(string(refusal.Reason), refusal.Message)
 	}
-	if request.Settings.RequireNoEgress && hasEgress(spec) {
+	if request.Settings.RequireNoEgress && (spec.Egress != nil || allowsEgress(class)) {
 		return nil, failed(string(v1alpha1.StatusReasonEgressNotExcluded), fmt.Sprintf(
-			"a sandbox of class %s has Connections or egress, which cannot be turned off for a single sandbox: "+
-				"use a class without them", request.ClassRef.Name))
+			"a sandbox of class %s has Connections or egress: set settings.noNetwork to give them up, "+
+				"or use a class without them", request.ClassRef.Name))
 	}
 	if class.ToolServer != nil || spec.Workspace != nil || spec.Egress != nil {
 		spec.ToolsImage = env.ToolsImage
@@ -92,8 +97,15 @@ func workspaceFor(class *v1alpha1.SandboxClassSpec, request Request, env Environ
 	return out
 }
 
-// hasEgress reports whether a sandbox may open any connection.
-func hasEgress(spec *v1alpha1.SandboxSpec) bool {
-	egress := spec.Class.Egress
-	return spec.Egress != nil || egress != nil && (egress.DNS || len(egress.AllowedServices) > 0)
+// egressFor returns what the request's Connections allow; nil if it has none.
+func egressFor(class *v1alpha1.SandboxClassSpec, request Request,
+	env Environment) (*v1alpha1.SandboxEgress, *connections.Refusal) {
+	if request.Settings.NoNetwork {
+		return nil, nil
+	}
+	egress, refusal := connections.Bind(class, request.Connections, env.Connections, env.Seal)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return egress, env.Sessions.Add(egress, class, request.Connections, env.Connections)
 }

@@ -21,7 +21,8 @@ func SetSettings(claim *v1alpha1.SandboxClaimSpec, settings v1alpha1.SandboxSett
 	claim.Metadata = settings.Metadata
 	claim.SuspendAtEnd = settings.SuspendAtEnd
 	claim.AutoResume = settings.AutoResume
-	claim.RequireNoEgress = settings.RequireNoEgress
+	// A leader of an earlier release ignores noNetwork. It then fails the claim instead of giving it a network.
+	claim.RequireNoEgress = settings.RequireNoEgress || settings.NoNetwork
 
 	settings.Variables = nil
 	settings.Metadata = nil
@@ -37,7 +38,9 @@ func SettingsOf(claim *v1alpha1.SandboxClaimSpec) v1alpha1.SandboxSettings {
 	settings.Metadata = claim.Metadata
 	settings.SuspendAtEnd = claim.SuspendAtEnd
 	settings.AutoResume = claim.AutoResume
-	settings.RequireNoEgress = claim.RequireNoEgress
+	if !settings.NoNetwork { // which sets the older field too
+		settings.RequireNoEgress = claim.RequireNoEgress
+	}
 	settings.PrivatePreviews = !claim.PublicPreviews
 	return settings
 }

@@ -37,6 +37,14 @@ func WaitEndsSoon(current *v1alpha1.WaitLease, seconds int32, now time.Time) boo
 	return current == nil || !now.Before(waitEnds(current).Add(-left*time.Second))
 }
 
+// KeepWaiting postpones the expiry of a claim that is not Bound, for a caller who has set keepWaiting.
+func KeepWaiting(claim *v1alpha1.SandboxClaim, now time.Time) {
+	waits := claim.Status.Phase == v1alpha1.PhaseQueued || claim.Status.Phase == v1alpha1.PhasePending && !Asleep(claim)
+	if waits && now.Sub(AskedAt(claim)) < v1alpha1.MaxKeepWaiting {
+		claim.Status.LastUsedAt = &metav1.MicroTime{Time: now}
+	}
+}
+
 func waitEnds(lease *v1alpha1.WaitLease) time.Time { return lease.RenewTime.Add(duration(lease)) }
 
 func duration(lease *v1alpha1.WaitLease) time.Duration {

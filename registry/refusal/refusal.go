@@ -34,6 +34,10 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonVariableReserved:  http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonEgressNotExcluded: http.StatusUnprocessableEntity,
 
+	v1alpha1.StatusReasonSettingNotPermitted: http.StatusForbidden,
+	v1alpha1.StatusReasonFullRootNotAllowed:  http.StatusForbidden,
+	v1alpha1.StatusReasonImageNotFound:       http.StatusUnprocessableEntity,
+
 	v1alpha1.StatusReasonDelegationRefused:  http.StatusForbidden,
 	v1alpha1.StatusReasonUnknownMountRole:   http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonInvalidMountRole:   http.StatusUnprocessableEntity,

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/util/dryrun"
+	corev1listers "k8s.io/client-go/listers/core/v1"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 
@@ -39,6 +40,7 @@ type AcquireREST struct {
 	callers     *callers
 	neighbours  Neighbours
 	classes     ClassFinder
+	namespaces  corev1listers.NamespaceLister
 	connections ConnectionFinder
 	sessions    SessionFinder
 	keys        func() keys.Ring
@@ -180,6 +182,7 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 			lifetime:        lifecycle.Lifetime{KeepUntil: spec.KeepUntil, EndAt: spec.EndAt},
 			replacesSession: ptr.Deref(spec.Declaration, sandbox.Declaration{}).ReplacesSession,
 			waitSeconds:     min(ptr.Deref(spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
+			keepWaiting:     spec.KeepWaiting,
 			options:         options,
 			dryRun:          dryrun.IsDryRun(options.DryRun),
 		},
@@ -294,9 +297,11 @@ func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireSta
 		ClaimName: claim.Name, ClaimUID: claim.UID, Phase: claim.Status.Phase, Created: created, WokenAt: claim.Status.WokenAt,
 		LastDisruption: claim.Status.LastDisruption,
 	}
-	if mount := sandbox.SandboxMount(versionedClaim(claim).Spec.Mounted()); notScratch(mount) {
+	spec := &versionedClaim(claim).Spec
+	if mount := sandbox.SandboxMount(spec.Mounted()); notScratch(mount) {
 		status.Mount = &mount
 	}
+	status.Settings = (*sandbox.SandboxSettings)(spec.Settings.ToConfirm())
 	ready := v1alpha1.ReadyCondition(claim.Status.Conditions)
 	status.Reason, status.Message = ready.Reason, ready.Message
 	switch {

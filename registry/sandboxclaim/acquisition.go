@@ -32,6 +32,7 @@ type acquireRequest struct {
 	usedAt          *metav1.MicroTime // nil unless the call reports an earlier use
 	replacesSession string            // empty if the declaration names none
 	waitSeconds     int32
+	keepWaiting     bool
 	uid             types.UID // empty if any claim of the handle will do
 	replaces        types.UID // of a Failed claim that the caller wants replaced
 	keepSuspended   bool
@@ -40,6 +41,15 @@ type acquireRequest struct {
 
 	options *metav1.CreateOptions
 	dryRun  bool
+}
+
+// leaseSeconds returns the wait that the claim's lease is for. A caller who keeps waiting gets the longer lease of one who
+// polls, which outlasts a broken connection.
+func (r acquireRequest) leaseSeconds() int32 {
+	if r.keepWaiting {
+		return 0
+	}
+	return r.waitSeconds
 }
 
 // terms are what the call creates a claim with. They begin as the caller states them, and then follow the claim that the call finds, so that a

@@ -36,8 +36,13 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 		Sessions:    connections.Sessions{Find: findSession, Keys: a.keys(), Now: a.clock.Now()},
 		Seal:        a.keys().Newest(),
 	}
+	if class.FullRoot {
+		env.FullRootRefusal = a.fullRootRefusal()
+	}
 	asked := lifecycle.RequestOf(versionedClaim(fresh))
-	asked.Connections = connections.Resolve(class, a.terms.owner, a.req.sandbox)
+	if !asked.Settings.NoNetwork {
+		asked.Connections = connections.Resolve(class, a.terms.owner, a.req.sandbox)
+	}
 	want, verdict := lifecycle.Resolve(class, asked, env)
 	if verdict.Reason == string(v1alpha1.StatusReasonUserNotVerified) { // only a perUser Connection needs the user
 		if err := a.addSubjects(ctx, asked.Connections, env.Connections); err != nil {

@@ -33,6 +33,9 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 	class := &s.Spec.Class
 	port, _ := class.ToolPort()
 	info.ToolPort = port.Name
+	info.Image = class.Image
+	info.FullRoot = class.FullRoot
+	info.User = class.UserName()
 	if class.ToolServer != nil {
 		info.PreviewAddress = class.ToolServer.PreviewAddress
 	}

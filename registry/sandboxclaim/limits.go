@@ -134,7 +134,7 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 		if err := a.waiters.backlog.admit(fresh.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 			return nil, err
 		}
-		lease, _ := lifecycle.ExtendWait(nil, a.req.waitSeconds, a.clock.Now())
+		lease, _ := lifecycle.ExtendWait(nil, a.req.leaseSeconds(), a.clock.Now())
 		a.history.lease = (*sandbox.WaitLease)(&lease)
 		from.wait = a.history.lease
 	}

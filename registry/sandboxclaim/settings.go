@@ -1,6 +1,7 @@
 package sandboxclaim
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -46,6 +47,25 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 	}
 	fresh.Spec.PublicPreviews = class.ToolServer != nil && class.ToolServer.PublicPreviews && !settings.PrivatePreviews
 	return nil
+}
+
+// fullRootRefusal returns what the call's namespace lacks for a class with fullRoot; empty if it lacks nothing.
+func (a *acquisition) fullRootRefusal() string {
+	var labels map[string]string
+	if namespace, err := a.namespaces.Get(a.req.namespace); err == nil { // a cache fails only if it has no such namespace
+		labels = namespace.Labels
+	}
+	return lifecycle.FullRootRefusal(a.req.namespace, labels)
+}
+
+// withdrawImage deletes a claim whose image was not found, so that its handle is free for another, and refuses the call.
+func (a *acquisition) withdrawImage(ctx context.Context, claim *sandbox.SandboxClaim) error {
+	if err := a.claims.delete(ctx, claim); err != nil && !apierrors.IsNotFound(err) {
+		return err
+	}
+	return refusal.New(v1alpha1.StatusReasonImageNotFound, claim.Name,
+		"the image %s does not exist, or the registry denies access to it: check its name and the class's imagePullSecrets (%s)",
+		a.terms.settings.Image, v1alpha1.ReadyCondition(claim.Status.Conditions).Message)
 }
 
 func noToolServer(claim *sandbox.SandboxClaim) error {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/apiserver/pkg/storage/names"
+	corev1listers "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/lru"
@@ -36,6 +37,7 @@ type Config struct {
 	Neighbours     Neighbours
 	Authorizer     authorizer.Authorizer // says whether a caller may act for a runtime whose ServiceAccount it is not
 	Classes        ClassFinder
+	Namespaces     corev1listers.NamespaceLister
 	Connections    ConnectionFinder
 	Sessions       SessionFinder
 	EnrolmentClass string // the ClusterSandboxClass of an enrolment that names none
@@ -140,7 +142,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 		Acquire: &AcquireREST{
 			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
 			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, sessions: cfg.Sessions, keys: cfg.Keys,
-			variables: variables, grants: grants, maxKeep: cfg.MaxKeep,
+			variables: variables, grants: grants, maxKeep: cfg.MaxKeep, namespaces: cfg.Namespaces,
 		},
 		Enrol: &EnrolREST{
 			claims: writes, callers: callers, classes: cfg.Classes, connections: cfg.Connections, keys: cfg.Keys, waiters: waiters, defaultClass: cfg.EnrolmentClass,

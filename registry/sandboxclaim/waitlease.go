@@ -31,19 +31,22 @@ func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (
 	now := a.clock.Now()
 	current := (*v1alpha1.WaitLease)(claim.Status.Wait)
 	asksAgain := a.req.waitSeconds > 0 || current != nil // a claim that was created by hand gets no lease from a caller who does not wait
-	waits := a.history.waiting || asksAgain && lifecycle.WaitEndsSoon(current, a.req.waitSeconds, now)
-	_, longer := lifecycle.ExtendWait(current, a.req.waitSeconds, now)
+	waits := a.history.waiting || asksAgain && lifecycle.WaitEndsSoon(current, a.req.leaseSeconds(), now)
+	_, longer := lifecycle.ExtendWait(current, a.req.leaseSeconds(), now)
 	if asleep || waits && longer || claim.Status.ReleaseAt != nil {
 		cancelled := false
 		updated, err := a.claims.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
 			if err := usable(fresh); err != nil {
 				return false, err
 			}
-			lease, longer := lifecycle.ExtendWait((*v1alpha1.WaitLease)(fresh.Status.Wait), a.req.waitSeconds, now)
+			lease, longer := lifecycle.ExtendWait((*v1alpha1.WaitLease)(fresh.Status.Wait), a.req.leaseSeconds(), now)
 			versioned := versionedClaim(fresh)
 			woken := !a.req.keepSuspended && lifecycle.Wake(versioned, a.clock.Now())
 			if woken {
 				a.req.lifetime.Set(&versioned.Status)
+			}
+			if a.req.keepWaiting {
+				lifecycle.KeepWaiting(versioned, now)
 			}
 			copyStatus(versioned, fresh)
 			longer = longer && (waits || woken)
@@ -73,9 +76,9 @@ func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (
 }
 
 // withdraw deletes the claim of a caller who has hung up, if the claim never got a sandbox and nobody else waits for it: then its lease is still the
-// one that this call wrote.
+// one that this call wrote. A caller who keeps waiting is expected back.
 func (a *acquisition) withdraw(ctx context.Context) {
-	if a.history.lease == nil {
+	if a.history.lease == nil || a.req.keepWaiting {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawalTimeout)

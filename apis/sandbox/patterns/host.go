@@ -1,5 +1,6 @@
-// Package patterns says what the hosts and paths of a Connection match. Validation and the egress proxy both use it, so that they cannot disagree. It
-// imports nothing of Kubernetes, which would make the proxy large.
+// Package patterns defines what the hosts and paths of a Connection match, and the image patterns of a class. Validation
+// and enforcement both use it, so that they cannot disagree. It imports nothing of Kubernetes, which would make the
+// egress proxy large.
 package patterns
 
 import (

@@ -140,9 +140,11 @@ func Warnings(conditions []metav1.Condition) []metav1.Condition {
 	return out
 }
 
-// UID returns the user ID that the class's sandboxes run as.
+// UID returns the user ID that the containers of the class's sandboxes run as.
 func (s *SandboxClassSpec) UID() int64 {
 	switch user := ptr.Deref(s.User, ClassUser{}); {
+	case s.FullRoot: // the tool server switches to the class's user for each command
+		return 0
 	case user.UID != nil:
 		return *user.UID
 	case user.Name == RootUser:
@@ -153,6 +155,15 @@ func (s *SandboxClassSpec) UID() int64 {
 
 // RunsAsRoot reports whether the class's sandboxes run with the user ID 0.
 func (s *SandboxClassSpec) RunsAsRoot() bool { return s.UID() == 0 }
+
+// UserName returns the name of the user that commands run as by default; empty if only the image knows it.
+func (s *SandboxClassSpec) UserName() string {
+	user := ptr.Deref(s.User, ClassUser{})
+	if user.Name == "" && s.RunsAsRoot() && ptr.Deref(user.UID, 0) == 0 {
+		return RootUser
+	}
+	return user.Name
+}
 
 // Same reports whether both are the same disruption, or both are nil.
 func (d *Disruption) Same(other *Disruption) bool {

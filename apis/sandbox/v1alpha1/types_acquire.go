@@ -1,6 +1,9 @@
 package v1alpha1
 
 import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -32,6 +35,8 @@ const (
 	MaxWaitSeconds = 25
 	// WaitLeaseSlackSeconds is how long a caller's lease outlasts its wait, so that the caller has time to retry.
 	WaitLeaseSlackSeconds = 10
+	// MaxKeepWaiting is how long keepWaiting can keep a claim that is not Bound from expiring.
+	MaxKeepWaiting = 6 * time.Hour
 )
 
 // +k8s:validation-gen=false
@@ -114,10 +119,16 @@ type SandboxAcquireSpec struct {
 	// within a minute, or a Queued claim is deleted.
 	// +optional
 	WaitSeconds *int32 `json:"waitSeconds,omitempty"`
+	// keepWaiting says that the caller will retry until the claim is Bound. While it does, a Queued or Pending claim does
+	// not expire, for up to 6 hours. The claim keeps its position in the queue for a minute after the call has ended, even
+	// if the connection broke.
+	// +optional
+	KeepWaiting bool `json:"keepWaiting,omitempty"`
 }
 
-// SandboxSettings are the options that a caller can choose for a new sandbox. All of them work with pools. If the claim already
-// exists with different settings, the acquire fails with DeclarationMismatch.
+// SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
+// cpu, memory, disk or noNetwork make the sandbox differ from the pool's. If the claim already exists with different
+// settings, the acquire fails with DeclarationMismatch.
 type SandboxSettings struct {
 	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
 	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
@@ -140,6 +151,23 @@ type SandboxSettings struct {
 	// privatePreviews keeps the previews private, even if the class makes them public.
 	// +optional
 	PrivatePreviews bool `json:"privatePreviews,omitempty"`
+	// image replaces the class's image. It must match one of the class's allowedSettings.images.
+	// +optional
+	Image string `json:"image,omitempty"`
+	// cpu replaces the class's CPU limit, up to its allowedSettings.maxCPU. The request changes in proportion, as it does
+	// for memory and disk.
+	// +optional
+	CPU *resource.Quantity `json:"cpu,omitempty"`
+	// memory replaces the class's memory limit, up to its allowedSettings.maxMemory.
+	// +optional
+	Memory *resource.Quantity `json:"memory,omitempty"`
+	// disk replaces the class's ephemeral storage limit, up to its allowedSettings.maxDisk. Each scratch volume on disk
+	// may use all of it.
+	// +optional
+	Disk *resource.Quantity `json:"disk,omitempty"`
+	// noNetwork gives the sandbox none of the Connections, Services and DNS of its class.
+	// +optional
+	NoNetwork bool `json:"noNetwork,omitempty"`
 }
 
 // Declaration selects what a new sandbox mounts. It is authorised for a verified user.
@@ -179,6 +207,10 @@ type SandboxAcquireStatus struct {
 	// mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
+	// settings confirms the claim's image, cpu, memory, disk and noNetwork, if it has any. An earlier release ignores these
+	// settings, so do not use a sandbox whose response lacks one that you asked for.
+	// +optional
+	Settings *SandboxSettings `json:"settings,omitempty"`
 	// created is true when this call created the claim.
 	Created bool `json:"created"`
 	// wokenAt is the claim's status.wokenAt. If it differs from an earlier response, the sandbox was suspended in between and has

@@ -110,7 +110,18 @@ type SandboxClassSpec struct {
 	// +k8s:listType=map
 	// +k8s:listMapKey=name
 	Env []EnvVar `json:"env,omitempty"`
-	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532.
+	// fullRoot makes a sandbox behave like a container that Docker started: root can install packages and switch users,
+	// and a command can run as any user of the image. The pod has a user namespace, and meets the baseline Pod Security
+	// Standard. The namespace needs the label sandbox.omnia/full-root=allowed. It requires toolServer, and rules out
+	// filesystem.workspace.
+	// +optional
+	FullRoot bool `json:"fullRoot,omitempty"`
+	// allowedSettings lets a request choose another image or size. It requires toolServer.
+	// +optional
+	// +k8s:optional
+	AllowedSettings *AllowedSettings `json:"allowedSettings,omitempty"`
+	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532. With fullRoot, it is the user
+	// of commands that name none, and defaults to root.
 	// +optional
 	// +k8s:optional
 	User *ClassUser `json:"user,omitempty"`
@@ -120,8 +131,8 @@ type SandboxClassSpec struct {
 	// +k8s:optional
 	UserNamespace UserNamespaceMode `json:"userNamespace,omitempty"`
 	// workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's
-	// working directory. With toolServer, it defaults to the first of these that exists: the workspace, the first scratch volume,
-	// /tmp.
+	// working directory. With toolServer and without fullRoot, it defaults to the first of these that exists: the
+	// workspace, the first scratch volume, /tmp.
 	// +optional
 	// +k8s:maxLength=1024
 	WorkingDir string `json:"workingDir,omitempty"`
@@ -237,9 +248,33 @@ type ClassUser struct {
 	// +k8s:maxLength=32
 	Name string `json:"name,omitempty"`
 	// uid is the user ID (0 to 65535). Defaults to 65532, or to 0 if name is root. A class with a workspace must use 65532. Root
-	// runs only in its own user namespace, and has no capabilities.
+	// runs only in its own user namespace, and has no capabilities unless the class has fullRoot.
 	// +optional
 	UID *int64 `json:"uid,omitempty"`
+	// sudo lets the user run sudo without a password, if the image has that program. It requires fullRoot.
+	// +optional
+	Sudo bool `json:"sudo,omitempty"`
+}
+
+// AllowedSettings are the images and sizes that a request may choose. The class's own are always allowed.
+type AllowedSettings struct {
+	// images are patterns of image references (at most 64). Each is a registry, a repository, or a repository with a tag
+	// or digest, and may end in *, such as registry.example.com/team-a/*. The class's imagePullSecrets are used for all
+	// of them.
+	// +optional
+	// +listType=atomic
+	// +k8s:maxItems=64
+	// +k8s:eachVal=+k8s:maxLength=1024
+	Images []string `json:"images,omitempty"`
+	// maxCPU is the largest settings.cpu.
+	// +optional
+	MaxCPU *resource.Quantity `json:"maxCPU,omitempty"`
+	// maxMemory is the largest settings.memory.
+	// +optional
+	MaxMemory *resource.Quantity `json:"maxMemory,omitempty"`
+	// maxDisk is the largest settings.disk.
+	// +optional
+	MaxDisk *resource.Quantity `json:"maxDisk,omitempty"`
 }
 
 const (
@@ -391,8 +426,8 @@ const (
 // WorkspaceVolumeName is the name of the workspace volume in a pod. A class with a workspace may not use it for a volume of its own.
 const WorkspaceVolumeName = "sandbox-workspace"
 
-// ReservedScratchName is the name of the volume that a sandbox gets at /tmp unless its class mounts one there. A class may not
-// use this name.
+// ReservedScratchName is the name of the volume that a sandbox gets at /tmp unless its class mounts one there or has
+// fullRoot. A class may not use this name.
 const ReservedScratchName = "sandbox-tmp"
 
 // ScratchVolume is an emptyDir with a size limit.

@@ -122,6 +122,15 @@ type SandboxInfo struct {
 	// previewAddress is the class's toolServer.previewAddress.
 	// +optional
 	PreviewAddress PreviewAddress `json:"previewAddress,omitempty"`
+	// image is the sandbox's image.
+	// +optional
+	Image string `json:"image,omitempty"`
+	// fullRoot is true if the class has fullRoot, so that commands and file operations can name any user of the image.
+	// +optional
+	FullRoot bool `json:"fullRoot,omitempty"`
+	// user is the name of the user that commands run as by default, if the class determines it.
+	// +optional
+	User string `json:"user,omitempty"`
 	// cpu is the sandbox's CPU limit, if it has one.
 	// +optional
 	CPU *resource.Quantity `json:"cpu,omitempty"`

@@ -20,6 +20,12 @@ const (
 	LabelEgressProxy = "sandbox.omnia/egress-proxy" // on the objects and pods of an egress proxy: its name.
 )
 
+// An administrator allows classes with fullRoot in a namespace by giving it this label and value.
+const (
+	LabelFullRoot   = "sandbox.omnia/full-root"
+	FullRootAllowed = "allowed"
+)
+
 // Finalizers that the server sets and removes.
 const (
 	FinalizerForeground = "sandbox.omnia/foreground" // on a claim that is deleted with propagationPolicy Foreground, until its Sandbox is gone.
@@ -129,7 +135,8 @@ const (
 )
 
 // Reasons of a SandboxPool's Ready condition. The reason can also be AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound,
-// CeilingReached, InvalidConfiguration, WaitingForStorage, NoWorkspaceStorage, or any reason for which Connections are refused.
+// CeilingReached, InvalidConfiguration, WaitingForStorage, NoWorkspaceStorage, FullRootNotAllowed, or any reason for
+// which Connections are refused.
 const (
 	ReasonPoolFull       = "PoolFull"       // True: the pool has the desired number of free Sandboxes.
 	ReasonFilling        = "Filling"        // Sandboxes are being created, or their pods are not ready.
@@ -142,13 +149,17 @@ const (
 
 // Reasons of the Ready condition of a Failed claim.
 const (
-	ReasonClassNotFound         = "ClassNotFound"         // the class does not exist.
-	ReasonAgentRuntimeNotFound  = "AgentRuntimeNotFound"  // the AgentRuntime does not exist.
-	ReasonSandboxesDisabled     = "SandboxesDisabled"     // the runtime's spec.sandbox.enabled is not true.
-	ReasonInvalidConfiguration  = "InvalidConfiguration"  // a field of the AgentRuntime has a value that cannot be parsed.
-	ReasonSandboxRejected       = "SandboxRejected"       // the API server rejected the sandbox's objects.
-	ReasonInvalidImageName      = "InvalidImageName"      // the class's image is not an image reference.
-	ReasonErrImageNeverPull     = "ErrImageNeverPull"     // the image is not on the node and may not be pulled.
+	ReasonClassNotFound        = "ClassNotFound"        // the class does not exist.
+	ReasonAgentRuntimeNotFound = "AgentRuntimeNotFound" // the AgentRuntime does not exist.
+	ReasonSandboxesDisabled    = "SandboxesDisabled"    // the runtime's spec.sandbox.enabled is not true.
+	ReasonInvalidConfiguration = "InvalidConfiguration" // a field of the AgentRuntime has a value that cannot be parsed.
+	ReasonSandboxRejected      = "SandboxRejected"      // the API server rejected the sandbox's objects.
+	ReasonInvalidImageName     = "InvalidImageName"     // the class's image is not an image reference.
+	ReasonErrImageNeverPull    = "ErrImageNeverPull"    // the image is not on the node and may not be pulled.
+	ReasonImageNotFound        = "ImageNotFound"        // settings.image does not exist, or the registry denies access to it.
+	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image or size.
+	// the class has fullRoot, and the namespace does not allow that. A claim that already has a Sandbox stays Pending.
+	ReasonFullRootNotAllowed    = "FullRootNotAllowed"
 	ReasonPrepareFailed         = "PrepareFailed"         // the init container could not prepare the sandbox; the message is the container's.
 	ReasonNoUserNamespace       = "NoUserNamespace"       // the class runs as root, and no node can give its pod a user namespace.
 	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // the claim has a mount or a targetPath, but the class has no filesystem.workspace.
@@ -352,6 +363,12 @@ const (
 	StatusReasonNoToolServer      metav1.StatusReason = "NoToolServer"      // 422: variables, tokens and previews need a class with toolServer.
 	StatusReasonVariableReserved  metav1.StatusReason = "VariableReserved"  // 422: the class or one of its Connections sets the variable.
 	StatusReasonEgressNotExcluded metav1.StatusReason = "EgressNotExcluded" // 422: requireNoEgress is set, and the sandbox would have egress.
+	// 403: the class's allowedSettings do not cover the image or the size.
+	StatusReasonSettingNotPermitted metav1.StatusReason = "SettingNotPermitted"
+	// 403: the class has fullRoot, and the namespace lacks the label for it or enforces the restricted standard.
+	StatusReasonFullRootNotAllowed metav1.StatusReason = "FullRootNotAllowed"
+	// 422: settings.image does not exist, or the registry denies access to it; the message quotes the registry.
+	StatusReasonImageNotFound metav1.StatusReason = "ImageNotFound"
 )
 
 // Reasons of a request for sandboxclaims/proxy that the sandbox did not answer.

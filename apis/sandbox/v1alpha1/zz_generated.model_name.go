@@ -99,6 +99,11 @@ func (in AllowedService) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AllowedSettings) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AllowedSettings"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in BoundConnection) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.BoundConnection"
 }

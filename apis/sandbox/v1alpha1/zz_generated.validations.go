@@ -994,6 +994,53 @@ func Validate_AllowedService(
 	return errs
 }
 
+// Validate_AllowedSettings validates an instance of AllowedSettings according
+// to declarative validation rules in the API schema.
+func Validate_AllowedSettings(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *AllowedSettings) (errs field.ErrorList) {
+
+	{ // field AllowedSettings.Images
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 64).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil,
+				func(ctx context.Context, op operation.Operation, fldPath *field.Path, obj, oldObj *string) field.ErrorList {
+					return validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024)
+				}); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *AllowedSettings) []string {
+				return oldObj.Images
+			})
+		errs = append(errs, fn(fldPath.Child("images"), obj.Images, oldVal, oldObj != nil)...)
+	}
+
+	// field AllowedSettings.MaxCPU has no validation
+	// field AllowedSettings.MaxMemory has no validation
+	// field AllowedSettings.MaxDisk has no validation
+	return errs
+}
+
 // Validate_BoundConnection validates an instance of BoundConnection according
 // to declarative validation rules in the API schema.
 func Validate_BoundConnection(
@@ -1448,6 +1495,7 @@ func Validate_ClassUser(
 	}
 
 	// field ClassUser.UID has no validation
+	// field ClassUser.Sudo has no validation
 	return errs
 }
 
@@ -3213,6 +3261,38 @@ func Validate_SandboxClassSpec(
 				return oldObj.Env
 			})
 		errs = append(errs, fn(fldPath.Child("env"), obj.Env, oldVal, oldObj != nil)...)
+	}
+
+	// field SandboxClassSpec.FullRoot has no validation
+
+	{ // field SandboxClassSpec.AllowedSettings
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *AllowedSettings,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalPointer(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_AllowedSettings(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) *AllowedSettings {
+				return oldObj.AllowedSettings
+			})
+		errs = append(errs, fn(fldPath.Child("allowedSettings"), obj.AllowedSettings, oldVal, oldObj != nil)...)
 	}
 
 	{ // field SandboxClassSpec.User

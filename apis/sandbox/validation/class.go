@@ -82,6 +82,8 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	errs := validateImage(spec, at)
 	errs = append(errs, validateEnv(spec.Env, at.Child("env"))...)
 	errs = append(errs, validateUser(spec, at.Child("user"))...)
+	errs = append(errs, validateFullRoot(spec, at)...)
+	errs = append(errs, validateAllowedSettings(spec, at.Child("allowedSettings"))...)
 	errs = append(errs, validateUserNamespace(spec, at.Child("userNamespace"))...)
 	errs = append(errs, ValidateWorkingDir(spec.WorkingDir, at.Child("workingDir"))...)
 	errs = append(errs, validatePorts(spec.Ports, at.Child("ports"))...)
@@ -109,17 +111,7 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 }
 
 func validateImage(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	switch image := strings.TrimSpace(spec.Image); {
-	case image == "":
-		errs = append(errs, field.Required(at.Child("image"), "name the container image"))
-	case image != spec.Image:
-		errs = append(errs, field.Invalid(at.Child("image"), spec.Image, "may not begin or end with white space: drop it"))
-	default:
-		if _, err := reference.ParseNormalizedNamed(image); err != nil { // as the kubelet does
-			errs = append(errs, field.Invalid(at.Child("image"), image, err.Error()+": write a name such as python:3.13-slim"))
-		}
-	}
+	errs := validateImageName(spec.Image, at.Child("image"))
 	policies := []corev1.PullPolicy{corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever}
 	if !slices.Contains(policies, spec.ImagePullPolicy) {
 		errs = append(errs, field.NotSupported(at.Child("imagePullPolicy"), spec.ImagePullPolicy, policies))
@@ -128,6 +120,19 @@ func validateImage(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLi
 		errs = append(errs, invalid(at.Child("imagePullSecrets").Index(i).Child("name"), secret.Name, utilvalidation.IsDNS1123Subdomain(secret.Name))...)
 	}
 	return errs
+}
+
+func validateImageName(image string, at *field.Path) field.ErrorList {
+	switch trimmed := strings.TrimSpace(image); {
+	case trimmed == "":
+		return field.ErrorList{field.Required(at, "name the container image")}
+	case trimmed != image:
+		return field.ErrorList{field.Invalid(at, image, "may not begin or end with white space: drop it")}
+	}
+	if _, err := reference.ParseNormalizedNamed(image); err != nil { // as the kubelet does
+		return field.ErrorList{field.Invalid(at, image, err.Error()+": write a name such as python:3.13-slim")}
+	}
+	return nil
 }
 
 func validateEnv(env []sandbox.EnvVar, at *field.Path) field.ErrorList {

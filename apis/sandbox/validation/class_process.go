@@ -38,6 +38,8 @@ func validateUser(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLis
 		err = field.Invalid(at.Child("uid"), uid, "must be between 0 and 65535")
 	case name != "" && (name == v1alpha1.RootUser) != (uid == 0):
 		err = field.Invalid(at.Child("uid"), uid, "must be 0 if the name is root, and must not be 0 for any other name: drop the name or the uid")
+	case spec.User.Sudo && !spec.FullRoot:
+		err = field.Forbidden(at.Child("sudo"), "works only in a class with fullRoot: set that, or drop sudo")
 	case uid != v1alpha1.DefaultUID && hasWorkspace(spec):
 		err = field.Invalid(at.Child("uid"), uid, "must be 65532 with filesystem.workspace, because that user promotes and removes its files: "+
 			"set only a name other than root, or use a class without a workspace")
@@ -47,6 +49,29 @@ func validateUser(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLis
 		return nil
 	}
 	return field.ErrorList{err}
+}
+
+func validateFullRoot(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
+	if !spec.FullRoot {
+		return nil
+	}
+	var errs field.ErrorList
+	if spec.ToolServer == nil {
+		errs = append(errs, field.Required(at.Child("toolServer"), "fullRoot needs it: add toolServer: {}, or drop fullRoot"))
+	}
+	forbid := func(set bool, path *field.Path, why string) {
+		if set {
+			errs = append(errs, field.Forbidden(path, "cannot be combined with fullRoot, because "+why+": drop one of the two"))
+		}
+	}
+	filesystem := at.Child("filesystem")
+	forbid(hasWorkspace(spec), filesystem.Child("workspace"), "root could write files of any owner to the shared volume")
+	forbid(spec.Filesystem != nil && spec.Filesystem.ReadOnlyRoot, filesystem.Child("readOnlyRoot"),
+		"root could neither install packages nor add users")
+	forbid(spec.Enrolment != nil, at.Child("enrolment"), "an enrolment runs no commands")
+	forbid(v1alpha1.UserNamespaceMode(spec.UserNamespace) == v1alpha1.UserNamespaceNever, at.Child("userNamespace"),
+		"Never would leave root without a user namespace")
+	return errs
 }
 
 func validateUserNamespace(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {

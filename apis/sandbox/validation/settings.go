@@ -7,19 +7,29 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
 )
 
 const (
 	maxVariables, maxVariablesSize = 128, 32 << 10
 	maxMetadata, maxMetadataSize   = 64, 8 << 10
 	maxPort                        = 65535
+	maxImageLength                 = 1024
 	// maxLinkSeconds is how long a preview's link may work.
 	maxLinkSeconds = 24 * 60 * 60
+)
+
+// The tool server does not start with less than these.
+var (
+	minCPU  = resource.MustParse("10m")
+	minSize = resource.MustParse("32Mi")
 )
 
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
@@ -28,7 +38,64 @@ func validateSettings(settings *sandbox.SandboxSettings, at *field.Path) field.E
 	if settings == nil {
 		return nil
 	}
-	return append(validateVariables(settings.Variables, at.Child("variables")), validateMetadata(settings.Metadata, at.Child("metadata"))...)
+	errs := slices.Concat(
+		validateVariables(settings.Variables, at.Child("variables")),
+		validateMetadata(settings.Metadata, at.Child("metadata")),
+		validateCPU(settings.CPU, at.Child("cpu")),
+		validateSize(settings.Memory, at.Child("memory")),
+		validateSize(settings.Disk, at.Child("disk")),
+	)
+	switch {
+	case len(settings.Image) > maxImageLength:
+		errs = append(errs, field.TooLong(at.Child("image"), "", maxImageLength))
+	case settings.Image != "":
+		errs = append(errs, validateImageName(settings.Image, at.Child("image"))...)
+	}
+	return errs
+}
+
+func validateAllowedSettings(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
+	allowed := spec.AllowedSettings
+	if allowed == nil {
+		return nil
+	}
+	errs := slices.Concat(
+		validateCPU(allowed.MaxCPU, at.Child("maxCPU")),
+		validateSize(allowed.MaxMemory, at.Child("maxMemory")),
+		validateSize(allowed.MaxDisk, at.Child("maxDisk")),
+	)
+	if spec.ToolServer == nil {
+		errs = append(errs, field.Forbidden(at, "needs toolServer: add toolServer: {}, or drop allowedSettings"))
+	}
+	for i, pattern := range allowed.Images {
+		if _, err := patterns.ParseImage(pattern); err != nil {
+			errs = append(errs, field.Invalid(at.Child("images").Index(i), pattern, err.Error()))
+		}
+	}
+	return errs
+}
+
+func validateCPU(cpu *resource.Quantity, at *field.Path) field.ErrorList {
+	if cpu == nil {
+		return nil
+	}
+	if cpu.Cmp(minCPU) < 0 {
+		return field.ErrorList{field.Invalid(at, cpu.String(), "must be at least 10m, such as 2 or 500m")}
+	}
+	if err := units.CheckCPU(*cpu); err != nil {
+		return field.ErrorList{field.Invalid(at, cpu.String(), err.Error())}
+	}
+	return nil
+}
+
+func validateSize(size *resource.Quantity, at *field.Path) field.ErrorList {
+	if size == nil {
+		return nil
+	}
+	if err := units.CheckSize(*size, minSize); err != nil {
+		return field.ErrorList{field.Invalid(at, size.String(), err.Error())}
+	}
+	return nil
 }
 
 // validateVariables never quotes a value, because many are keys. An invalid name is not quoted either: it may be NAME=value.

@@ -97,6 +97,10 @@ classPodKeys: []
 # can override this.
 userNamespaces: Auto
 
+# RuntimeClasses with which a class with `fullRoot` runs without a user namespace. List only those that keep root away from the
+# node's kernel, such as Kata or gVisor.
+fullRootRuntimeClasses: []
+
 # Make sandboxes request as much ephemeral storage as their limit. GKE Autopilot requires this.
 reserveDisk: false
 

@@ -55,6 +55,14 @@ spec:
         variables.written == 'pods' && variables.spec.containers.all(c, !c.?volumeMounts.orValue([]).exists(m, m.name == 'identity'))
     - name: sandbox # of a pod
       expression: variables.name.substring(0, variables.name.lastIndexOf('-'))
+    - name: fullRootRuntimeClasses # the same as the server's --full-root-runtime-classes
+      expression: "[]"
+    - name: mayHaveFullRoot # a pod that runs already can still get annotations after its namespace has lost the label
+      expression: >-
+        variables.written == 'pods'
+        && (request.operation != 'CREATE' || namespaceObject.metadata.?labels[?'sandbox.omnia/full-root'].orValue('') == 'allowed')
+        && (!variables.spec.?hostUsers.orValue(true) || variables.spec.?runtimeClassName.orValue('') in variables.fullRootRuntimeClasses)
+        && variables.spec.?volumes.orValue([]).all(v, !has(v.persistentVolumeClaim))
   validations:
     - expression: >-
         !variables.secret || request.namespace != 'sandbox-system'
@@ -104,7 +112,7 @@ spec:
       reason: Forbidden
     # On a mapped volume, root would write files that belong to the node's root.
     - expression: >-
-        !variables.runs || variables.spec.?securityContext.runAsNonRoot.orValue(false)
+        !variables.runs || variables.spec.?securityContext.runAsNonRoot.orValue(false) || variables.mayHaveFullRoot
         || variables.written == 'pods' && !variables.spec.?hostUsers.orValue(true)
         && variables.spec.?volumes.orValue([]).all(v, !has(v.persistentVolumeClaim))
       message: a sandbox's pod may have no privileges, and may run as root only in a user namespace of its own and without the workspace volume
@@ -113,13 +121,22 @@ spec:
         !variables.runs
         || variables.spec.?securityContext.seccompProfile.type.orValue('') == 'RuntimeDefault'
         && variables.containers.all(c, !c.?securityContext.privileged.orValue(false)
-          && !c.?securityContext.allowPrivilegeEscalation.orValue(true)
           && c.?securityContext.runAsNonRoot.orValue(true)
           && c.?securityContext.seccompProfile.type.orValue('RuntimeDefault') == 'RuntimeDefault'
           && c.?securityContext.procMount.orValue('Default') == 'Default'
-          && c.?securityContext.capabilities.drop.orValue([]).exists(d, d == 'ALL')
-          && c.?securityContext.capabilities.add.orValue([]).size() == 0)
+          && c.?securityContext.capabilities.drop.orValue([]).exists(d, d == 'ALL'))
       message: a sandbox's pod may have no privileges
+      reason: Forbidden
+    - expression: >-
+        !variables.runs
+        || variables.containers.all(c,
+          !c.?securityContext.allowPrivilegeEscalation.orValue(true) && c.?securityContext.capabilities.add.orValue([]).size() == 0
+          || variables.mayHaveFullRoot && c.name == 'sandbox' && c.?securityContext.capabilities.add.orValue([]).all(added, added in [
+            'AUDIT_WRITE', 'CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'KILL', 'NET_BIND_SERVICE', 'SETFCAP', 'SETGID', 'SETPCAP',
+            'SETUID', 'SYS_CHROOT']))
+      message: >-
+        a sandbox's pod may have no privileges, except those of full root in a user namespace of its own, in a namespace with the label
+        sandbox.omnia/full-root=allowed
       reason: Forbidden
     - expression: >-
         !variables.runs

@@ -167,7 +167,7 @@ func (r *Reconciler) follow(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, e
 	case !lifecycle.Follows(claim, s):
 	case s != nil:
 		lifecycle.CopyIsolation(claim, s)
-		lifecycle.SetStatus(claim, expiry.Instead(claim.Status.Phase, lifecycle.Follow(s)), now)
+		lifecycle.SetStatus(claim, expiry.Instead(claim.Status.Phase, lifecycle.FollowFor(claim, s)), now)
 	case expiry.Failed != nil:
 		lifecycle.SetStatus(claim, *expiry.Failed, now)
 	}

@@ -76,6 +76,11 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 		}
 		places.OfNamespace = all.Items
 	}
+	if places.Classes.AnyHasFullRoot() {
+		if places.FullRootRefusal, err = r.FullRootRefusal(ctx, namespace); err != nil {
+			return err
+		}
+	}
 	if places.Classes.AnyHasWorkspace() {
 		places.Storage, err = volumes.Find(ctx, r.Clusters, namespace)
 	}

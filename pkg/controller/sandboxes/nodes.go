@@ -44,6 +44,9 @@ func (r *Reconciler) separateUsers(ctx context.Context, w *work, pod *corev1.Pod
 	class := &w.sandbox.Spec.Class
 	mode, isRoot := cmp.Or(class.UserNamespace, r.Platform.UserNamespaces), class.RunsAsRoot()
 	switch {
+	case r.Platform.StandsInForUserNamespace(class):
+		pod.Spec.HostUsers = nil
+		return lifecycle.Obstacle{}, nil
 	case mode == v1alpha1.UserNamespaceNever && isRoot:
 		return lifecycle.UserNamespaceFails("The server runs with --user-namespaces=Never, which the class's userNamespace can override"), nil
 	case mode == v1alpha1.UserNamespaceNever, !isRoot && class.UserNamespace != v1alpha1.UserNamespaceAlways && !hostobjects.MayHaveUserNamespace(class):

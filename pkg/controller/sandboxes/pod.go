@@ -63,6 +63,9 @@ func podKey(s *v1alpha1.Sandbox) client.ObjectKey {
 }
 
 func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifecycle.Obstacle, error) {
+	if obstacle, err := r.checkFullRoot(ctx, w.sandbox); err != nil || obstacle.Exists() {
+		return nil, obstacle, err
+	}
 	pod, err := r.buildPod(ctx, w.sandbox)
 	if err != nil {
 		return nil, lifecycle.Obstacle{}, err
@@ -87,6 +90,18 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 		return r.createFirstAdmitted(ctx, w, fast, pod) // a policy of the cluster may refuse its kinds of volume
 	}
 	return r.createFirstAdmitted(ctx, w, pod)
+}
+
+// checkFullRoot returns an obstacle if the namespace has stopped allowing full root since the Sandbox was created.
+func (r *Reconciler) checkFullRoot(ctx context.Context, s *v1alpha1.Sandbox) (lifecycle.Obstacle, error) {
+	if !s.Spec.Class.FullRoot {
+		return lifecycle.Obstacle{}, nil
+	}
+	refusal, err := r.FullRootRefusal(ctx, s.Namespace)
+	if refusal == "" {
+		return lifecycle.Obstacle{}, err
+	}
+	return lifecycle.FullRootNotAllowed(refusal), nil
 }
 
 // awaitVariables keeps a new pod from running commands without the variables of its claim, if that has any.
@@ -116,6 +131,9 @@ func (r *Reconciler) createFirstAdmitted(ctx context.Context, w *work, forms ...
 			return r.checkPod(ctx, w, existing)
 		}
 		refused = obstacle
+	}
+	if w.sandbox.Spec.Class.FullRoot {
+		return nil, refused.OfFullRoot(), nil
 	}
 	return nil, refused.OfRoot(), nil
 }

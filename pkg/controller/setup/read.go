@@ -16,6 +16,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // ByRuntime indexes claims, Sandboxes and SandboxPools by the name of their AgentRuntime.
@@ -93,6 +94,15 @@ func (c Clusters) ReadNamespace(ctx context.Context, name string) (metav1.Object
 		return nil, fmt.Errorf("reading Namespace %s: %w", name, err)
 	}
 	return namespace, nil
+}
+
+// FullRootRefusal returns what a namespace lacks for a class with fullRoot; empty if it lacks nothing.
+func (c Clusters) FullRootRefusal(ctx context.Context, name string) (string, error) {
+	namespace, err := c.ReadNamespace(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	return lifecycle.FullRootRefusal(name, namespace.GetLabels()), nil
 }
 
 // AsRead is the precondition that the object has not changed since it was read.

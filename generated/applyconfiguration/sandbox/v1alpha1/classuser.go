@@ -14,8 +14,10 @@ type ClassUserApplyConfiguration struct {
 	// to the name that the image has for the user ID, or to sandbox if it has none.
 	Name *string `json:"name,omitempty"`
 	// uid is the user ID (0 to 65535). Defaults to 65532, or to 0 if name is root. A class with a workspace must use 65532. Root
-	// runs only in its own user namespace, and has no capabilities.
+	// runs only in its own user namespace, and has no capabilities unless the class has fullRoot.
 	UID *int64 `json:"uid,omitempty"`
+	// sudo lets the user run sudo without a password, if the image has that program. It requires fullRoot.
+	Sudo *bool `json:"sudo,omitempty"`
 }
 
 // ClassUserApplyConfiguration constructs a declarative configuration of the ClassUser type for use with
@@ -37,5 +39,13 @@ func (b *ClassUserApplyConfiguration) WithName(value string) *ClassUserApplyConf
 // If called multiple times, the UID field is set to the value of the last call.
 func (b *ClassUserApplyConfiguration) WithUID(value int64) *ClassUserApplyConfiguration {
 	b.UID = &value
+	return b
+}
+
+// WithSudo sets the Sudo field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Sudo field is set to the value of the last call.
+func (b *ClassUserApplyConfiguration) WithSudo(value bool) *ClassUserApplyConfiguration {
+	b.Sudo = &value
 	return b
 }

@@ -77,6 +77,22 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithEnv(values ...*EnvVarApp
 	return b
 }
 
+// WithFullRoot sets the FullRoot field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the FullRoot field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithFullRoot(value bool) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.FullRoot = &value
+	return b
+}
+
+// WithAllowedSettings sets the AllowedSettings field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AllowedSettings field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithAllowedSettings(value *AllowedSettingsApplyConfiguration) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.AllowedSettings = value
+	return b
+}
+
 // WithUser sets the User field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the User field is set to the value of the last call.

@@ -28,14 +28,22 @@ type SandboxClassSpecApplyConfiguration struct {
 	// Do not put secrets here: anyone who may view the namespace's Sandboxes can read them, and those of a ClusterSandboxClass are
 	// copied into every namespace that uses it.
 	Env []EnvVarApplyConfiguration `json:"env,omitempty"`
-	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532.
+	// fullRoot makes a sandbox behave like a container that Docker started: root can install packages and switch users,
+	// and a command can run as any user of the image. The pod has a user namespace, and meets the baseline Pod Security
+	// Standard. The namespace needs the label sandbox.omnia/full-root=allowed. It requires toolServer, and rules out
+	// filesystem.workspace.
+	FullRoot *bool `json:"fullRoot,omitempty"`
+	// allowedSettings lets a request choose another image or size. It requires toolServer.
+	AllowedSettings *AllowedSettingsApplyConfiguration `json:"allowedSettings,omitempty"`
+	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532. With fullRoot, it is the user
+	// of commands that name none, and defaults to root.
 	User *ClassUserApplyConfiguration `json:"user,omitempty"`
 	// userNamespace controls whether the pod gets its own user namespace: Auto, Always or Never. Defaults to the server's
 	// --user-namespaces.
 	UserNamespace *sandboxv1alpha1.UserNamespaceMode `json:"userNamespace,omitempty"`
 	// workingDir is the absolute path of the directory in which programs start (at most 1024 characters). Defaults to the image's
-	// working directory. With toolServer, it defaults to the first of these that exists: the workspace, the first scratch volume,
-	// /tmp.
+	// working directory. With toolServer and without fullRoot, it defaults to the first of these that exists: the
+	// workspace, the first scratch volume, /tmp.
 	WorkingDir *string `json:"workingDir,omitempty"`
 	// ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.
 	Ports []ClassPortApplyConfiguration `json:"ports,omitempty"`
@@ -133,6 +141,22 @@ func (b *SandboxClassSpecApplyConfiguration) WithEnv(values ...*EnvVarApplyConfi
 		}
 		b.Env = append(b.Env, *values[i])
 	}
+	return b
+}
+
+// WithFullRoot sets the FullRoot field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the FullRoot field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithFullRoot(value bool) *SandboxClassSpecApplyConfiguration {
+	b.FullRoot = &value
+	return b
+}
+
+// WithAllowedSettings sets the AllowedSettings field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AllowedSettings field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithAllowedSettings(value *AllowedSettingsApplyConfiguration) *SandboxClassSpecApplyConfiguration {
+	b.AllowedSettings = value
 	return b
 }
 

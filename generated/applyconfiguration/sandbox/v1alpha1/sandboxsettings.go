@@ -5,11 +5,16 @@
 
 package v1alpha1
 
+import (
+	resource "k8s.io/apimachinery/pkg/api/resource"
+)
+
 // SandboxSettingsApplyConfiguration represents a declarative configuration of the SandboxSettings type for use
 // with apply.
 //
-// SandboxSettings are the options that a caller can choose for a new sandbox. All of them work with pools. If the claim already
-// exists with different settings, the acquire fails with DeclarationMismatch.
+// SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
+// cpu, memory, disk or noNetwork make the sandbox differ from the pool's. If the claim already exists with different
+// settings, the acquire fails with DeclarationMismatch.
 type SandboxSettingsApplyConfiguration struct {
 	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
 	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
@@ -26,6 +31,18 @@ type SandboxSettingsApplyConfiguration struct {
 	RequireNoEgress *bool `json:"requireNoEgress,omitempty"`
 	// privatePreviews keeps the previews private, even if the class makes them public.
 	PrivatePreviews *bool `json:"privatePreviews,omitempty"`
+	// image replaces the class's image. It must match one of the class's allowedSettings.images.
+	Image *string `json:"image,omitempty"`
+	// cpu replaces the class's CPU limit, up to its allowedSettings.maxCPU. The request changes in proportion, as it does
+	// for memory and disk.
+	CPU *resource.Quantity `json:"cpu,omitempty"`
+	// memory replaces the class's memory limit, up to its allowedSettings.maxMemory.
+	Memory *resource.Quantity `json:"memory,omitempty"`
+	// disk replaces the class's ephemeral storage limit, up to its allowedSettings.maxDisk. Each scratch volume on disk
+	// may use all of it.
+	Disk *resource.Quantity `json:"disk,omitempty"`
+	// noNetwork gives the sandbox none of the Connections, Services and DNS of its class.
+	NoNetwork *bool `json:"noNetwork,omitempty"`
 }
 
 // SandboxSettingsApplyConfiguration constructs a declarative configuration of the SandboxSettings type for use with
@@ -91,5 +108,45 @@ func (b *SandboxSettingsApplyConfiguration) WithRequireNoEgress(value bool) *San
 // If called multiple times, the PrivatePreviews field is set to the value of the last call.
 func (b *SandboxSettingsApplyConfiguration) WithPrivatePreviews(value bool) *SandboxSettingsApplyConfiguration {
 	b.PrivatePreviews = &value
+	return b
+}
+
+// WithImage sets the Image field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Image field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithImage(value string) *SandboxSettingsApplyConfiguration {
+	b.Image = &value
+	return b
+}
+
+// WithCPU sets the CPU field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the CPU field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithCPU(value resource.Quantity) *SandboxSettingsApplyConfiguration {
+	b.CPU = &value
+	return b
+}
+
+// WithMemory sets the Memory field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Memory field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithMemory(value resource.Quantity) *SandboxSettingsApplyConfiguration {
+	b.Memory = &value
+	return b
+}
+
+// WithDisk sets the Disk field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Disk field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithDisk(value resource.Quantity) *SandboxSettingsApplyConfiguration {
+	b.Disk = &value
+	return b
+}
+
+// WithNoNetwork sets the NoNetwork field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the NoNetwork field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithNoNetwork(value bool) *SandboxSettingsApplyConfiguration {
+	b.NoNetwork = &value
 	return b
 }

@@ -36,6 +36,9 @@
   {{- if ne (.values.userNamespaces | default "Auto") "Auto" }}
     {{- $args = append $args (printf "--user-namespaces=%s" .values.userNamespaces) }}
   {{- end }}
+  {{- with .values.fullRootRuntimeClasses }}
+    {{- $args = append $args (printf "--full-root-runtime-classes=%s" (join "," .)) }}
+  {{- end }}
   {{- if .values.reserveDisk }}
     {{- $args = append $args "--reserve-disk" }}
   {{- end }}

@@ -12,6 +12,12 @@
     {{- with include "omnia-sandboxes.annotations" (dict "root" $ "object" "service") | fromJson }}
       {{- $_ := set $object.metadata "annotations" . }}
     {{- end }}
+  {{- else if and (eq $id "ValidatingAdmissionPolicy/omnia-sandboxes") $.Values.fullRootRuntimeClasses }}
+    {{- range $object.spec.variables }}
+      {{- if eq .name "fullRootRuntimeClasses" }}
+        {{- $_ := set . "expression" (toJson $.Values.fullRootRuntimeClasses) }}
+      {{- end }}
+    {{- end }}
   {{- else if eq $id "NetworkPolicy/sandbox-apiserver" }}
     {{- $_ := set (index $object.spec.ingress 0 "ports" 0) "port" $.Values.securePort }}
   {{- else if eq $id "NetworkPolicy/sandbox-apiserver-etcd" }}

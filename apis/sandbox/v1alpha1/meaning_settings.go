@@ -1,0 +1,38 @@
+package v1alpha1
+
+import (
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/utils/ptr"
+)
+
+// ToConfirm returns those of the settings that the response to an acquire confirms; nil if none of them is set.
+func (s *SandboxSettings) ToConfirm() *SandboxSettings {
+	if UnconfirmedSetting(s, nil) == "" {
+		return nil
+	}
+	return &SandboxSettings{Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork}
+}
+
+// UnconfirmedSetting compares the settings of an acquire with those of its response, and returns the API name of the
+// first that the server has ignored, or "". Either may be nil.
+func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
+	want := ptr.Deref(asked, SandboxSettings{})
+	got := ptr.Deref(confirmed, SandboxSettings{})
+	switch {
+	case want.NoNetwork && !got.NoNetwork:
+		return "noNetwork"
+	case want.Image != "" && want.Image != got.Image:
+		return "image"
+	case !confirms(got.CPU, want.CPU):
+		return "cpu"
+	case !confirms(got.Memory, want.Memory):
+		return "memory"
+	case !confirms(got.Disk, want.Disk):
+		return "disk"
+	}
+	return ""
+}
+
+func confirms(got, want *resource.Quantity) bool {
+	return want == nil || got != nil && got.Equal(*want)
+}

@@ -1,0 +1,141 @@
+package lifecycle
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// sizeChoice is a limit that a request has chosen.
+type sizeChoice struct {
+	resource          corev1.ResourceName
+	setting, maxField string // their names in the API
+	// largest is zero if the class has none.
+	asked, largest resource.Quantity
+}
+
+// sizeChoices returns the limits that the settings change. Asking for the class's own changes nothing, so a pool can
+// serve such a request.
+func sizeChoices(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSettings) []sizeChoice {
+	allowed := ptr.Deref(class.AllowedSettings, v1alpha1.AllowedSettings{})
+	var out []sizeChoice
+	add := func(name corev1.ResourceName, setting, maxField string, asked, largest *resource.Quantity) {
+		if asked != nil && !asked.Equal(class.Resources.Limits[name]) {
+			out = append(out, sizeChoice{name, setting, maxField, *asked, ptr.Deref(largest, resource.Quantity{})})
+		}
+	}
+	add(corev1.ResourceCPU, "cpu", "maxCPU", settings.CPU, allowed.MaxCPU)
+	add(corev1.ResourceMemory, "memory", "maxMemory", settings.Memory, allowed.MaxMemory)
+	add(corev1.ResourceEphemeralStorage, "disk", "maxDisk", settings.Disk, allowed.MaxDisk)
+	return out
+}
+
+func changesImage(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSettings) bool {
+	return settings.Image != "" && patterns.NormalizeImage(settings.Image) != patterns.NormalizeImage(class.Image)
+}
+
+// notPermitted returns why the class of this name does not allow the settings; empty if it allows them.
+func notPermitted(name string, class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSettings) string {
+	images := ptr.Deref(class.AllowedSettings, v1alpha1.AllowedSettings{}).Images
+	matches := func(text string) bool {
+		pattern, err := patterns.ParseImage(text)
+		return err == nil && pattern.Matches(settings.Image)
+	}
+	if changesImage(class, settings) && !slices.ContainsFunc(images, matches) {
+		allowed := "no other image than " + class.Image
+		if len(images) > 0 {
+			allowed = "only " + Clip(strings.Join(images, ", "), 400)
+		}
+		return fmt.Sprintf("settings.image is %s, but class %s allows %s: add a pattern to its allowedSettings.images",
+			patterns.NormalizeImage(settings.Image), name, allowed)
+	}
+	for _, choice := range sizeChoices(class, settings) {
+		switch {
+		case choice.largest.IsZero():
+			return fmt.Sprintf("settings.%s is %s, but class %s lets no request choose it: leave it out, or set the "+
+				"class's allowedSettings.%s", choice.setting, &choice.asked, name, choice.maxField)
+		case choice.asked.Cmp(choice.largest) > 0:
+			return fmt.Sprintf("settings.%s is %s, but class %s allows at most %s: ask for less, or raise its "+
+				"allowedSettings.%s", choice.setting, &choice.asked, name, &choice.largest, choice.maxField)
+		}
+	}
+	return ""
+}
+
+// WithSettings returns the class as a Sandbox with these settings has it. It does not check that they are allowed. The
+// result shares memory with the class.
+func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSettings) *v1alpha1.SandboxClassSpec {
+	out := *class
+	out.AllowedSettings = nil // it can be large, and a change of it must not outdate a pool's Sandboxes
+	if changesImage(class, settings) {
+		// A container runtime may resolve a short name to another registry than the one that was matched.
+		out.Image = patterns.NormalizeImage(settings.Image)
+	}
+	if settings.NoNetwork && allowsEgress(class) {
+		out.Egress = nil
+	}
+	for _, choice := range sizeChoices(class, settings) {
+		out.Resources = resized(out.Resources, choice.resource, choice.asked)
+		if choice.resource == corev1.ResourceEphemeralStorage {
+			out.Filesystem = withScratchLimit(out.Filesystem, choice.asked)
+		}
+	}
+	return &out
+}
+
+// resized returns a copy with another limit, and a request that is in the same proportion to it.
+func resized(of corev1.ResourceRequirements, name corev1.ResourceName, limit resource.Quantity) corev1.ResourceRequirements {
+	out := corev1.ResourceRequirements{Limits: corev1.ResourceList{}, Requests: corev1.ResourceList{}}
+	maps.Copy(out.Limits, of.Limits)
+	maps.Copy(out.Requests, of.Requests)
+	out.Limits[name] = limit
+
+	oldLimit := of.Limits[name]
+	request, requested := of.Requests[name]
+	switch {
+	case !oldLimit.IsZero() && !requested:
+		return out // Kubernetes requests the whole limit, before and after
+	case !oldLimit.IsZero():
+		request = portion(limit, request.AsApproximateFloat64()/oldLimit.AsApproximateFloat64(), name)
+	}
+	if request.Cmp(limit) > 0 {
+		request = limit
+	}
+	out.Requests[name] = request
+	return out
+}
+
+func portion(of resource.Quantity, share float64, name corev1.ResourceName) resource.Quantity {
+	if name == corev1.ResourceCPU {
+		return *resource.NewMilliQuantity(int64(math.Round(float64(of.MilliValue())*share)), resource.DecimalSI)
+	}
+	return *resource.NewQuantity(int64(math.Round(float64(of.Value())*share)), resource.BinarySI)
+}
+
+// withScratchLimit lets each scratch volume on disk take the whole disk. The pod's limit still bounds their sum.
+func withScratchLimit(filesystem *v1alpha1.Filesystem, limit resource.Quantity) *v1alpha1.Filesystem {
+	if filesystem == nil {
+		return nil
+	}
+	out := filesystem.DeepCopy()
+	for i := range out.Scratch {
+		if out.Scratch[i].Medium != v1alpha1.ScratchMediumMemory {
+			out.Scratch[i].SizeLimit = limit
+		}
+	}
+	return out
+}
+
+// allowsEgress reports whether a class allows DNS or a Service.
+func allowsEgress(class *v1alpha1.SandboxClassSpec) bool {
+	return class.Egress != nil && (class.Egress.DNS || len(class.Egress.AllowedServices) > 0)
+}
