@@ -17,15 +17,16 @@ from contextlib import suppress
 from typing import Any
 
 from . import _lease
+from ._acquire import MAX_WAIT_SECONDS, discard
 from ._asyncio import AsyncSandbox
 from ._blocking import in_thread
 from ._client import Client
 from ._errors import Ended, Interrupted, Limit, NotReady, SandboxError
+from ._front import Front
 
 # The keys of the metadata that every sandbox of a run has.
 HARNESS_KEY = "harness"
 RUN_KEY = "run"
-SESSION_KEY = "session"
 
 DEFAULT_LEASE_SECONDS = 300
 DEFAULT_START_SECONDS = 3600
@@ -66,14 +67,14 @@ def runtime_name(option: str | None = None) -> str:
     return name
 
 
-def _seconds(variable: str, default: float, least: float) -> float:
+def _seconds(variable: str, default: float, least: float, most: float) -> float:
     text = os.environ.get(variable)
     if not text:
         return default
     with suppress(ValueError):
-        if least <= float(text) < math.inf:
+        if least <= float(text) <= most:
             return float(text)
-    raise SandboxError(f"{variable} is {text!r}: give a number of seconds, at least {least}", "Configuration")
+    raise SandboxError(f"{variable} is {text!r}: give a number of seconds from {least} to {most}", "Configuration")
 
 
 class Run:
@@ -87,8 +88,8 @@ class Run:
         self.id = run_id or uuid.uuid4().hex[:12]
         self.metadata = {HARNESS_KEY: harness, RUN_KEY: self.id}
         self._logger = logger
-        self._lease_seconds = _seconds("OMNIA_SANDBOX_LEASE_SECONDS", DEFAULT_LEASE_SECONDS, least=5)
-        self._start_seconds = _seconds("OMNIA_SANDBOX_START_SECONDS", DEFAULT_START_SECONDS, least=1)
+        self._lease_seconds = _seconds("OMNIA_SANDBOX_LEASE_SECONDS", DEFAULT_LEASE_SECONDS, 5, KEPT_SECONDS)
+        self._start_seconds = _seconds("OMNIA_SANDBOX_START_SECONDS", DEFAULT_START_SECONDS, 1, MAX_WAIT_SECONDS)
         # The sessions that this run must end, each with its renewal once its sandbox is ready.
         self._sessions: dict[str, futures.Future[None] | None] = {}
         self._last_warning = -math.inf
@@ -114,18 +115,27 @@ class Run:
         shared = await client()
         session = str(uuid.uuid4())
         labels = {key: value[:MAX_METADATA_CHARACTERS] for key, value in (metadata or {}).items()}
+        status = "the gateway has not answered"
+
+        def on_progress(text: str) -> None:
+            nonlocal status
+            status = text
+            self._logger.info("The sandbox of %s is not ready: %s", name, text)
+
         self._sessions[session] = None
+        warnings = asyncio.create_task(self._warn_while_waiting(name, lambda: status))
         try:
             sandbox = await AsyncSandbox.create(
                 self.runtime, session, client=shared, image=image, cpu=cpu, memory=memory, disk=disk, network=network,
-                envs=envs, metadata={**labels, **self.metadata, SESSION_KEY: session}, fail_on_loss=True,
-                keep_for=self._lease_seconds, end_after=self._lease_seconds, timeout=timeout or self._start_seconds,
-                on_progress=functools.partial(self._log_progress, name, time.monotonic()),
+                envs=envs, metadata={**labels, **self.metadata}, fail_on_loss=True, keep_for=self._lease_seconds,
+                end_after=self._lease_seconds, timeout=timeout or self._start_seconds, on_progress=on_progress,
             )
         except BaseException:
             self._forget(session)
-            await _shielded(self._end_matching({SESSION_KEY: session}))
+            await _shielded(self._discard(session))
             raise
+        finally:
+            warnings.cancel()
         self._sessions[session] = _lease.in_background(_lease.renew(sandbox, self._lease_seconds))
         return sandbox
 
@@ -136,9 +146,13 @@ class Run:
 
     async def end_all(self) -> None:
         """Ends all sandboxes with this run's ID, also those that were kept or are still starting. Otherwise as end."""
+
+        async def end() -> None:
+            await AsyncSandbox.kill_all(self.runtime, metadata=self.metadata, client=await client())
+
         for session in list(self._sessions):
             self._forget(session)
-        await _shielded(self._end_matching({}))
+        await _shielded(self._persist(f"end the sandboxes of run {self.id}", end))
 
     async def keep(self, *sandboxes: AsyncSandbox) -> None:
         """Leaves sandboxes running for KEPT_SECONDS, also after the program has ended."""
@@ -153,11 +167,14 @@ class Run:
         if renewal := self._sessions.pop(session, None):
             renewal.cancel()
 
-    async def _end_matching(self, metadata: Mapping[str, str]) -> None:
-        async def end() -> None:
-            await AsyncSandbox.kill_all(self.runtime, metadata={**self.metadata, **metadata}, client=await client())
+    async def _discard(self, session: str) -> None:
+        """Ends a session's sandbox, even if its claim has failed or its acquire is still on its way."""
 
-        await self._persist(f"end the sandboxes of run {self.id}", end)
+        async def end() -> None:
+            shared = await client()
+            await discard(Front(shared._sandbox_url(self.runtime, session, None, None), shared), broken_off=True)
+
+        await self._persist(f"end sandbox {session}", end)
 
     async def _persist(self, purpose: str, action: Callable[[], Awaitable[object]]) -> None:
         """Repeats an action through an outage for END_SECONDS, and logs its failure."""
@@ -181,16 +198,17 @@ class Run:
         if os.getpid() != self._pid:  # A forked process does not own its parent's sandboxes.
             return
         with suppress(SandboxError):
-            ending = [self._end_matching({SESSION_KEY: session}) for session in list(self._sessions)]
-            futures.wait([_lease.in_background(call) for call in ending])
+            futures.wait([_lease.in_background(self._discard(session)) for session in list(self._sessions)])
 
-    def _log_progress(self, name: str, started: float, text: str) -> None:
-        now = time.monotonic()
-        level = logging.INFO
-        if now - max(started, self._last_warning) >= WARNING_SECONDS:
-            level = logging.WARNING
-            self._last_warning = now
-        self._logger.log(level, "The sandbox of %s has waited for %.0f s: %s", name, now - started, text)
+    async def _warn_while_waiting(self, name: str, status: Callable[[], str]) -> None:
+        """Harnesses show only warnings by default."""
+        started = time.monotonic()
+        while True:
+            await asyncio.sleep(WARNING_SECONDS)
+            now = time.monotonic()
+            if now - self._last_warning >= WARNING_SECONDS:
+                self._last_warning = now
+                self._logger.warning("The sandbox of %s has waited for %.0f s: %s", name, now - started, status())
 
 
 async def _shielded(call: Coroutine[Any, Any, None]) -> None:
