@@ -121,3 +121,13 @@ func TestChart_IngressController_GetsWhatItNeeds(t *testing.T) {
 		}
 	}
 }
+
+func TestChart_FullRootRuntimeClasses_ReachTheServerAndThePolicy(t *testing.T) {
+	const variable = "ValidatingAdmissionPolicy/omnia-sandboxes.spec.variables.fullRootRuntimeClasses.expression"
+	dist := packed(t, "")
+	assert.Equal(t, "[]", fields(t, render(t, dist, ""))[variable])
+
+	rendered := render(t, dist, `--set-json fullRootRuntimeClasses=["kata","gvisor"]`)
+	assert.Equal(t, `["kata","gvisor"]`, fields(t, rendered)[variable])
+	assert.Contains(t, rendered, "--full-root-runtime-classes=kata,gvisor")
+}

@@ -44,12 +44,25 @@ func fill(v reflect.Value) {
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(filled(v.Type().Key()), filled(v.Type().Elem()))
 	case reflect.Struct:
-		for _, field := range v.Fields() {
-			fill(field)
+		for field := range v.Type().Fields() {
+			fillField(v, field)
 		}
 	default:
 		panic("add a sample of " + v.Type().String())
 	}
+}
+
+// fieldSamples are for the fields in which not every value of their type is valid.
+var fieldSamples = map[string]any{
+	"Image": "example.com/filled", "Memory": new(resource.MustParse("1Gi")), "Disk": new(resource.MustParse("2Gi")),
+}
+
+func fillField(of reflect.Value, field reflect.StructField) {
+	if sample, special := fieldSamples[field.Name]; special {
+		of.FieldByIndex(field.Index).Set(reflect.ValueOf(sample))
+		return
+	}
+	fill(of.FieldByIndex(field.Index))
 }
 
 func filled(of reflect.Type) reflect.Value {
@@ -63,7 +76,7 @@ func withEachField[T any](base T) map[string]T {
 	out := map[string]T{}
 	for field := range reflect.TypeFor[T]().Fields() {
 		one := base
-		reflect.ValueOf(&one).Elem().FieldByIndex(field.Index).Set(filled(field.Type))
+		fillField(reflect.ValueOf(&one).Elem(), field)
 		out[field.Name] = one
 	}
 	return out
@@ -73,6 +86,10 @@ func withEachField[T any](base T) map[string]T {
 func newPermissiveWorld(t *testing.T) *world {
 	w := newWorld(t, 10)
 	class := &v1alpha1.SandboxClassSpec{Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true}}
+	class.AllowedSettings = &v1alpha1.AllowedSettings{
+		Images: []string{"example.com"}, MaxCPU: new(resource.MustParse("4")),
+		MaxMemory: new(resource.MustParse("4Gi")), MaxDisk: new(resource.MustParse("4Gi")),
+	}
 	w.Acquire.classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
 		[]txn.Condition, error) {
 		return class, nil, nil
