@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 from uuid import UUID
 
 from harbor.environments.factory import EnvironmentFactory
 from harbor.job import Job
 from harbor.models.job.result import JobResult
-from harbor.models.task.config import TaskConfig, VerifierEnvironmentMode
+from harbor.models.task.config import StepConfig, TaskConfig, VerifierEnvironmentMode
 from harbor.models.task.paths import TaskPaths
 from harbor.models.task.verifier_mode import resolve_verifier_environment_definition
 from harbor.models.trial.config import TrialConfig
@@ -65,7 +65,8 @@ def _check(trial: TrialConfig, paths: TaskPaths) -> None:
     is_verified = not trial.verifier.disable
     if trial.environment.force_build and not trial.is_regrade:
         _harbor_task.refuse_build(paths.environment_dir)
-    for step in task.steps or [None]:
+    steps: Sequence[StepConfig | None] = task.steps or ()
+    for step in steps or [None]:
         separate = resolve_verifier_environment_definition(task, paths, step, validate_inputs=False)
         mode = VerifierEnvironmentMode.SEPARATE if separate else VerifierEnvironmentMode.SHARED
         plan = resolve_trial_network_plan(

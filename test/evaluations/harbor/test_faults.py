@@ -6,6 +6,7 @@ import signal
 
 import pytest
 from omnia_sandboxes import Sandbox
+from relay import Relay
 from support import GATE, PLUGIN, REWARD, RUNTIME, delete_pod, eventually, kubectl, open_gate, sandboxes, write_task
 
 ANSWER = "echo 42 >/tmp/answer"
@@ -56,6 +57,17 @@ def test_a_retry_after_a_deleted_pod_gives_the_right_reward(start_job, tasks):
     stats = json.loads((job.folder / "result.json").read_text())["stats"]
     assert stats["n_retries"] == 4
     assert [evaluation["metrics"] for evaluation in stats["evals"].values()] == [[{"mean": 1}]]
+
+
+def test_a_command_outlasts_a_broken_connection(start_job, tasks):
+    write_task(tasks / "cut-off", "[agent]\ntimeout_sec = 600", solution=f"{GATE}; {ANSWER}", test=GRADE)
+    with Relay(os.environ["OMNIA_SANDBOX_GATEWAY"]) as relay:
+        job = start_job(tasks, OMNIA_SANDBOX_GATEWAY=relay.url)
+        sandbox = job.at_gate("cut-off")
+        assert relay.cut() > 0
+        open_gate(sandbox)
+
+        assert job.outcomes() == {"cut-off": (1, None)}
 
 
 @pytest.fixture
