@@ -38,6 +38,11 @@ var remedies = map[string]string{
 	v1alpha1.ReasonNoUserNamespace:      "Change the user, nodeSelector or runtimeClassName of {class}, or add nodes that support user namespaces.",
 	v1alpha1.ReasonQueueWaitExceeded:    "Raise the limit that is named above, or wait until fewer sandboxes are in use.",
 
+	v1alpha1.ReasonSettingNotPermitted: "Ask for an image and a size that {class} allows, or widen its allowedSettings.",
+	v1alpha1.ReasonImageNotFound: "If the image's name is wrong, ask for a new sandbox with the right one. " +
+		"Otherwise push the image, or give {class} imagePullSecrets that may pull it.",
+	v1alpha1.ReasonFullRootNotAllowed: "Ask an administrator to run the command above, or use a class without fullRoot.",
+
 	v1alpha1.ReasonWaitingForStorage: "See what the volume waits for: kubectl describe {volume}\n" +
 		"If it has no StorageClass, set a default StorageClass for the cluster. The claim then continues automatically.",
 	v1alpha1.ReasonNoWorkspaceStorage:    "Give the namespace a workspace volume as described above, or use a class without filesystem.workspace.",
@@ -69,11 +74,12 @@ func (f Facts) advice() string {
 	if claim.DeletionTimestamp != nil || claim.Status.Phase == v1alpha1.PhaseBound || claim.Status.Phase == v1alpha1.PhaseCompleted {
 		return ""
 	}
-	advice := cmp.Or(remedies[f.reason()], "Fix the cause that is named above.")
+	advice := cmp.Or(f.fullRootRemedy(), f.pullRemedy(), f.sizeRemedy(), remedies[f.reason()],
+		"Fix the cause that is named above.")
 	if f.reason() == v1alpha1.ReasonClassNotFound && f.Class != nil && claim.Spec.ClassRef.Kind == v1alpha1.SandboxClassKind {
 		advice = "{class} now exists."
 	}
-	if s := f.Sandbox; s != nil && s.Spec.ToolsImage != "" && strings.Contains(f.summary(), s.Spec.ToolsImage) {
+	if s := f.Sandbox; s != nil && s.Spec.ToolsImage != "" && strings.Contains(f.summary(), s.Spec.ToolsImage) && !f.isRateLimited() {
 		advice = "The nodes lack the server's own image " + s.Spec.ToolsImage + ": load it on them, or install the server with images that they can pull. " +
 			"If the server uses a pull secret, it must exist in this namespace too."
 	}

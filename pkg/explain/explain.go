@@ -26,7 +26,7 @@ const maxWarnings = 3
 type Facts struct {
 	Claim    *v1alpha1.SandboxClaim
 	Sandbox  *v1alpha1.Sandbox
-	Class    *v1alpha1.SandboxClassSpec // the Sandbox's copy, or without a Sandbox the class as it is now
+	Class    *v1alpha1.SandboxClassSpec // the Sandbox's copy, or without a Sandbox the copy that it would get now
 	Runtime  *omniav1alpha1.AgentRuntime
 	Siblings []v1alpha1.SandboxClaim // all claims of the runtime
 	Events   []corev1.Event          // of the Sandbox's pod
@@ -111,7 +111,16 @@ func (f Facts) details() (out []Detail) {
 	}
 	if f.Class != nil {
 		add("Image", "%s", f.Class.Image)
+		if size := sizeOf(f.Class); size != "" {
+			add("Size", "%s", size)
+		}
+		if f.Class.FullRoot {
+			add("User", "%s, in a sandbox with full root", cmp.Or(f.Class.UserName(), "that of the class"))
+		}
 		add("May reach", "%s", f.egress())
+	}
+	if settings := Settings(spec); settings != "" {
+		add("Settings", "%s", settings)
 	}
 	if f.Class != nil && f.reason() == v1alpha1.ReasonUnschedulable {
 		add("Requests", "cpu %s, memory %s", f.request(corev1.ResourceCPU), f.request(corev1.ResourceMemory))
@@ -194,6 +203,9 @@ func (f Facts) class() string {
 
 // egress lists what its class and its Connections let a sandbox reach.
 func (f Facts) egress() string {
+	if f.settings().NoNetwork {
+		return "nothing, because it was created without network"
+	}
 	allowed := destinations(f.Class, f.Claim.Namespace)
 	for _, binding := range f.Claim.Spec.Connections {
 		allowed = append(allowed, "the hosts of Connection "+binding.Connection)

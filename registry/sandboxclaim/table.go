@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
 )
 
@@ -34,6 +35,8 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Idle", Type: "string", Priority: 1, Description: "How long ago it was last used."},
 	{Name: "Release", Type: "string", Priority: 1, Description: "When it is deleted because its conversation has ended."},
 	{Name: "Disruption", Type: "string", Description: "Why and when the sandbox last lost processes or files."},
+	{Name: "Settings", Type: "string", Description: "The image and the size that it has chosen instead of its class's, " +
+		"and no-network if it has given up the network."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
@@ -45,6 +48,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		return []any{
 			claim.Name, runtimeOf(claim), claim.Spec.SessionID, claim.Spec.Handle, phase, reason, warnings(claim), age,
 			printing.ClassName(claim.Spec.ClassRef), printing.Addresses(claim.Status.Addresses), idle, release(claim), disruption(claim),
+			cmp.Or(explain.Settings(&versionedClaim(claim).Spec), "<none>"),
 		}
 	})
 }

@@ -1,0 +1,88 @@
+package explain
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+// Settings describes the image, the size and the network that a claim has chosen, without spaces so that it fits a
+// column. It is empty if the claim has chosen none of them.
+func Settings(claim *v1alpha1.SandboxClaimSpec) string {
+	settings := lifecycle.SettingsOf(claim)
+	var parts []string
+	if settings.Image != "" {
+		parts = append(parts, "image="+settings.Image)
+	}
+	add := func(name string, amount *resource.Quantity) {
+		if amount != nil {
+			copied := *amount // String writes to it, and the claim may be a cache's
+			parts = append(parts, name+"="+copied.String())
+		}
+	}
+	add("cpu", settings.CPU)
+	add("memory", settings.Memory)
+	add("disk", settings.Disk)
+	if settings.NoNetwork {
+		parts = append(parts, "no-network")
+	}
+	return strings.Join(parts, ",")
+}
+
+func (f Facts) settings() v1alpha1.SandboxSettings { return lifecycle.SettingsOf(&f.Claim.Spec) }
+
+// sizeOf describes the limits of a class's sandboxes; empty if they have none.
+func sizeOf(class *v1alpha1.SandboxClassSpec) string {
+	limits := hostobjects.Limits(class)
+	var parts []string
+	add := func(word string, name corev1.ResourceName) {
+		if limit, limited := limits[name]; limited {
+			parts = append(parts, word+" "+limit.String())
+		}
+	}
+	add("cpu", corev1.ResourceCPU)
+	add("memory", corev1.ResourceMemory)
+	add("disk", corev1.ResourceEphemeralStorage)
+	return strings.Join(parts, ", ")
+}
+
+// sizeRemedy is for a size of the claim's own that no node fits, which a change of the class's limits would not help.
+func (f Facts) sizeRemedy() string {
+	settings := f.settings()
+	if f.reason() != v1alpha1.ReasonUnschedulable || settings.CPU == nil && settings.Memory == nil && settings.Disk == nil {
+		return ""
+	}
+	return "Wait until other sandboxes end, add a node that fits, or ask for a smaller sandbox. " +
+		"Its requests are in the same proportion to its size as those of {class}."
+}
+
+// pullRemedy is for a failed pull that is not due to the class's image name.
+func (f Facts) pullRemedy() string {
+	switch {
+	case f.isRateLimited():
+		return "Wait: the registry limits the rate of pulls, and the node tries again. " +
+			"To avoid this, give {class} imagePullSecrets for an account with a higher limit, or use a mirror."
+	case f.reason() == v1alpha1.ReasonImagePullBackOff && f.settings().Image != "":
+		return "The request chose this image. Check its name, and that the nodes can reach its registry. " +
+			"A private image needs imagePullSecrets in {class}."
+	}
+	return ""
+}
+
+// rateLimitPhrases are the words of registries. None of them can be part of an image's name.
+var rateLimitPhrases = []string{"toomanyrequests: ", "too many requests", "rate limit", "rate exceeded", "quota exceeded"}
+
+// isRateLimited also reads the pod's Events, because during a back-off the kubelet may leave out the registry's words.
+func (f Facts) isRateLimited() bool {
+	if f.reason() != v1alpha1.ReasonImagePullBackOff {
+		return false
+	}
+	said := strings.ToLower(f.summary() + " " + lifecycle.LastWarning(f.Events))
+	return slices.ContainsFunc(rateLimitPhrases, func(phrase string) bool { return strings.Contains(said, phrase) })
+}
