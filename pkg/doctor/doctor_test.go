@@ -34,6 +34,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/doctor/doctortest"
 )
 
@@ -82,7 +83,8 @@ func examine(t *testing.T, change func(*cluster)) (report Report) {
 
 func (c *cluster) client(t *testing.T) client.Client {
 	kinds := runtime.NewScheme()
-	require.NoError(t, errors.Join(scheme.AddToScheme(kinds), apiregistrationv1.AddToScheme(kinds), omniav1alpha1.AddToScheme(kinds)))
+	require.NoError(t, errors.Join(scheme.AddToScheme(kinds), apiregistrationv1.AddToScheme(kinds), omniav1alpha1.AddToScheme(kinds),
+		v1alpha1.AddToScheme(kinds)))
 	create := func(_ context.Context, _ client.WithWatch, object client.Object, options ...client.CreateOption) error {
 		if review, ok := object.(*authorizationv1.SubjectAccessReview); ok {
 			review.Status.Allowed = c.allowsAll
