@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/tarcopy"
 )
 
@@ -33,11 +34,16 @@ func (p *plugin) cpCommand() *cobra.Command {
 			}
 			path = filepath.ToSlash(path)
 			return p.usePod(cmd.Context(), claim, "exec", func(pod string) error {
-				copier.Exec = p.execIn(cmd, pod)
+				isRoot, hasFullRoot := p.rootOf(cmd.Context(), pod)
+				var prefix []string
+				if hasFullRoot { // the container runs as root, which may not be the class's user
+					prefix = p.execPrefix(cmd.Context(), pod)
+				}
+				copier.Exec = p.execIn(cmd, pod, prefix)
 				if isRemote(args[0]) {
 					return copier.Download(cmd.Context(), path, args[1])
 				}
-				if p.runsAsRoot(cmd.Context(), pod) { // its tar would fail to give the files their local owner
+				if isRoot { // its tar would try to give the files their local owner
 					copier.NoPreserve = true
 				}
 				return copier.Upload(args[0], path)
@@ -49,13 +55,13 @@ func (p *plugin) cpCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *plugin) execIn(cmd *cobra.Command, pod string) tarcopy.Exec {
+func (p *plugin) execIn(cmd *cobra.Command, pod string, prefix []string) tarcopy.Exec {
 	return func(command []string, in io.Reader, out, errOut io.Writer) error {
 		flags := []string{inSandbox}
 		if in != nil {
 			flags = append(flags, "--stdin")
 		}
-		child := kubectlCommand(cmd, "exec", slices.Concat(flags, []string{pod, "--"}, command)...)
+		child := kubectlCommand(cmd, "exec", slices.Concat(flags, []string{pod, "--"}, prefix, command)...)
 		child.Stdin = in
 		child.Stdout = out
 		child.Stderr = errOut
@@ -64,10 +70,17 @@ func (p *plugin) execIn(cmd *cobra.Command, pod string) tarcopy.Exec {
 	}
 }
 
-func (p *plugin) runsAsRoot(ctx context.Context, name string) bool {
+// rootOf reports whether a pod runs as root, and whether that is full root. If it cannot be read, kubectl says why.
+func (p *plugin) rootOf(ctx context.Context, name string) (isRoot, hasFullRoot bool) {
 	pod := &corev1.Pod{}
-	return p.get(ctx, name, pod) == nil && pod.Spec.SecurityContext != nil &&
-		ptr.Equal(pod.Spec.SecurityContext.RunAsUser, new(int64(0)))
+	if p.get(ctx, name, pod) != nil {
+		return false, false
+	}
+	isRoot = pod.Spec.SecurityContext != nil && ptr.Equal(pod.Spec.SecurityContext.RunAsUser, new(int64(0)))
+	hasFullRoot = slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
+		return c.Name == v1alpha1.SandboxContainer && slices.Contains(c.Command, "--full-root")
+	})
+	return isRoot, hasFullRoot
 }
 
 // isRemote reports whether a path begins with a name and a colon.

@@ -7,6 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
 
 func TestCp_RunsTarInThePod(t *testing.T) {
@@ -33,4 +36,17 @@ func TestCp_RunsTarInThePod(t *testing.T) {
 	w.others = append(w.others, pod)
 	w.run("cp ./12:00 a:/y")
 	assert.Contains(t, w.calls(), "--no-same-owner")
+}
+
+func TestCpAndShell_WithFullRoot_RunAsTheClasssUser(t *testing.T) {
+	for _, line := range []string{"cp cp.go a:file", "cp a:file " + t.TempDir(), "shell a -- true"} {
+		w := newWorld(t)
+		s := w.others[0].(*v1alpha1.Sandbox)
+		s.Spec.Class = printedClass(t, "--full-root --e2b").Spec
+		s.Status.Phase = v1alpha1.SandboxReady
+		w.others = append(w.others, hostobjects.Pod(s, "box-0"))
+		w.run(line)
+		assert.Contains(t, w.calls(), "box-0 -- /.omnia/sandbox-tools exec -- ")
+		assert.NotRegexp(t, "box-0 -- [^/]", w.calls())
+	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/distribution/reference"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,7 +26,6 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxvalidation "github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -54,9 +54,10 @@ The pool is for the AgentRuntime {{.Name}}. If yours has another name, give it a
 // requestedMemory is what a sandbox requests, and so the least that its limit may be.
 var requestedMemory = resource.MustParse("64Mi")
 
-var smallestDisk = resource.MustParse("1Mi")
-
 const (
+	// fullRootDisk leaves room for compilers and databases. Only fullRootDiskRequest is reserved on the node.
+	fullRootDisk        = "10Gi"
+	fullRootDiskRequest = "256Mi"
 	// sandboxesInUse is how many sandboxes the runtime may use at once.
 	sandboxesInUse = 10
 	// maxPool is the most replicas that a SandboxPool may have.
@@ -69,8 +70,12 @@ const registrationTime = 5 * time.Second
 // initOptions are the flags of init, and the data of its template.
 type initOptions struct {
 	Name, Image, Workdir string
-	Memory, Disk         string
+	CPU, Memory, Disk    string
 	Root, E2B, HasOmnia  bool
+	FullRoot             bool
+	Allowed              allowedSettings
+	// AdminSteps are the commands that let the namespace run a class with full root, if init does not run them.
+	AdminSteps []string
 	// Volume is the name of the workspace volume, if init must create it.
 	Volume      string
 	Pool        int
@@ -83,22 +88,46 @@ type initOptions struct {
 // MaxConcurrent returns the runtime's limit, against which free sandboxes count too.
 func (o initOptions) MaxConcurrent() int { return sandboxesInUse + o.Pool }
 
+// RequestedDisk returns the ephemeral storage that a sandbox with full root requests.
+func (o initOptions) RequestedDisk() string {
+	if exceeds(fullRootDiskRequest, o.Disk) {
+		return o.Disk
+	}
+	return fullRootDiskRequest
+}
+
 func (p *plugin) initCommand() *cobra.Command {
-	var o initOptions
+	o := initOptions{CPU: "1"}
 	cmd := &cobra.Command{
-		Use: "init", Short: "Print or apply the objects that a namespace needs for its first sandbox", Args: arguments(0, 0),
+		Use: "init [NAME]", Short: "Print or apply the objects that a namespace needs for its first sandbox",
+		Args: arguments(0, 1),
 		Example: "  kubectl sandbox init --image node:24-slim --apply\n" +
-			"  kubectl sandbox init --root --workdir /testbed --allow packages.example.com --apply\n  kubectl sandbox init >sandbox.yaml",
-		RunE: p.connected(func(cmd *cobra.Command, _ []string) error { return p.init(cmd, o) }),
+			"  kubectl sandbox init --root --workdir /testbed --allow packages.example.com --apply\n" +
+			"  kubectl sandbox init evals --full-root --images 'registry.example.com/tasks/*' --apply\n" +
+			"  kubectl sandbox init >sandbox.yaml",
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				if cmd.Flags().Changed("name") {
+					return errors.New("give the name either as an argument or as --name")
+				}
+				o.Name = args[0]
+			}
+			return p.init(cmd, o)
+		}),
 	}
 	cmd.Flags().StringVar(&o.Image, "image", "python:3.13-slim", "The image of the sandboxes")
 	cmd.Flags().StringVar(&o.Name, "name", "my-agent", "The name of the AgentRuntime, after which the other objects are named")
 	cmd.Flags().BoolVar(&o.Root, "root", false, "Run as root, in a user namespace and without capabilities")
+	cmd.Flags().BoolVar(&o.FullRoot, "full-root", false, "Run as root with a container's usual capabilities, in a user "+
+		"namespace, so that system packages, su and sudo work. An administrator must allow this for the namespace")
+	o.Allowed.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
-		"the user is named user, and a pause keeps its home directory /home/user")
+		"the user is named user, and a pause keeps its home directory /home/user. "+
+		"With --full-root the user may use sudo, and a sandbox cannot be paused")
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, instead of the empty volume /work")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox")
-	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder")
+	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder. "+
+		"With --full-root it limits all that a sandbox writes, and defaults to "+fullRootDisk)
 	cmd.Flags().IntVar(&o.Pool, "pool", 0, "Keep a pool of this many sandboxes ready, so that a new conversation does not wait for a pod")
 	cmd.Flags().StringSliceVar(&o.access.hosts, "allow", nil, "Let sandboxes reach these `HOSTS` outside the cluster, separated by commas")
 	o.access.addFlags(cmd.Flags())
@@ -108,12 +137,19 @@ func (p *plugin) initCommand() *cobra.Command {
 }
 
 // complete checks the flags, and builds the Connections that they ask for.
-func (o *initOptions) complete() (err error) {
+func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if err := checkImage(o.Image); err != nil {
 		return err
 	}
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
+	}
+	if o.FullRoot && o.Root {
+		return errors.New("--root and --full-root cannot be combined: --root has no capabilities, and --full-root has " +
+			"a container's usual ones. Give one of them")
+	}
+	if o.FullRoot && !flags.Changed("disk") {
+		o.Disk = fullRootDisk
 	}
 	if o.E2B && o.Root {
 		return errors.New("--e2b and --root cannot be combined, because a sandbox that runs as root has no workspace for a pause to keep: give one of them")
@@ -124,7 +160,10 @@ func (o *initOptions) complete() (err error) {
 	if errs := sandboxvalidation.ValidateWorkingDir(o.Workdir, field.NewPath("--workdir")); len(errs) > 0 {
 		return errs[0]
 	}
-	if err := cmp.Or(checkSize("--memory", o.Memory, requestedMemory), checkSize("--disk", o.Disk, smallestDisk), o.access.check()); err != nil {
+	if err := cmp.Or(checkSize("--memory", o.Memory, requestedMemory), checkSize("--disk", o.Disk, smallestSize), o.access.check()); err != nil {
+		return err
+	}
+	if err := o.completeAllowed(flags); err != nil {
 		return err
 	}
 	o.Connections, err = o.access.connections(o.Name, "")
@@ -138,15 +177,8 @@ func checkImage(image string) error {
 	return nil
 }
 
-func checkSize(flag, value string, least resource.Quantity) error {
-	if _, err := units.ParseSize(value, least); err != nil {
-		return fmt.Errorf("%s is %q, which %w", flag, value, err)
-	}
-	return nil
-}
-
 func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
-	if err := o.complete(); err != nil {
+	if err := o.complete(cmd.Flags()); err != nil {
 		return err
 	}
 	if o.apply {
@@ -161,6 +193,11 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 		}
 		fmt.Fprintf(p.ErrOut, "Warning: %s. %s\n", missing, doctor.AddOmniaFields)
 	}
+	if o.FullRoot {
+		if err := p.prepareFullRoot(cmd.Context(), &o); err != nil {
+			return err
+		}
+	}
 	manifests := template.Must(template.New("init").Funcs(template.FuncMap{"manifest": manifest}).Parse(initTemplate))
 	if o.HasOmnia = p.hasOmnia(); o.HasOmnia {
 		if err := template.Must(manifests.New("hint").Parse(omniaHint)).Execute(p.ErrOut, o); err != nil {
@@ -168,7 +205,8 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 		}
 	}
 	// Omnia has its own volume. Without a cluster or the right to look, it is printed.
-	if volume := lifecycle.VolumeName(p.namespace); o.E2B && !o.HasOmnia && p.get(cmd.Context(), volume, &corev1.PersistentVolumeClaim{}) != nil {
+	volume := lifecycle.VolumeName(p.namespace)
+	if o.E2B && !o.FullRoot && !o.HasOmnia && p.get(cmd.Context(), volume, &corev1.PersistentVolumeClaim{}) != nil {
 		o.Volume = volume
 	}
 	var objects bytes.Buffer

@@ -18,11 +18,15 @@ const claimsResource, sessionsResource = "sandboxclaims.sandbox.omnia", "agentse
 
 func (p *plugin) lsCommand() *cobra.Command {
 	var sessions, everywhere bool
+	var metadata []string
 	cmd := &cobra.Command{
 		Use: "ls [CLAIM...]", Aliases: []string{"list", "get"}, Short: "List claims and agent sessions, and what they wait for",
 		Args: arguments(0, math.MaxInt), ValidArgsFunction: p.complete(p.claimNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
-			flags := slices.DeleteFunc(given(cmd.LocalFlags()), func(flag string) bool { return strings.HasPrefix(flag, "--sessions=") })
+			if len(metadata) > 0 {
+				return p.lsByMetadata(cmd, args, metadata, everywhere)
+			}
+			flags := givenExcept(cmd, "sessions")
 			get := func(resource string) error {
 				return p.kubectl(cmd, nil, "get", slices.Concat(flags, []string{resource}, args)...)
 			}
@@ -48,9 +52,18 @@ func (p *plugin) lsCommand() *cobra.Command {
 	cmd.Flags().StringP("output", "o", "", "The format, as for kubectl get: wide, name, yaml, json and so on")
 	cmd.Flags().StringP("selector", "l", "", "Filter by this label selector")
 	cmd.Flags().String("field-selector", "", "Filter by this field selector, such as status.phase=Failed")
+	metadataFlag(cmd, &metadata, "List only the claims")
 	cmd.Flags().String("sort-by", "", "Sort by this field, such as .status.queuedAt")
 	cmd.Flags().Bool("no-headers", false, "Do not print column headers")
 	return cmd
+}
+
+// givenExcept returns the command's own flags that were given, apart from those with these names.
+func givenExcept(cmd *cobra.Command, names ...string) []string {
+	return slices.DeleteFunc(given(cmd.LocalFlags()), func(flag string) bool {
+		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
+		return slices.Contains(names, name)
+	})
 }
 
 // needsOneKind says whether a flag watches, selects, or asks for output that a script reads.

@@ -14,13 +14,17 @@ import (
 
 func (p *plugin) releaseCommand() *cobra.Command {
 	var session v1alpha1.SandboxReleaseSpec
+	var metadata []string
 	cmd := &cobra.Command{
-		Use: "release CLAIM... | --session SESSION", Short: "Release sandboxes, so that they end after their runtime's releaseGrace",
+		Use:               "release CLAIM... | --session SESSION | --metadata KEY=VALUE",
+		Short:             "Release sandboxes, so that they end after their runtime's releaseGrace",
 		ValidArgsFunction: p.complete(p.claimNames),
 		RunE: p.connected(func(cmd *cobra.Command, claims []string) (err error) {
 			switch {
-			case (len(claims) == 0) == (session.SessionID == ""):
-				return errors.New("give either claim names or --session")
+			case len(metadata) > 0 && len(claims) == 0 && session.SessionID == "":
+				return p.releaseByMetadata(cmd.Context(), metadata, session)
+			case len(metadata) > 0 || (len(claims) == 0) == (session.SessionID == ""):
+				return errors.New("give either claim names or --session or --metadata")
 			case len(claims) == 0:
 				if session.AgentRuntime, err = p.runtime(cmd.Context(), session.AgentRuntime); err != nil {
 					return err
@@ -33,6 +37,7 @@ func (p *plugin) releaseCommand() *cobra.Command {
 			return err
 		}),
 	}
+	metadataFlag(cmd, &metadata, "Release all sandboxes of the namespace, or of --runtime,")
 	cmd.Flags().StringVar(&session.SessionID, "session", "", "Release all sandboxes of this session")
 	cmd.Flags().BoolVar(&session.Now, "now", false, "End the sandboxes without a grace period, once their work is promoted. "+
 		"Using them again does not cancel this")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -18,9 +17,9 @@ import (
 )
 
 type runOptions struct {
+	settingsFlags
 	runtime string
 	mount   string
-	env     []string
 	keep    bool
 	timeout time.Duration
 }
@@ -29,8 +28,9 @@ func (p *plugin) runCommand() *cobra.Command {
 	var o runOptions
 	cmd := &cobra.Command{
 		Use: "run [SANDBOX] [-- COMMAND]", Short: "Get a new sandbox, run a shell or a command in it, and release it",
-		Example: "  kubectl sandbox run\n  kubectl sandbox run -- echo hello\n  kubectl sandbox run --keep -- python3 <main.py",
-		Args:    arguments(0, 1),
+		Example: "  kubectl sandbox run\n  kubectl sandbox run -- echo hello\n  kubectl sandbox run --keep -- python3 <main.py\n" +
+			"  kubectl sandbox run --image registry.example.com/tasks/build:1 --memory 2Gi --no-network",
+		Args: arguments(0, 1),
 		ValidArgsFunction: p.complete(func(ctx context.Context) ([]string, error) {
 			runtime, err := p.runtime(ctx, o.runtime)
 			if err != nil {
@@ -43,8 +43,7 @@ func (p *plugin) runCommand() *cobra.Command {
 	p.runtimeFlag(cmd, &o.runtime)
 	timeoutFlag(cmd, &o.timeout)
 	cmd.Flags().StringVar(&o.mount, "mount", "", "Mount the workspace directory `ROLE[=ID]` on your own behalf, such as project=shop")
-	cmd.Flags().StringArrayVarP(&o.env, "env", "e", nil, "Set the environment variable `NAME=VALUE` in the sandbox. NAME alone copies its local value. "+
-		"May be repeated")
+	o.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.keep, "keep", false, "Do not release the sandbox: it stays until nobody has used it for the runtime's idleTimeout")
 	return cmd
 }
@@ -75,9 +74,11 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 		}
 		spec.Declaration = declaration(role, id)
 	}
-	if spec.Settings, err = settingsWith(o.env); err != nil {
+	if spec.Settings, err = o.settings(cmd.Flags()); err != nil {
 		return err
 	}
+	// A chosen image or size may wait longer for its pull or its node than a claim otherwise lasts.
+	spec.KeepWaiting = spec.Settings.ToConfirm() != nil
 	claim, err := p.acquire(ctx, spec, o.timeout)
 	if err == nil {
 		err = p.shell(cmd, claim, command)
@@ -98,24 +99,6 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 		fmt.Fprintf(p.ErrOut, "Warning: claim %s stays until it is idle, because it could not be released: %v\n", claim, failed)
 	}
 	return err
-}
-
-// settingsWith returns the settings for the flags --env; nil if there are none.
-func settingsWith(flags []string) (*v1alpha1.SandboxSettings, error) {
-	if len(flags) == 0 {
-		return nil, nil
-	}
-	variables := map[string]string{}
-	for _, flag := range flags {
-		name, value, given := strings.Cut(flag, "=")
-		if !given {
-			if value, given = os.LookupEnv(name); !given {
-				return nil, fmt.Errorf("--env names %.40q, which is not set in your environment: set it, or write NAME=VALUE", name)
-			}
-		}
-		variables[name] = value
-	}
-	return &v1alpha1.SandboxSettings{Variables: variables}, nil
 }
 
 func newSession() string { return "kubectl-" + rand.String(8) }

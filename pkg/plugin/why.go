@@ -65,9 +65,9 @@ func (p *plugin) facts(ctx context.Context, claim *v1alpha1.SandboxClaim) (expla
 	f, ofPod := p.podFacts(ctx, claim)
 	var ofClass error
 	if f.Class == nil {
-		f.Class, ofClass = p.class(ctx, claim.Spec.ClassRef)
+		f.Class, ofClass = p.classFor(ctx, claim)
 	} else if claim.Status.Phase == v1alpha1.PhasePending && claim.Spec.Enrolment == nil {
-		current, _ := p.class(ctx, claim.Spec.ClassRef) // The explanation is complete without it.
+		current, _ := p.classFor(ctx, claim) // The explanation is complete without it.
 		f.ClassChanged = current != nil && !equality.Semantic.DeepEqual(current, f.Class)
 	}
 	if claim.Spec.Enrolment != nil {
@@ -102,11 +102,12 @@ func (p *plugin) podEvents(ctx context.Context, s *v1alpha1.Sandbox) ([]corev1.E
 	return events.Items, err
 }
 
-// class reads a class of either kind; nil if there is none.
-func (p *plugin) class(ctx context.Context, ref v1alpha1.ClassReference) (*v1alpha1.SandboxClassSpec, error) {
+// classFor returns the copy of its class that a new Sandbox of the claim would get; nil if there is no such class.
+func (p *plugin) classFor(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.SandboxClassSpec, error) {
+	ref := claim.Spec.ClassRef
 	object, spec := emptyClass(ref)
 	if err := p.get(ctx, ref.Name, object); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
-	return spec, nil
+	return lifecycle.WithSettings(spec, lifecycle.SettingsOf(&claim.Spec)), nil
 }

@@ -47,9 +47,12 @@ type world struct {
 	host     string // of the API server's proxy
 
 	forbidden  bool                    // whatever concerns pods
-	answers    map[string]func() error // of list, patch, acquire, touch, release and kubectl
+	answers    map[string]func() error // of list, create, patch, acquire, touch, release and kubectl
 	unreadable map[string]error        // by kind
 	interrupt  func()
+	acquired   v1alpha1.SandboxAcquireSpec   // of the last acquire
+	released   []v1alpha1.SandboxReleaseSpec // of all releases
+	isOlder    bool                          // the server confirms no setting
 	promoted   v1alpha1.ProjectVersionStatus // the answer of sync, undo and retry
 
 	mu  sync.Mutex
@@ -86,6 +89,9 @@ func (w *world) run(line string) (int, string) {
 				if review, ok := o.(*authorizationv1.SelfSubjectAccessReview); ok {
 					review.Status.Allowed = !w.forbidden
 					return nil
+				}
+				if answer := w.answers["create"]; answer != nil {
+					return answer()
 				}
 				return c.Create(ctx, o, opts...)
 			},
@@ -155,6 +161,10 @@ func (w *world) Acquire(
 	_ context.Context, _ string, body *v1alpha1.SandboxAcquire, _ metav1.CreateOptions,
 ) (*v1alpha1.SandboxAcquire, error) {
 	body.Status = v1alpha1.SandboxAcquireStatus{ClaimName: "a", Phase: v1alpha1.PhaseBound}
+	w.acquired = body.Spec
+	if !w.isOlder {
+		body.Status.Settings = body.Spec.Settings.ToConfirm()
+	}
 	args := []string{body.Spec.AgentRuntime, body.Spec.Handle}
 	if declared := body.Spec.Declaration; declared != nil {
 		args = append(args, declared.Mounts[0].Role+"="+declared.Mounts[0].ID)
@@ -174,6 +184,7 @@ func (w *world) Touch(_ context.Context, name string, body *v1alpha1.SandboxTouc
 
 func (w *world) Release(ctx context.Context, name string, body *v1alpha1.SandboxRelease, _ metav1.CreateOptions) (*v1alpha1.SandboxRelease, error) {
 	require.NoError(w.t, ctx.Err())
+	w.released = append(w.released, body.Spec)
 	body.Status.Claims = []v1alpha1.ReleasedClaim{{Name: "a", ReleaseAt: &metav1.MicroTime{Time: w.clock.Now().Add(2 * time.Minute)}}}
 	return body, w.call("release", body.Spec.AgentRuntime+name)
 }

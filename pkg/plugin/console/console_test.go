@@ -181,3 +181,14 @@ func TestReached_ARequestIsListedWhileItIsOpen_AndOnlyOnceAfterwards(t *testing.
 	}
 	assert.Equal(t, []string{"open upload.example.com", "request slow.example.com"}, listed)
 }
+
+func TestList_ShowsAClaimsSettings_AndFindsItByThemAndByItsMetadata(t *testing.T) {
+	chosen := claimIn("Bound", "a", "")
+	chosen.Spec.Settings = &v1alpha1.SandboxSettings{Image: "example.com/task:1", NoNetwork: true}
+	chosen.Spec.Metadata = map[string]string{"run": "nightly"}
+	c := newConsole(t, nil, chosen, claimIn("Bound", "b", ""))
+	assert.Contains(t, c.text("sandboxes"), "image=example.com/task:1,no-network")
+	for _, query := range []string{"task:1", "no-network", "run%3Dnightly"} {
+		assert.Contains(t, c.text("sandboxes?q="+query), "1–1 of 1", query)
+	}
+}

@@ -77,7 +77,11 @@ func (p *listPage) pageAt(number int) string {
 }
 
 func (r row) contains(words []string) bool {
-	text := strings.ToLower(strings.Join([]string{r.Namespace + "/" + r.Owner, r.Name, r.For, r.Phase, r.Reason}, " "))
+	parts := []string{r.Namespace + "/" + r.Owner, r.Name, r.For, r.Phase, r.Reason, r.Settings}
+	for key, value := range r.Metadata {
+		parts = append(parts, key+"="+value)
+	}
+	text := strings.ToLower(strings.Join(parts, " "))
 	for _, word := range words {
 		if !strings.Contains(text, word) {
 			return false

@@ -50,6 +50,8 @@ func (c *Console) reached(r *http.Request) (view, error) {
 		return view{}, err
 	case s == nil:
 		return remark("It has no sandbox, so it has reached nothing."), nil
+	case lifecycle.SettingsOf(&claim.Spec).NoNetwork:
+		return remark("It was created without network, so it can reach nothing, whatever its class allows."), nil
 	case s.ProxyName() == "":
 		return view{Template: "no-proxy", Data: allowCommand(claim, "HOST")}, nil
 	}

@@ -30,6 +30,10 @@ type row struct {
 	Phase, Reason string
 	State         string
 	Created       time.Time
+	// Settings are the image, the size and the network that a claim has chosen.
+	Settings string
+	// Metadata is that of a claim. It can be searched, and is not shown.
+	Metadata map[string]string
 }
 
 func newRow(section string, object metav1.Object, phase string, conditions []metav1.Condition) row {
@@ -45,6 +49,8 @@ func newRow(section string, object metav1.Object, phase string, conditions []met
 func claimRow(claim *v1alpha1.SandboxClaim, now time.Time) row {
 	r := newRow("sandboxes", claim, string(claim.Status.Phase), claim.Status.Conditions)
 	r.Owner, r.For, r.State = claim.RuntimeName(), claim.Spec.SessionID, claimActivity(claim)
+	r.Settings = explain.Settings(&claim.Spec)
+	r.Metadata = claim.Spec.Metadata
 	if r.State == stateSuspended {
 		r.Phase = "Suspended"
 	}

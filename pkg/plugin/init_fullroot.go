@@ -1,0 +1,127 @@
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+const fullRootLabel = v1alpha1.LabelFullRoot + "=" + v1alpha1.FullRootAllowed
+
+// prepareFullRoot makes the namespace allow full root, or says how an administrator does. It changes nothing without
+// --apply. Nor does init print a Namespace object: applied to an existing namespace, that could lower its Pod Security
+// level.
+func (p *plugin) prepareFullRoot(ctx context.Context, o *initOptions) error {
+	namespace := &corev1.Namespace{}
+	readErr := p.objects.Get(ctx, client.ObjectKey{Name: p.namespace}, namespace)
+	conflict := errors.Join(checkPodSecurity(namespace), p.checkNoConversion(ctx, o))
+	if conflict != nil && o.apply {
+		return conflict
+	}
+	if conflict != nil {
+		fmt.Fprintln(p.ErrOut, "Warning:", conflict)
+	}
+	if o.E2B {
+		fmt.Fprintln(p.ErrOut, "Warning: a sandbox with full root has no workspace, so it cannot be paused.")
+	}
+	steps := []string{explain.AllowFullRoot(p.namespace)}
+	if apierrors.IsNotFound(readErr) {
+		steps = []string{"kubectl create namespace " + p.namespace, steps[0] + " " + explain.EnforceBaseline}
+	}
+	isAllowed := lifecycle.FullRootRefusal(p.namespace, namespace.Labels) == ""
+	switch {
+	case !o.apply:
+		o.AdminSteps = steps
+		if !isAllowed {
+			fmt.Fprintf(p.ErrOut, "Full root needs a label on the namespace. init --apply sets it if you may, "+
+				"or an administrator runs:\n%s\n", indented(steps))
+		}
+		return nil
+	case apierrors.IsNotFound(readErr):
+		return p.createFullRootNamespace(ctx, steps)
+	case apierrors.IsForbidden(readErr):
+		fmt.Fprintf(p.ErrOut, "Warning: you may not read namespace %s. It must not enforce the restricted Pod Security "+
+			"Standard, and unless it allows full root already, an administrator must run:\n%s\n", p.namespace, indented(steps))
+		return nil
+	case readErr != nil:
+		return fmt.Errorf("reading namespace %s: %w", p.namespace, readErr)
+	case isAllowed:
+		fmt.Fprintf(p.Out, "namespace/%s already allows full root\n", p.namespace)
+		return nil
+	}
+	return p.labelNamespace(ctx, namespace, steps)
+}
+
+func indented(commands []string) string { return "  " + strings.Join(commands, "\n  ") }
+
+// checkPodSecurity refuses a namespace in which the label would not be enough.
+func checkPodSecurity(namespace *corev1.Namespace) error {
+	labels := map[string]string{}
+	maps.Copy(labels, namespace.Labels)
+	labels[v1alpha1.LabelFullRoot] = v1alpha1.FullRootAllowed
+	if lifecycle.FullRootRefusal(namespace.Name, labels) == "" {
+		return nil
+	}
+	return fmt.Errorf("namespace %s enforces the restricted Pod Security Standard, which forbids full root, and init "+
+		"never lowers a namespace's level. Choose a new namespace with -n, or ask an administrator to run:\n  %s %s",
+		namespace.Name, explain.AllowFullRoot(namespace.Name), explain.EnforceBaseline)
+}
+
+// checkNoConversion refuses to give full root to an existing class, whose users rely on its restrictions and its files.
+func (p *plugin) checkNoConversion(ctx context.Context, o *initOptions) error {
+	class := &v1alpha1.SandboxClass{}
+	err := p.get(ctx, o.Name+"-shell", class)
+	switch {
+	case err == nil && !class.Spec.FullRoot:
+		return fmt.Errorf("SandboxClass %s exists without full root, and init does not convert a class: "+
+			"choose another --name, or delete that class first", class.Name)
+	case o.apply && client.IgnoreNotFound(err) != nil: // printing needs no cluster
+		return fmt.Errorf("looking for an existing class: %w", err)
+	}
+	return nil
+}
+
+func (p *plugin) createFullRootNamespace(ctx context.Context, adminSteps []string) error {
+	level, baseline, _ := strings.Cut(explain.EnforceBaseline, "=")
+	labels := map[string]string{v1alpha1.LabelFullRoot: v1alpha1.FullRootAllowed, level: baseline}
+	err := p.objects.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: p.namespace, Labels: labels}})
+	if apierrors.IsForbidden(err) {
+		return fmt.Errorf("%w\nNamespace %s does not exist. Ask an administrator to run:\n%s",
+			err, p.namespace, indented(adminSteps))
+	}
+	if err != nil {
+		return fmt.Errorf("creating namespace %s: %w", p.namespace, err)
+	}
+	fmt.Fprintf(p.Out, "namespace/%s created: it allows full root (%s), and enforces the baseline Pod Security Standard\n",
+		p.namespace, fullRootLabel)
+	return nil
+}
+
+// labelNamespace treats a refusal as a warning: the objects can be applied now, and work once the label is there.
+func (p *plugin) labelNamespace(ctx context.Context, namespace *corev1.Namespace, adminSteps []string) error {
+	patch := client.MergeFrom(namespace.DeepCopy())
+	metav1.SetMetaDataLabel(&namespace.ObjectMeta, v1alpha1.LabelFullRoot, v1alpha1.FullRootAllowed)
+	switch err := p.objects.Patch(ctx, namespace, patch); {
+	case apierrors.IsForbidden(err), apierrors.IsInvalid(err): // by default, an admission policy refuses as Invalid
+		fmt.Fprintf(p.ErrOut, "Warning: you may not label namespace %s (%s).\n"+
+			"No sandbox with full root starts until an administrator runs:\n%s\n",
+			p.namespace, oneLine(err.Error()), indented(adminSteps))
+	case err != nil:
+		return fmt.Errorf("labelling namespace %s: %w", p.namespace, err)
+	default:
+		fmt.Fprintf(p.Out, "namespace/%s labelled %s: whoever may write classes in it can now use full root\n",
+			p.namespace, fullRootLabel)
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package plugin
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// smallestCPU is the precision of a CPU limit.
+var smallestCPU = resource.MustParse("1m")
+
+// settingsFlags are the flags of run that become the settings of its acquire.
+type settingsFlags struct {
+	env                      []string
+	image, cpu, memory, disk string
+	noNetwork                bool
+}
+
+func (s *settingsFlags) addFlags(flags *pflag.FlagSet) {
+	const allowed = " instead of the class's. Its allowedSettings must cover it"
+	flags.StringArrayVarP(&s.env, "env", "e", nil, "Set the environment variable `NAME=VALUE` in the sandbox. "+
+		"NAME alone copies its local value. May be repeated")
+	flags.StringVar(&s.image, "image", "", "Use this image"+allowed)
+	flags.StringVar(&s.cpu, "cpu", "", "Use this CPU limit, such as 2 or 500m,"+allowed)
+	flags.StringVar(&s.memory, "memory", "", "Use this memory limit, such as 2Gi,"+allowed)
+	flags.StringVar(&s.disk, "disk", "", "Use this disk limit, such as 10Gi,"+allowed)
+	flags.BoolVar(&s.noNetwork, "no-network", false, "Give the sandbox none of the Connections, Services and DNS of its class")
+}
+
+// settings returns nil if no flag asks for any. A flag with an empty value is an error, because a script's unset
+// variable would otherwise select the class's image or size.
+func (s *settingsFlags) settings(flags *pflag.FlagSet) (*v1alpha1.SandboxSettings, error) {
+	out := &v1alpha1.SandboxSettings{Image: s.image, NoNetwork: s.noNetwork}
+	var envErr, imageErr, cpuErr, memoryErr, diskErr error
+	out.Variables, envErr = variablesOf(s.env)
+	if flags.Changed("image") {
+		imageErr = checkImage(s.image)
+	}
+	if flags.Changed("cpu") {
+		out.CPU, cpuErr = parseCPU("--cpu", s.cpu, smallestCPU)
+	}
+	if flags.Changed("memory") {
+		out.Memory, memoryErr = parseSize("--memory", s.memory, smallestSize)
+	}
+	if flags.Changed("disk") {
+		out.Disk, diskErr = parseSize("--disk", s.disk, smallestSize)
+	}
+	if err := cmp.Or(envErr, imageErr, cpuErr, memoryErr, diskErr); err != nil {
+		return nil, err
+	}
+	if len(out.Variables) == 0 && out.ToConfirm() == nil {
+		return nil, nil
+	}
+	return out, nil
+}
+
+// variablesOf returns the variables of the flags --env.
+func variablesOf(flags []string) (map[string]string, error) {
+	variables := map[string]string{}
+	for _, flag := range flags {
+		name, value, given := strings.Cut(flag, "=")
+		if !given {
+			if value, given = os.LookupEnv(name); !given {
+				return nil, fmt.Errorf("--env names %.40q, which is not set in your environment: set it, or write NAME=VALUE", name)
+			}
+		}
+		variables[name] = value
+	}
+	return variables, nil
+}
