@@ -131,6 +131,7 @@ func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Durati
 //   - a NotReadyError when the client's or ctx's deadline passes
 //   - an UnreachableError if the sandbox accepts no connection
 //   - a MountChangedError if the claim was replaced by one with another mount role
+//   - an UnconfirmedError if the server does not confirm the image, the size or noNetwork of spec.Settings
 //   - ctx's error if ctx is cancelled
 //   - the server's own error if the server refuses; see the Is functions of v1alpha1
 //
@@ -141,6 +142,8 @@ func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Durati
 // Acquire retries transient errors until the deadline: a connection that is refused or breaks, a status of 500 or above, a server that is full, a
 // group that is not served. It retries a refusal by the cluster's authorizer for five seconds, because a kube-apiserver that has just started does
 // not know the cluster's roles yet.
+//
+// To wait longer than the server lets a claim be Queued or Pending, set spec.KeepWaiting and raise the client's Deadline.
 //
 // To declare a mount for a user, or to acquire a sandbox with a mount more than once, use a Handle.
 func (c *Client) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, opts ...AcquireOption) (*Sandbox, error) {
@@ -159,7 +162,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 	log := klog.FromContext(ctx)
 	delay := callBackoff
 	last, retry := NotReadyError{}, retryPolicy{}
-	created := false
+	var createdUID types.UID // of the claim that an earlier call has created
 	for {
 		if err := call.declareIfNeeded(ctx); err != nil {
 			return nil, err
@@ -174,6 +177,8 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 		switch {
 		case ctx.Err() != nil:
 			return nil, c.notReady(ctx, last, began)
+		case err == nil && unconfirmedSetting(h.spec.Settings, answer.Status.Settings) != "":
+			return nil, c.refuseUnconfirmed(ctx, h.spec, answer.Status, createdUID)
 		case err == nil && !call.accept(answer.Status.Mount):
 			return nil, &MountChangedError{Claim: answer.Status.ClaimName, Had: roleOf(call.mount), Has: roleOf(answer.Status.Mount)}
 		case err == nil && answer.Status.Phase == v1alpha1.PhaseBound:
@@ -182,7 +187,8 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 				options.answered(answer.Status)
 			}
 			sandbox := c.sandbox(h.spec, answer.Status)
-			sandbox.Created, sandbox.WokenAt = created || sandbox.Created, ptr.Deref(answer.Status.WokenAt, metav1.MicroTime{}).Time
+			sandbox.Created = sandbox.Created || createdUID != ""
+			sandbox.WokenAt = ptr.Deref(answer.Status.WokenAt, metav1.MicroTime{}).Time
 			sandbox.LastDisruption = answer.Status.LastDisruption
 			if err := c.waitReachable(ctx, sandbox, options.ports); err != nil {
 				return nil, err
@@ -190,7 +196,9 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 			return sandbox, nil
 		case err == nil:
 			s := answer.Status
-			created = created || s.Created
+			if s.Created {
+				createdUID = s.ClaimUID
+			}
 			last = NotReadyError{Claim: s.ClaimName, Phase: s.Phase, Reason: s.Reason, Message: s.Message}
 			if options.progress != nil {
 				options.progress(s)

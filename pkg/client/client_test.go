@@ -62,8 +62,13 @@ var (
 // serving gives a client of a server that answers acquires in turn; the last answer stands. It counts them.
 func serving(t *testing.T, replies ...reply) (*Client, *jumping, *int) {
 	t.Helper()
+	return servingWith(t, fake.NewSimpleClientset(), replies...)
+}
+
+// servingWith is serving with a clientset to which the test adds reactors of its own.
+func servingWith(t *testing.T, set *fake.Clientset, replies ...reply) (*Client, *jumping, *int) {
+	t.Helper()
 	clk := newJumping()
-	set := fake.NewSimpleClientset()
 	asked := new(int)
 	set.PrependReactor("create", "sandboxclaims", func(action clienttesting.Action) (bool, runtime.Object, error) {
 		if action.GetSubresource() != "acquire" {

@@ -86,6 +86,27 @@ func (e *MountChangedError) Error() string {
 		e.Claim, e.Has, e.Had)
 }
 
+// UnconfirmedError says that the server did not confirm a setting. An earlier release ignores settings that it does not
+// know, so the sandbox would have another image, size or network than was asked for. If Acquire created the claim, it
+// has released it.
+type UnconfirmedError struct {
+	// Claim is the claim's name.
+	Claim string
+	// Setting is the setting's name in the API, such as image.
+	Setting string
+	// ReleaseErr is why the claim could not be released. It then ends when it is idle.
+	ReleaseErr error
+}
+
+func (e *UnconfirmedError) Error() string {
+	text := fmt.Sprintf("the server did not confirm settings.%s for sandbox %s: "+
+		"upgrade all replicas of the server, or leave that setting out", e.Setting, e.Claim)
+	if e.ReleaseErr != nil {
+		text += fmt.Sprintf("; releasing the sandbox failed: %v", e.ReleaseErr)
+	}
+	return text
+}
+
 // PromotionError says that a promotion ended as Refused or Failed. The project is untouched.
 type PromotionError struct {
 	// Version is the ProjectVersion's name. Phase, Reason and Message are from its status.

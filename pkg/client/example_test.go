@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -79,6 +80,28 @@ func ExampleClient_Acquire() {
 		log.Fatal(err)
 	}
 	fmt.Println(sandbox.Addresses["mcp"])
+}
+
+// A task of an evaluation gets its own image and size, and waits up to an hour in the queue and for the pull.
+func ExampleClient_Acquire_settings() {
+	sandboxes := newClient()
+	sandboxes.Deadline = time.Hour
+
+	memory := resource.MustParse("4Gi")
+	sandbox, err := sandboxes.Acquire(context.Background(), v1alpha1.SandboxAcquireSpec{
+		AgentRuntime: "my-agent", SessionID: "task-17", Handle: "shell/default", KeepWaiting: true,
+		Settings: &v1alpha1.SandboxSettings{Image: "registry.example.com/tasks/17:v1", Memory: &memory, NoNetwork: true},
+	})
+	if unconfirmed, ok := errors.AsType[*client.UnconfirmedError](err); ok {
+		log.Fatalf("the server is too old for the setting %s", unconfirmed.Setting)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Set the lifetime now, so that the wait is not part of it.
+	if err := sandbox.EndAt(context.Background(), time.Now().Add(30*time.Minute)); err != nil {
+		log.Fatal(err)
+	}
 }
 
 // A Handle mounts the same project again if the conversation's sandbox has ended between two turns.
