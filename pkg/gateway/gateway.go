@@ -77,13 +77,13 @@ func (g *Gateway) Serve(ctx context.Context, transport mcp.Transport, route Rout
 }
 
 // Handler serves MCP, the API of our packages, E2B's routes, the streams of sandboxes, and previews. There may be
-// maxCalls calls in flight, and as many streams. One caller gets half of each at most.
+// maxCalls calls in flight, as many acquires of /api, and as many streams. One caller gets half of each at most.
 func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler {
 	callers := edge.NewCallers(g.Gateway, authenticate, maxCalls)
 	streaming := streams.New(g.Gateway, callers.Reviews, maxCalls)
 	mux := http.NewServeMux()
 	g.mcp.Register(mux, callers)
-	native.Register(mux, g.Gateway, callers)
+	native.Register(mux, g.Gateway, callers, maxCalls)
 	e2b.Register(mux, e2b.ConfigOf(g.Gateway, callers), edge.Counted)
 	streaming.Register(mux)
 	mux.HandleFunc("GET /{$}", serveRoot)

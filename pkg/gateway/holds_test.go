@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -64,6 +65,36 @@ func TestOpenConnection_EndsAtTheFirstTouchAfterARevocation(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestStream_OutlastsItsCallersToken_ByHours(t *testing.T) {
+	finish := make(chan struct{})
+	w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(out, "begun")
+		assert.NoError(t, http.NewResponseController(out).Flush())
+		select {
+		case <-finish:
+			fmt.Fprint(out, ", and finished")
+		case <-r.Context().Done():
+		}
+	})
+	renewal := sandboxGrant
+	renewal.Renewal = true
+	w.with(func() { w.renewalToken = passingToken(renewal) })
+	answer, err := w.open(http.MethodPost, run, "", "X-Access-Token", sandboxToken)
+	require.NoError(t, err)
+	defer func() { _ = answer.Body.Close() }()
+
+	w.with(func() { w.expiredToken = sandboxToken })
+	for began := w.clock.Now(); w.clock.Since(began) < 4*time.Hour; {
+		require.Eventually(t, w.clock.HasWaiters, patience, time.Millisecond, "the hold has ended")
+		w.clock.Step(10 * time.Minute)
+	}
+	close(finish)
+
+	body, err := io.ReadAll(answer.Body)
+	require.NoError(t, err)
+	assert.Equal(t, "begun, and finished", string(body))
 }
 
 func TestCall_RevokedWhileItWaitedForItsSandbox_IsNotSent(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
@@ -23,9 +24,12 @@ var sandboxGrant = callertoken.Grant{
 	Namespace: "team", Runtime: "agent", Session: "s", Handle: "shell/default", Claim: "claim", UID: "1", ToolPort: "mcp",
 }
 
-// sandboxToken passes for genuine with the played API server.
-var sandboxToken = strings.Replace(sandboxGrant.Token(keys.Seal{}, callertoken.Holder{}),
-	"."+keys.Seal{}.ID()+".", "."+goodToken+".", 1)
+var sandboxToken = passingToken(sandboxGrant)
+
+// passingToken returns a token that passes for genuine with the played API server.
+func passingToken(grant callertoken.Grant) string {
+	return strings.Replace(grant.Token(keys.Seal{}, callertoken.Holder{}), "."+keys.Seal{}.ID()+".", "."+goodToken+".", 1)
+}
 
 const connectStream, codeStream = "application/connect+json", "application/x-ndjson"
 
@@ -66,15 +70,70 @@ func TestStream_NamesTheSandboxAndItsTemplate_OnlyForE2BsSDKs(t *testing.T) {
 	assert.Regexp(t, "^401 ", get("2"))
 }
 
+// onBothWays runs a test with the gateway of a cluster, and with the plugin's, whose sandbox plays the proxy too.
+func onBothWays(t *testing.T, serve http.HandlerFunc, test func(t *testing.T, w *world, token string)) {
+	t.Run("directly", func(t *testing.T) { test(t, streamsWorld(t, serve), sandboxToken) })
+	t.Run("by proxy", func(t *testing.T) {
+		w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
+			out.Header().Set("Content-Security-Policy", "sandbox")
+			serve(out, r)
+		})
+		test(t, w, w.throughProxy())
+	})
+}
+
+func TestStream_PassesBootIDAndUserBothWays(t *testing.T) {
+	serve := func(out http.ResponseWriter, r *http.Request) {
+		out.Header().Set("Omnia-Boot-Id", "new")
+		out.WriteHeader(http.StatusGone)
+		fmt.Fprint(out, r.URL.RawQuery)
+	}
+	onBothWays(t, serve, func(t *testing.T, w *world, token string) {
+		for _, route := range []string{
+			"GET /health", "POST " + run, "POST /process.Process/Start", "POST /filesystem.Filesystem/WatchDir",
+			"GET /files", "POST /files", "GET /archive", "POST /archive", "POST /execute",
+		} {
+			method, path, _ := strings.Cut(route, " ")
+			for _, said := range []string{
+				w.send(method, path+"?bootID=old&username=ann", "", "X-Access-Token", token),
+				w.send(method, path+"?bootID=old", "", "X-Access-Token", token, "Authorization", "Basic YW5uOg=="),
+			} {
+				assert.Regexp(t, `^410 .*Omnia-Boot-Id:\[new\].* bootID=old&username=ann$`, said, route)
+				assert.NotContains(t, said, edge.ReasonHeader, route)
+			}
+		}
+	})
+}
+
 func TestStream_ThatBreaksOff_IsNotTakenForWhole(t *testing.T) {
-	w := streamsWorld(t, func(out http.ResponseWriter, _ *http.Request) {
+	serve := func(out http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(out, "a part")
 		assert.NoError(t, http.NewResponseController(out).Flush())
 		panic(http.ErrAbortHandler)
+	}
+	onBothWays(t, serve, func(t *testing.T, w *world, token string) {
+		answer, err := w.open(http.MethodGet, "/files", "", "X-Access-Token", token)
+		require.NoError(t, err)
+		defer func() { _ = answer.Body.Close() }()
+		_, err = io.ReadAll(answer.Body)
+		assert.ErrorIs(t, err, io.ErrUnexpectedEOF)
+	})
+}
+
+func TestStream_WhoseSandboxEnds_IsNotTakenForWhole(t *testing.T) {
+	w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(out, "a part")
+		assert.NoError(t, http.NewResponseController(out).Flush())
+		<-r.Context().Done()
 	})
 	answer, err := w.open(http.MethodGet, "/files", "", "X-Access-Token", sandboxToken)
 	require.NoError(t, err)
 	defer func() { _ = answer.Body.Close() }()
+
+	w.with(func() { w.refusals["touch"] = apierrors.NewNotFound(v1alpha1.Resource("sandboxclaims"), "claim") })
+	require.Eventually(t, w.clock.HasWaiters, patience, time.Millisecond)
+	w.clock.Step(time.Minute)
+
 	_, err = io.ReadAll(answer.Body)
 	assert.ErrorIs(t, err, io.ErrUnexpectedEOF)
 }

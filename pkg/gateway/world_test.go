@@ -57,6 +57,9 @@ type world struct {
 	afterRefusal func()
 	renewalToken string
 	pod          string
+	expiredToken string // every call with it is refused
+	confirmed    *v1alpha1.SandboxSettings
+	heldAcquires chan<- struct{}                   // see holdAcquires
 	found        v1alpha1.SandboxInfo              // by a search
 	refusals     map[string]*apierrors.StatusError // by subresource
 	asked        []string                          // each a subresource, its delegation token and its body
@@ -109,6 +112,14 @@ func (w *world) with(change func()) {
 
 // ServeHTTP plays the API server.
 func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+	var held chan<- struct{}
+	w.with(func() { held = w.heldAcquires })
+	if held != nil && path.Base(r.URL.Path) == "acquire" {
+		_, _ = io.Copy(io.Discard, r.Body) // only then does net/http notice that the caller hangs up
+		held <- struct{}{}
+		<-r.Context().Done()
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.refusesGateway {
@@ -133,7 +144,11 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	var answer any = v1alpha1.SandboxTouch{Status: v1alpha1.SandboxTouchStatus{
 		RenewAfterSeconds: 30, PodAddresses: map[string]string{"mcp": w.pod}, LastDisruption: w.disruption,
 	}}
-	if refused := w.refusals[path.Base(r.URL.Path)]; refused != nil {
+	refused := w.refusals[path.Base(r.URL.Path)]
+	if w.expiredToken != "" && r.Header.Get(v1alpha1.CallerTokenHeader) == w.expiredToken {
+		refused = unauthorized
+	}
+	if refused != nil {
 		status := refused.ErrStatus
 		status.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 		out.WriteHeader(int(status.Code))
@@ -157,6 +172,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 func (w *world) acquired() v1alpha1.SandboxAcquireStatus {
 	s := v1alpha1.SandboxAcquireStatus{ClaimName: "claim", Created: !w.exists, Phase: v1alpha1.PhaseBound, Addresses: map[string]string{"mcp": "192.0.2.1:1", "web": "192.0.2.1:2"}}
 	s.LastDisruption, s.RenewalToken = w.disruption, w.renewalToken
+	s.Settings = w.confirmed
 	if w.reusableFor > 0 && !w.disruption.Unreported() {
 		s.ReusableForSeconds, s.AnsweredAt = w.reusableFor, &metav1.MicroTime{Time: w.clock.Now()}
 	}

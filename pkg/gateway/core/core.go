@@ -46,17 +46,26 @@ type Gateway struct {
 	transports *transports
 	holds      holds
 	verified   *cache.LRUExpireCache // of a credential's hash to its caller
+	// serving ends when Drain is called.
+	serving context.Context
+	drain   context.CancelFunc
 }
 
 // New returns a Gateway, which must be closed.
 func New(config Config) *Gateway {
+	serving, drain := context.WithCancel(context.Background())
 	return &Gateway{
 		Config:     config,
+		serving:    serving,
+		drain:      drain,
 		answers:    newAnswers(config.API, config.Clock),
 		transports: newTransports(),
 		verified:   cache.NewLRUExpireCacheWithClock(maxVerified, config.Clock),
 	}
 }
+
+// Drain answers the callers of Runtime.KeepWaiting with NotReady, so that they go on waiting at another replica.
+func (g *Gateway) Drain() { g.drain() }
 
 // Close reports the last calls, and closes idle connections. The sandboxes stay.
 func (g *Gateway) Close() {

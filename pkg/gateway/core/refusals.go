@@ -29,7 +29,7 @@ const (
 	ReasonInterrupted metav1.StatusReason = "Interrupted"
 	// ReasonPreviewsDisabled says that the gateway has no domain for previews.
 	ReasonPreviewsDisabled metav1.StatusReason = "PreviewsDisabled"
-	// ReasonUnsupported says that the sandbox's tool server is too old for the call.
+	// ReasonUnsupported says that the sandbox's tool server, or the API server, is too old for the call.
 	ReasonUnsupported metav1.StatusReason = "Unsupported"
 	// ReasonCancelled says that the caller has gone, or has lost its access.
 	ReasonCancelled metav1.StatusReason = "Cancelled"
@@ -61,11 +61,10 @@ func Classify(err error) *Refusal {
 		return known
 	}
 	if waiting, ok := errors.AsType[*sandboxclient.NotReadyError](err); ok {
-		why := cmp.Or(WaitsFor(waiting.Phase, waiting.Reason, waiting.Message), "the API server has not answered")
-		if waiting.Last != nil {
-			why += "; the last error was: " + waiting.Last.Error()
-		}
-		return Refuse(ReasonNotReady, "the sandbox is not ready yet (%s); call again", why)
+		return Refuse(ReasonNotReady, "the sandbox is not ready yet (%s); call again", whyNotReady(waiting))
+	}
+	if _, ok := errors.AsType[*sandboxclient.UnconfirmedError](err); ok {
+		return Refuse(ReasonUnsupported, "%v", err)
 	}
 	if _, ok := errors.AsType[*sandboxclient.MountChangedError](err); ok {
 		return Refuse(v1alpha1.StatusReasonDeclarationMismatch, "%v", err)
@@ -78,6 +77,22 @@ func Classify(err error) *Refusal {
 		refused.Status = int(status.ErrStatus.Code)
 	}
 	return refused
+}
+
+func whyNotReady(waiting *sandboxclient.NotReadyError) string {
+	why := WaitsFor(waiting.Phase, waiting.Reason, waiting.Message)
+	switch {
+	case why == "" && waiting.Claim != "":
+		why = "its claim has just been created"
+	case why == "" && apierrors.IsTooManyRequests(waiting.Last): // the queue is full
+		return waiting.Last.Error()
+	case why == "":
+		why = "the API server has not answered"
+	}
+	if waiting.Last != nil {
+		why += "; the last error was: " + waiting.Last.Error()
+	}
+	return why
 }
 
 // NotSentError says that the sandbox cannot have begun a request, so that it is safe to send again.

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"path"
 	"slices"
 	"time"
@@ -31,10 +32,30 @@ func (a Runtime) routeTo(session, handle string) Route {
 // Acquire waits until a sandbox is Bound. waiting may be nil. Otherwise it hears what the sandbox waits for.
 func (a Runtime) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec,
 	waiting func(v1alpha1.SandboxAcquireStatus)) (v1alpha1.SandboxAcquireStatus, error) {
+	return a.acquire(ctx, spec, a.Wait, waiting)
+}
+
+// KeepWaiting is Acquire for a caller who calls again after NotReady. It waits for this long, or until Drain is called.
+// The server keeps the claim's position in the queue in between, so the next call may go to any replica.
+func (a Runtime) KeepWaiting(ctx context.Context, spec v1alpha1.SandboxAcquireSpec,
+	wait time.Duration) (v1alpha1.SandboxAcquireStatus, error) {
+	spec.KeepWaiting = true
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(a.serving, cancel)()
+	status, err := a.acquire(ctx, spec, wait, nil)
+	if errors.Is(err, context.Canceled) && a.serving.Err() != nil {
+		err = Refuse(ReasonNotReady, "the sandbox is not ready yet (this gateway replica is shutting down); call again")
+	}
+	return status, err
+}
+
+func (a Runtime) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, wait time.Duration,
+	waiting func(v1alpha1.SandboxAcquireStatus)) (v1alpha1.SandboxAcquireStatus, error) {
 	spec.AgentRuntime = a.Route.Runtime
 	c := a.NewCall(a.routeTo(spec.SessionID, spec.Handle))
 	c.Waiting = waiting
-	sandbox, status, err := c.acquire(ctx, spec, a.Wait)
+	sandbox, status, err := c.acquire(ctx, spec, wait)
 	if err != nil || status.Info == nil {
 		return status, err
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -25,18 +26,31 @@ const (
 	cleanupTimeout = 15 * time.Second
 
 	idempotencyHeader = "Idempotency-Key"
+	// allTraffic is the SDKs' ALL_TRAFFIC.
+	allTraffic = "0.0.0.0/0"
 )
 
 // defaultTemplates are what the SDKs ask for if the program names none.
 var defaultTemplates = []string{"", "base", "code-interpreter-v1"}
 
 // size is what newer SDKs may ask for at a create or a resume.
-type size struct{ CPUCount, MemoryMB int }
+type size struct{ CPUCount, MemoryMB int32 }
 
-func (s size) checkSize() error {
-	if s != (size{}) {
-		return refuse(http.StatusBadRequest, "cpuCount and memoryMB are not supported: a sandbox has the resources of "+
-			"its class, so leave them out, or name a template whose class has that size")
+// applyTo asks for the size. The server decides whether the class permits it.
+func (s size) applyTo(settings *v1alpha1.SandboxSettings) {
+	if s.CPUCount > 0 {
+		settings.CPU = resource.NewQuantity(int64(s.CPUCount), resource.DecimalSI)
+	}
+	if s.MemoryMB > 0 {
+		settings.Memory = resource.NewQuantity(int64(s.MemoryMB)<<20, resource.BinarySI)
+	}
+}
+
+// checkUnchanged refuses a size other than the one that getInfo reports.
+func (s size) checkUnchanged(has details) error {
+	if s.CPUCount != 0 && int64(s.CPUCount) != has.CPUCount || s.MemoryMB != 0 && int64(s.MemoryMB) != has.MemoryMB {
+		return refuse(http.StatusBadRequest, "the sandbox has cpuCount %d and memoryMB %d, which cannot be changed: "+
+			"leave them out, or create a sandbox with the other size", has.CPUCount, has.MemoryMB)
 	}
 	return nil
 }
@@ -62,6 +76,8 @@ type createRequest struct {
 // settings translates a request, or refuses it.
 func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
 	switch {
+	case in.CPUCount < 0 || in.MemoryMB < 0:
+		return nil, refuse(http.StatusBadRequest, "cpuCount and memoryMB must not be negative")
 	case len(in.VolumeMounts) > 0:
 		return nil, refuse(http.StatusBadRequest, "volumeMounts: %s", noVolumes)
 	case in.PausedRetentionSeconds != nil:
@@ -73,8 +89,11 @@ func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
 	}
 	settings := &v1alpha1.SandboxSettings{
 		Variables: in.EnvVars, Metadata: in.Metadata, SuspendAtEnd: in.AutoPause, AutoResume: in.AutoResume.Enabled,
-		RequireNoEgress: in.AllowInternetAccess != nil && !*in.AllowInternetAccess,
+		RequireNoEgress: in.deniesAll(),
+		// With allowOut the program expects to reach some hosts, so a class with a network is refused instead.
+		NoNetwork: in.deniesAll() && isEmpty(in.Network["allowOut"]),
 	}
+	in.applyTo(settings)
 	for _, name := range slices.Sorted(maps.Keys(in.Network)) {
 		switch value := in.Network[name]; {
 		case isEmpty(value):
@@ -88,6 +107,12 @@ func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
 		}
 	}
 	return settings, nil
+}
+
+// deniesAll reports whether a request denies all destinations, in either of the ways that E2B has for it.
+func (in createRequest) deniesAll() bool {
+	denied, _ := in.Network["denyOut"].([]any)
+	return in.AllowInternetAccess != nil && !*in.AllowInternetAccess || slices.Contains(denied, any(allTraffic))
 }
 
 func isEmpty(value any) bool {
@@ -138,7 +163,7 @@ func (x exchange) create() error {
 	}
 	settings, settingsErr := in.settings()
 	timeout, timeoutErr := timeoutOf(in.Timeout)
-	err := cmp.Or(settingsErr, in.checkSize(), checkTemplate(in.TemplateID), timeoutErr, x.checkMemory(in.AutoPauseMemory))
+	err := cmp.Or(settingsErr, checkTemplate(in.TemplateID), timeoutErr, x.checkMemory(in.AutoPauseMemory))
 	if err != nil {
 		return err
 	}

@@ -40,9 +40,11 @@ func TestCreate_TranslatesSettings(t *testing.T) {
 		`{"metadata": {"a": "b"}}`:                                    {Metadata: map[string]string{"a": "b"}},
 		`{"autoPause": true}`:                                         {SuspendAtEnd: true},
 		`{"autoResume": {"enabled": true}}`:                           {AutoResume: true},
-		`{"allow_internet_access": false}`:                            {RequireNoEgress: true},
+		`{"allow_internet_access": false}`:                            {RequireNoEgress: true, NoNetwork: true},
 		`{"allow_internet_access": true, "secure": false}`:            {},
-		`{"network": {"denyOut": ["0.0.0.0/0"]}}`:                     {RequireNoEgress: true},
+		`{"network": {"denyOut": ["0.0.0.0/0"]}}`:                     {RequireNoEgress: true, NoNetwork: true},
+		`{"network": {"denyOut": ["192.0.2.0/24", {}]}}`:              {RequireNoEgress: true},
+		`{"network": {"denyOut": ["0.0.0.0/0"], "allowOut": ["a"]}}`:  {RequireNoEgress: true},
 		`{"network": {"allowOut": ["example.com"]}}`:                  {RequireNoEgress: true},
 		`{"network": {"allowPublicTraffic": false}}`:                  {PrivatePreviews: true},
 		`{"network": {"allowPublicTraffic": "true"}}`:                 {PrivatePreviews: true},
@@ -55,6 +57,13 @@ func TestCreate_TranslatesSettings(t *testing.T) {
 	}
 }
 
+func TestCreate_AsksForTheSize(t *testing.T) {
+	f := newFixture(t)
+	require.Equal(t, http.StatusCreated, f.send(create, `{"cpuCount": 2, "memoryMB": 4096}`).Code)
+	assert.Equal(t, "2", f.acquires[0].Settings.CPU.String())
+	assert.Equal(t, "4Gi", f.acquires[0].Settings.Memory.String())
+}
+
 func TestCreate_RefusesWhatItCannotHonourBeforeItAcquires(t *testing.T) {
 	for body, message := range map[string]string{
 		`{"volumeMounts": [{"path": "/data"}]}`: "volumeMounts",
@@ -62,8 +71,8 @@ func TestCreate_RefusesWhatItCannotHonourBeforeItAcquires(t *testing.T) {
 		`{"mcp": {"any": {}}}`:                  "MCP gateway",
 		`{"network": {"maskRequestHost": "a"}}`: "network.maskRequestHost",
 		`{"timeout": -1}`:                       "timeout is -1",
-		`{"cpuCount": 2}`:                       "resources of its class",
-		`{"memoryMB": 512}`:                     "resources of its class",
+		`{"cpuCount": -2}`:                      "must not be negative",
+		`{"memoryMB": 9007199254740992}`:        "9007199254740992",
 		`{"pausedRetentionSeconds": 3600}`:      "--session-retention",
 		`{"pausedRetentionSeconds": null}`:      "--session-retention",
 		`{"newRestriction": true}`:              "newRestriction",

@@ -77,7 +77,10 @@ func (x exchange) connect() error {
 	}
 	timeout, timeoutErr := timeoutOf(in.Timeout)
 	info, err := x.find()
-	if err := cmp.Or(timeoutErr, in.checkSize(), err); err != nil {
+	if err := cmp.Or(timeoutErr, err); err != nil {
+		return err
+	}
+	if err := in.checkUnchanged(x.describe(info)); err != nil {
 		return err
 	}
 	spec := v1alpha1.SandboxAcquireSpec{SessionID: info.SessionID, Handle: info.Handle, MustExist: true, UID: info.ClaimUID}

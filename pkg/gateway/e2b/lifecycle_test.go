@@ -10,7 +10,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
@@ -59,6 +61,18 @@ func TestConnect_AcquiresOnlyTheExistingSandbox(t *testing.T) {
 		assert.True(t, spec.MustExist && spec.IssueToken, state)
 		assert.EqualValues(t, claimUID, spec.UID, state)
 	}
+}
+
+func TestConnect_AcceptsOnlyTheSizeThatTheSandboxHas(t *testing.T) {
+	paused := sandboxIn(v1alpha1.StateSuspended)
+	paused.CPU = ptr.To(resource.MustParse("1500m"))
+	paused.Memory = ptr.To(resource.MustParse("1Gi"))
+	f := newFixture(t, paused)
+	for _, body := range []string{`{"cpuCount": 4}`, `{"cpuCount": 2, "memoryMB": 512}`} {
+		assertRefused(t, f.send(connect, body), http.StatusBadRequest, "has cpuCount 2 and memoryMB 1024")
+	}
+	assert.Empty(t, f.acquires)
+	assert.Equal(t, http.StatusCreated, f.send(connect, `{"cpuCount": 2, "memoryMB": 1024}`).Code)
 }
 
 func TestConnect_EitherGivesTheSandbox_OrLeavesItPaused(t *testing.T) {

@@ -37,6 +37,11 @@ func NewCallers(g *core.Gateway, authenticate core.Authenticate, maxCalls int) *
 	return &Callers{Reviews: NewReviews(verify, maxCalls), calls: fairshare.New[string](maxCalls)}
 }
 
+// WithOwnLimit returns the same callers, for calls that do not count against the limit of the others.
+func (c *Callers) WithOwnLimit(maxCalls int) *Callers {
+	return &Callers{Reviews: c.Reviews, calls: fairshare.New[string](maxCalls)}
+}
+
 // CredentialOf returns a request's own token or key.
 func CredentialOf(r *http.Request) string {
 	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {

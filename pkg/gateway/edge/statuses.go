@@ -48,6 +48,8 @@ var statuses = map[metav1.StatusReason][E2B + 1]int{
 	v1alpha1.StatusReasonUnknownSandbox: {E2B: http.StatusNotFound},
 	v1alpha1.StatusReasonNoWorkspace:    {E2B: http.StatusBadRequest},
 	v1alpha1.StatusReasonNotBound:       {E2B: http.StatusBadRequest},
+
+	v1alpha1.StatusReasonSettingNotPermitted: {E2B: http.StatusBadRequest},
 }
 
 // Explain returns the refusal for an error, with the status that it has on these routes.

@@ -29,9 +29,10 @@ var actions = map[string]action{
 	"metrics":  onSandbox(metrics),
 }
 
-// Register adds the routes to a mux.
-func Register(mux *http.ServeMux, g *core.Gateway, callers *edge.Callers) {
-	handle := func(pattern string, serve action) {
+// Register adds the routes to a mux. Acquires have a limit of their own, maxAcquires. Otherwise those of a batch could
+// lock out the calls that end the sandboxes for which they wait.
+func Register(mux *http.ServeMux, g *core.Gateway, callers *edge.Callers, maxAcquires int) {
+	handle := func(pattern string, callers *edge.Callers, serve action) {
 		mux.Handle(pattern, edge.Counted(func(w http.ResponseWriter, r *http.Request) {
 			route := core.Route{Namespace: r.PathValue("namespace"), Runtime: r.PathValue("runtime")}
 			r, _, done, err := callers.Admit(r, route.Namespace, route.Runtime)
@@ -49,10 +50,14 @@ func Register(mux *http.ServeMux, g *core.Gateway, callers *edge.Callers) {
 		}))
 	}
 	for name, serve := range actions {
-		handle("POST /api/"+name+"/{namespace}/{runtime}/{session}", serve)
-		handle("POST /api/"+name+"/{namespace}/{runtime}/{session}/{sandbox}", serve)
+		limited := callers
+		if name == "acquire" {
+			limited = callers.WithOwnLimit(maxAcquires)
+		}
+		handle("POST /api/"+name+"/{namespace}/{runtime}/{session}", limited, serve)
+		handle("POST /api/"+name+"/{namespace}/{runtime}/{session}/{sandbox}", limited, serve)
 	}
-	handle("POST /api/search/{namespace}/{runtime}", search)
+	handle("POST /api/search/{namespace}/{runtime}", callers, search)
 }
 
 // onSandbox reads the route and the request of an action.
@@ -111,24 +116,6 @@ func (l lifetime) from(now time.Time) (keepUntil, endAt *metav1.Time, _ error) {
 		times[i] = core.TimeAfter(now, time.Duration(*seconds*float64(time.Second)))
 	}
 	return times[0], times[1], nil
-}
-
-type acquireRequest struct {
-	Settings   *v1alpha1.SandboxSettings `json:"settings"`
-	IssueToken bool                      `json:"issueToken"`
-	lifetime
-	emptyRequest
-}
-
-func acquire(ctx context.Context, runtime core.Runtime, request acquireRequest) (_ any, err error) {
-	spec := runtime.Route.AcquireSpec()
-	spec.Settings = request.Settings
-	spec.IssueToken = request.IssueToken
-	if spec.KeepUntil, spec.EndAt, err = request.from(runtime.Clock.Now()); err != nil {
-		return nil, err
-	}
-	status, err := runtime.Acquire(ctx, spec, nil)
-	return map[string]any{"token": status.Token, "info": status.Info}, err
 }
 
 func info(ctx context.Context, runtime core.Runtime, _ emptyRequest) (any, error) {

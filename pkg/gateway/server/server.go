@@ -114,6 +114,8 @@ func (o *Options) Run(ctx context.Context) error {
 	defer g.Close()
 
 	running, ctx := errgroup.WithContext(ctx)
+	// Until closeNotice has passed, a caller who is sent away may come back to this replica.
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(closeNotice, g.Drain) })()
 	var secure *tls.Config
 	if o.CertFile != "" {
 		ctrllog.SetLogger(klog.FromContext(ctx))

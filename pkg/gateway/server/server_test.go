@@ -156,3 +156,31 @@ func TestShutdown_ServesAKeptConnectionOnceMore_AndLetsAStreamFinish(t *testing.
 		assert.NoError(t, <-ended)
 	})
 }
+
+func TestStream_LastsForHours_AndBreaksVisiblyAtAShutdown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // time.Sleep moves the bubble's clock
+		listener := bufconn.Listen(1 << 10)
+		handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			time.Sleep(4 * time.Hour)
+			fmt.Fprint(w, "cancelled: ", r.Context().Err())
+			assert.NoError(t, http.NewResponseController(w).Flush())
+			<-r.Context().Done()
+		})
+		ctx, terminate := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- serveAndDrain(ctx, handler, listener) }()
+		conn, err := listener.Dial()
+		require.NoError(t, err)
+		fmt.Fprint(conn, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}")
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		require.NoError(t, err)
+
+		terminate()
+
+		body, err := io.ReadAll(response.Body)
+		assert.Equal(t, "cancelled: <nil>", string(body))
+		require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+		assert.NoError(t, <-ended)
+	})
+}

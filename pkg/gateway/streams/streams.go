@@ -43,7 +43,7 @@ var (
 	headersToSandbox = []string{
 		"Content-Type", "Content-Encoding", "Connect-Protocol-Version", "Connect-Timeout-Ms", "Keepalive-Ping-Interval",
 	}
-	headersFromSandbox = []string{"Content-Type", "Content-Length"}
+	headersFromSandbox = []string{"Content-Type", "Content-Length", "Omnia-Boot-Id"}
 
 	// connectCodes are the names that Connect RPC has for the statuses of refusals.
 	connectCodes = map[int]string{
