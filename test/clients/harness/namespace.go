@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -23,11 +24,11 @@ import (
 // Runtime is the name of each namespace's AgentRuntime.
 const Runtime = "my-agent"
 
-// initScript creates a namespace with the objects of kubectl sandbox init, whose flags are its arguments, and a key.
-const initScript = `{
-	printf 'apiVersion: v1\nkind: Namespace\nmetadata: {name: %s}\n---\n' $NS
-	kubectl-sandbox init -n $NS "$@"
-} | kubectl create -n $NS --validate=false -f -
+// initScript creates a namespace with the labels $1, the objects of kubectl sandbox init, whose flags are the other
+// arguments, and a key.
+const initScript = `printf 'apiVersion: v1\nkind: Namespace\nmetadata: {name: %s, labels: {%s}}' $NS "$1" |
+	kubectl create --validate=false -f -
+kubectl-sandbox init -n $NS "${@:2}" | kubectl create -n $NS --validate=false -f -
 kubectl-sandbox key create -n $NS --gateway $OMNIA_SANDBOX_GATEWAY`
 
 var (
@@ -52,7 +53,11 @@ func NewNamespace(t *testing.T, initFlags ...string) *Namespace {
 	requireSystem(t)
 	n := &Namespace{t: t, Name: fmt.Sprintf("test-%d", namespaces.Add(1))}
 	n.Token = running.api.ServiceAccountToken(n.Name, Runtime+"-facade", v1alpha1.GatewayAudience)
-	n.Key = keyPattern.FindString(n.Run(initScript, append([]string{"--image", Image}, initFlags...)...))
+	var labels string
+	if slices.Contains(initFlags, "--full-root") {
+		labels = v1alpha1.LabelFullRoot + ": " + v1alpha1.FullRootAllowed
+	}
+	n.Key = keyPattern.FindString(n.Run(initScript, append([]string{labels, "--image", Image}, initFlags...)...))
 	require.NotEmpty(t, n.Key)
 	t.Cleanup(n.logClaimsOnFailure)
 	return n

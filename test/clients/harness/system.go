@@ -46,6 +46,9 @@ const (
 	DataImage  = framework.DataImage
 	toolsImage = "sandbox.omnia/sandbox-tools:dev"
 
+	// AppImage is Image with the working folder /app and the variable APP_MODE=test. It is for classes with full root.
+	AppImage = "sandbox.omnia/app:dev"
+
 	// NewestPythonImage has the newest Python, without libraries. A test that uses it calls RequireConda.
 	NewestPythonImage = "sandbox.omnia/python:dev"
 
@@ -119,6 +122,9 @@ func (s *system) images() map[string]kubelet.Image {
 	if s.Node != "" { // the machine's own Node may be outside /usr
 		machine.Files = map[string]string{"/opt/node": filepath.Dir(filepath.Dir(s.Node))}
 	}
+	app := machine
+	app.WorkingDir = "/app"
+	app.Env = []string{"APP_MODE=test"}
 	withPython := func(prefix string) kubelet.Image {
 		// Scripts such as pip name their interpreter by its path on the machine.
 		files := map[string]string{"/opt/python": prefix, prefix: prefix}
@@ -126,6 +132,7 @@ func (s *system) images() map[string]kubelet.Image {
 	}
 	return withExtraImages(machine, map[string]kubelet.Image{
 		Image:             machine,
+		AppImage:          app,
 		DataImage:         withPython(s.DataPython),
 		NewestPythonImage: withPython(s.NewestPython),
 		toolsImage: {
@@ -158,7 +165,7 @@ func runServer(ctx context.Context, kubeconfig string) error {
 		"--tools-image=" + toolsImage, previewsFlag(),
 		// The stand-ins for Kubernetes lack these features.
 		"--authentication-skip-lookup", "--enable-priority-and-fairness=false",
-		"--await-network-policy=Never", "--user-namespaces=Never", "--image-volumes=false",
+		"--await-network-policy=Never", "--image-volumes=false",
 		// A busy machine must not cost the only replica its Lease.
 		"--leader-elect-lease-duration=10m", "--leader-elect-renew-deadline=5m",
 	})

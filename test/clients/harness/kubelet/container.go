@@ -24,8 +24,7 @@ import (
 // machineFiles are the patterns of what every container sees of the machine, read-only.
 var machineFiles = []string{
 	"/usr", "/bin", "/sbin", "/lib", "/lib64",
-	"/etc/alternatives", "/etc/group", "/etc/ld.so.cache", "/etc/nsswitch.conf", "/etc/os-release", "/etc/passwd",
-	"/etc/profile", "/etc/python3*",
+	"/etc/alternatives", "/etc/ld.so.cache", "/etc/nsswitch.conf", "/etc/os-release", "/etc/profile", "/etc/python3*",
 	"/dev/full", "/dev/null", "/dev/random", "/dev/tty", "/dev/urandom", "/dev/zero",
 }
 
@@ -57,12 +56,9 @@ func onOwnThread(f func() error) error {
 
 // start starts a container, which is stopped when ctx ends.
 func (w *worker) start(ctx context.Context, container corev1.Container) (*process, error) {
-	image, found := w.Images[container.Image]
-	if !found {
-		return nil, fmt.Errorf("the test's kubelet has no image %s", container.Image)
-	}
-	if ptr.Deref(w.pod.Spec.SecurityContext.RunAsUser, 0) == 0 {
-		return nil, errors.New("the test's kubelet has no user namespaces, so it does not run containers as root")
+	image := w.Images[container.Image]
+	if ptr.Deref(w.pod.Spec.SecurityContext.RunAsUser, 0) == 0 && !w.hasUserNamespace() {
+		return nil, errors.New("the test's kubelet runs a container as root only in a user namespace")
 	}
 	root := filepath.Join(w.dir, "containers", container.Name)
 	cmd := w.command(ctx, root, container, image)
@@ -70,8 +66,7 @@ func (w *worker) start(ctx context.Context, container corev1.Container) (*proces
 		if err := unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC); err != nil {
 			return err
 		}
-		err := errors.Join(netns.Set(w.network), unix.Sethostname([]byte(w.pod.Name)),
-			unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0),
+		err := errors.Join(netns.Set(w.network), unix.Sethostname([]byte(w.pod.Name)), limitEscalation(container),
 			w.buildRoot(root, image), w.mountVolumes(root, container.VolumeMounts))
 		if err != nil {
 			return err
@@ -92,13 +87,24 @@ func (w *worker) start(ctx context.Context, container corev1.Container) (*proces
 	return p, nil
 }
 
+// limitEscalation applies allowPrivilegeEscalation to the calling thread, and so to its children.
+func limitEscalation(container corev1.Container) error {
+	if security := container.SecurityContext; security != nil && ptr.Deref(security.AllowPrivilegeEscalation, true) {
+		return nil
+	}
+	return unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+}
+
 // command uses unshare of util-linux for the last steps, because only a process inside the PID namespace can mount
 // its /proc.
 func (w *worker) command(ctx context.Context, root string, container corev1.Container, image Image) *exec.Cmd {
 	user := w.pod.Spec.SecurityContext
 	args := []string{
-		"--mount-proc", "--root=" + root, "--wd=" + cmp.Or(container.WorkingDir, "/"),
+		"--mount-proc", "--root=" + root, "--wd=" + cmp.Or(container.WorkingDir, image.WorkingDir, "/"),
 		fmt.Sprint("--setuid=", *user.RunAsUser), fmt.Sprint("--setgid=", *user.RunAsGroup), "--",
+	}
+	if *user.RunAsUser == 0 {
+		args = append(args, withCapabilities(container)...)
 	}
 	program := container.Command
 	if len(program) == 0 {
@@ -109,16 +115,32 @@ func (w *worker) command(ctx context.Context, root string, container corev1.Cont
 		args = append(args, unescape(arg))
 	}
 	cmd := exec.CommandContext(ctx, "unshare", args...)
-	cmd.Env = []string{"PATH=" + image.Path, "HOSTNAME=" + w.pod.Name}
+	cmd.Env = append([]string{"PATH=" + image.Path, "HOSTNAME=" + w.pod.Name}, image.Env...)
 	for _, variable := range container.Env {
-		cmd.Env = append(cmd.Env, variable.Name+"="+unescape(variable.Value))
+		value := unescape(variable.Value)
+		if from := variable.ValueFrom; from != nil && from.FieldRef != nil {
+			value = w.field(from.FieldRef.FieldPath)
+		}
+		cmd.Env = append(cmd.Env, variable.Name+"="+value)
 	}
 	cmd.Stdout = w.Log
 	cmd.Stderr = w.Log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWPID, Setsid: true}
+	if w.hasUserNamespace() {
+		enterUserNamespace(cmd.SysProcAttr)
+	}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = time.Duration(max(1, ptr.Deref(w.pod.Spec.TerminationGracePeriodSeconds, 30))) * time.Second
 	return cmd
+}
+
+// field returns a value of the downward API.
+func (w *worker) field(path string) string {
+	status := w.pod.Status
+	return map[string]string{
+		"status.hostIP": status.HostIP, "status.hostIPs": status.HostIP,
+		"status.podIP": status.PodIP, "status.podIPs": status.PodIP,
+	}[path]
 }
 
 func exitOf(status syscall.WaitStatus, root string) *corev1.ContainerStateTerminated {
@@ -138,7 +160,13 @@ func exitOf(status syscall.WaitStatus, root string) *corev1.ContainerStateTermin
 // buildRoot fills a container's root folder with everything but its volumes.
 func (w *worker) buildRoot(root string, image Image) error {
 	var errs []error
-	for _, pattern := range machineFiles {
+	shared := machineFiles
+	if w.hasUserNamespace() {
+		errs = append(errs, makeOwnFiles(root, image))
+	} else {
+		shared = slices.Concat(machineFiles, ownFiles)
+	}
+	for _, pattern := range shared {
 		paths, _ := filepath.Glob(pattern)
 		for _, path := range paths {
 			errs = append(errs, bind(path, filepath.Join(root, path), true))

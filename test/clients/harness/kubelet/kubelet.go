@@ -1,9 +1,9 @@
 // Package kubelet is a stand-in for the scheduler, the kubelet and the container runtime. It runs each container of a
 // pod as a process in Linux namespaces of its own, as the pod's user, on a read-only view of the machine's programs.
 //
-// It supports emptyDir and PersistentVolumeClaim volumes, init containers, restarts and termination messages. It
-// serves no logs, and enforces no resource limit, seccomp profile or NetworkPolicy. It changes network interfaces and
-// mounts, so it must run as root, in network and mount namespaces that are not the machine's.
+// It supports emptyDir and PersistentVolumeClaim volumes, init containers, restarts, termination messages and user
+// namespaces. It serves no logs, and enforces no resource limit, seccomp profile or NetworkPolicy. It changes network
+// interfaces and mounts, so it must run as root, in network and mount namespaces that are not the machine's.
 package kubelet
 
 import (
@@ -27,6 +27,10 @@ type Image struct {
 	// Path is the variable PATH.
 	Path       string
 	Entrypoint []string
+	// WorkingDir is created only in a pod with a user namespace.
+	WorkingDir string
+	// Env has further variables, each as NAME=VALUE.
+	Env []string
 }
 
 // Kubelet runs all pods of a cluster.

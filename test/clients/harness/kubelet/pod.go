@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -21,6 +22,8 @@ import (
 const (
 	probeInterval = 10 * time.Millisecond
 	restartDelay  = time.Second
+	// hostIP is not the address from which the tests reach a pod, because a sandbox with full root refuses its node.
+	hostIP = "192.0.2.1"
 )
 
 // worker runs one pod, and keeps its status in pod.Status.
@@ -53,6 +56,9 @@ func (w *worker) run(ctx context.Context) error {
 	}
 	if err := w.schedule(ctx); err != nil {
 		return err
+	}
+	if w.lacksImage() {
+		return w.report(ctx)
 	}
 	for _, container := range spec.InitContainers {
 		process, err := w.start(ctx, container)
@@ -98,9 +104,27 @@ func (w *worker) schedule(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("creating the pod's network: %w", err)
 	}
+	w.pod.Status.HostIP = hostIP
 	w.pod.Status.PodIP = address
 	w.pod.Status.PodIPs = []corev1.PodIP{{IP: address}}
 	return nil
+}
+
+// lacksImage reports whether a container's image is unknown. The status then says so, as after a registry's 404.
+func (w *worker) lacksImage() bool {
+	for _, container := range slices.Concat(w.pod.Spec.InitContainers, w.pod.Spec.Containers) {
+		if _, found := w.Images[container.Image]; found {
+			continue
+		}
+		waiting := &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: fmt.Sprintf(
+			"rpc error: code = NotFound desc = failed to resolve reference %q: %[1]s: not found", container.Image)}
+		w.pod.Status.ContainerStatuses = []corev1.ContainerStatus{{
+			Name: w.pod.Spec.Containers[0].Name, Image: container.Image, State: corev1.ContainerState{Waiting: waiting},
+		}}
+		w.setReady(corev1.ConditionFalse, "ContainersNotReady")
+		return true
+	}
+	return false
 }
 
 // runMain runs the main container once. It reports the pod as ready when the container's first port is open.
