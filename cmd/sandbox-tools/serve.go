@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"os/signal"
+	"strconv"
 	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
@@ -26,7 +27,19 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.StringVar(&o.Canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow; nothing is served while it is reachable")
 	flags.StringVar(&o.ControlHash, "control-hash", "", "SHA-256 of the secret with which the server may shorten that wait")
 	flags.BoolVar(&o.AwaitVariables, "await-variables", false, "refuse commands until the server has sent the variables of the claim")
+	flags.BoolVar(&o.FullRoot, "full-root", false,
+		"run each request as the user whom it names, and start in the current folder unless --workdir is given")
+	flags.StringVar(&o.User, "user", "", "name of the default user with --full-root, who is added if the image lacks it")
+	flags.Func("uid", "ID of the default user with --full-root", func(value string) error {
+		uid, err := strconv.ParseUint(value, 10, 31)
+		o.UID = new(uint32(uid))
+		return err
+	})
+	flags.BoolVar(&o.Sudo, "sudo", false, "let the default user run sudo without a password; needs --full-root")
 	return func() error {
+		if o.FullRoot && !isSet(flags, "workdir") {
+			o.Workdir = ""
+		}
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 		defer stop()
 		err := o.Run(ctx)
@@ -35,6 +48,11 @@ func serveCommand(flags *flag.FlagSet) func() error {
 		}
 		return err
 	}
+}
+
+func isSet(flags *flag.FlagSet, name string) (set bool) {
+	flags.Visit(func(given *flag.Flag) { set = set || given.Name == name })
+	return set
 }
 
 // addUserCommand declares the flags of add-user, and returns what runs it.

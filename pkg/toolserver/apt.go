@@ -2,15 +2,18 @@ package toolserver
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"log"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 // aptFolders are where apt downloads. An image in which apt has run has them empty, and they belong to the user _apt.
@@ -46,7 +49,37 @@ func configureApt(prepared, ofImage string) {
 	if _, err := os.Stat(prepared); err == nil {
 		return
 	}
-	if err := filesystem.Replace(ofImage, strings.NewReader(aptSettings), 0o644); err != nil && !errors.Is(err, fs.ErrNotExist) { // an image without apt
+	writeAptSettings(ofImage, aptSettings)
+}
+
+// plainHost matches the entries of NO_PROXY that can be part of the name of an apt setting.
+var plainHost = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// usesConnections reports whether the pod has an egress proxy, whose certificates are named in the prepared file.
+func usesConnections(env process.Environment, prepared string) bool {
+	return prepared != "" && env.Get("APT_CONFIG") == prepared
+}
+
+// aptSettingsWithFullRoot returns the prepared settings without the workaround for a root that cannot change its user.
+// They name the proxy too, because sudo and su drop the variables that do.
+func aptSettingsWithFullRoot(prepared string, env process.Environment) string {
+	var settings strings.Builder
+	settings.WriteString(strings.ReplaceAll(prepared, aptSettings, ""))
+	for _, scheme := range []string{"http", "https"} {
+		fmt.Fprintf(&settings, "Acquire::%s::Proxy %q;\n", scheme, env.Get(scheme+"_proxy"))
+		for host := range strings.SplitSeq(env.Get("no_proxy"), ",") {
+			if plainHost.MatchString(host) {
+				fmt.Fprintf(&settings, "Acquire::%s::Proxy::%s \"DIRECT\";\n", scheme, host)
+			}
+		}
+	}
+	return settings.String()
+}
+
+// writeAptSettings does nothing in an image without apt.
+func writeAptSettings(ofImage, settings string) {
+	err := filesystem.Replace(ofImage, strings.NewReader(settings), 0o644)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Printf("apt will fail, because its settings cannot be written: %v", err)
 	}
 }

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
@@ -69,7 +71,7 @@ func (s *server) startProcess(ctx context.Context, c call, in startInput) (*proc
 	if in.Command == "" {
 		return nil, errors.New("command is empty: give a command line")
 	}
-	cmd, err := s.runner.Command(process.Command{Line: in.Command, Dir: in.Cwd, Env: in.Env})
+	cmd, err := c.runner.Command(process.Command{Line: in.Command, Dir: in.Cwd, Env: in.Env})
 	if err != nil {
 		return nil, err
 	}
@@ -89,9 +91,9 @@ func (s *server) checkProcess(ctx context.Context, c call, in checkInput) (*proc
 		if in.Input != "" {
 			return nil, errors.New("input needs a pid: give the one that start_process returned")
 		}
-		return s.listProcesses(), nil
+		return s.listProcesses(c), nil
 	}
-	p, err := s.processes.Find(in.PID)
+	p, err := s.findProcess(c, in.PID)
 	if err != nil {
 		return nil, err
 	}
@@ -107,17 +109,32 @@ func (s *server) checkProcess(ctx context.Context, c call, in checkInput) (*proc
 	return s.report(ctx, c, p, p.Attach(process.Unread), wait)
 }
 
-func (s *server) listProcesses() *processResult {
+func (s *server) listProcesses(c call) *processResult {
 	result := &processResult{}
-	for _, p := range s.processes.Running() {
+	for _, p := range slices.DeleteFunc(s.processes.Running(), c.isForeign) {
 		result.Processes = append(result.Processes, listedProcess{PID: p.PID, Command: listedCommand(p)})
 		result.Running = true
 	}
-	for _, p := range s.processes.Lingering() {
+	for _, p := range slices.DeleteFunc(s.processes.Lingering(), c.isForeign) {
 		listed := listedProcess{PID: p.PID, Command: listedCommand(p), DescendantsRunning: true}
 		result.Processes = append(result.Processes, listed)
 	}
 	return result
+}
+
+func (s *server) findProcess(c call, pid int) (*process.Job, error) {
+	p, err := s.processes.Find(pid)
+	if err == nil && c.isForeign(p) {
+		return nil, fmt.Errorf("process %d belongs to another user: give a pid that start_process has returned", pid)
+	}
+	return p, err
+}
+
+// isForeign reports whether a program has started a job as another user. A model that is not root must neither read its
+// output nor write to its input.
+func (c call) isForeign(p *process.Job) bool {
+	own := c.runner.Files.User
+	return own != nil && own.UID != 0 && own.UID != p.User.Uid
 }
 
 func listedCommand(p *process.Job) string {
@@ -126,7 +143,7 @@ func listedCommand(p *process.Job) string {
 }
 
 func (s *server) stopProcess(ctx context.Context, c call, in stopInput) (*processResult, error) {
-	p, err := s.processes.Find(in.PID)
+	p, err := s.findProcess(c, in.PID)
 	if err != nil && process.KillOffender(in.PID) {
 		return &processResult{PID: in.PID}, nil
 	}
@@ -155,6 +172,9 @@ func (s *server) report(ctx context.Context, c call, p *process.Job, reader *pro
 		if ctx.Err() != nil {
 			late += len(chunk.Data)
 		}
+	}
+	if c.ending() {
+		return nil, front.ErrEnding
 	}
 	out.flush()
 	result := &processResult{PID: p.PID, Running: !errors.Is(err, io.EOF), Output: out.end(cmp.Or(limit, clip.MaxEncoded))}

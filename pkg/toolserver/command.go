@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 )
@@ -75,6 +76,7 @@ type commandResult struct {
 func (s *server) describeRunCommand() string {
 	text := fmt.Sprintf("Run a command and wait for it. A command line runs in a new %s each time, in the working folder %s",
 		s.runner.Shell, s.files.Workdir)
+	defer s.files.User.Assume()()
 	if !filesystem.Writable(s.files.Workdir) {
 		text += fmt.Sprintf(" (read-only; you can write in %s)", s.runner.Env.Get("HOME"))
 	}
@@ -94,7 +96,7 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	if err != nil {
 		return nil, err
 	}
-	cmd, err := s.runner.Command(process.Command{Line: in.Command, Args: in.Args, Dir: in.Cwd, Env: in.Env})
+	cmd, err := c.runner.Command(process.Command{Line: in.Command, Args: in.Args, Dir: in.Cwd, Env: in.Env})
 	if err != nil {
 		return nil, err
 	}
@@ -117,8 +119,12 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 		return nil, fmt.Errorf("starting the command: %w", err)
 	}
 	exit := p.Wait(ctx)
-	if exit.TimedOut && ctx.Err() != nil {
-		return nil, fmt.Errorf("the command was killed and may have run in part: %w", context.Cause(ctx))
+	const killed = "the command was killed and may have run in part: %w"
+	switch {
+	case c.ending(): // it may also have failed because another was killed first
+		return nil, fmt.Errorf(killed, front.ErrEnding)
+	case exit.TimedOut && ctx.Err() != nil:
+		return nil, fmt.Errorf(killed, context.Cause(ctx))
 	}
 	stdout.flush()
 	stderr.flush()

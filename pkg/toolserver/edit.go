@@ -19,9 +19,9 @@ type editResult struct {
 	Size int64 `json:"size" jsonschema:"of the whole file, in bytes"`
 }
 
-func (s *server) editFile(_ context.Context, _ call, in editInput) (editResult, error) {
+func (s *server) editFile(_ context.Context, c call, in editInput) (editResult, error) {
 	var result editResult
-	err := s.files.Edit(in.Path, func(content []byte) ([]byte, error) {
+	err := c.runner.Files.Edit(in.Path, func(content []byte) ([]byte, error) {
 		at, err := findOnce(content, []byte(in.OldText))
 		if err != nil {
 			return nil, err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/user"
 	"path/filepath"
 	"regexp"
@@ -12,17 +11,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
-const (
-	defaultPath     = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-	defaultUserName = "sandbox"
-)
+const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 // userBinFolders are where pip and npm, Go, and cargo install programs for a user.
 var userBinFolders = []string{".local/bin", "go/bin", ".cargo/bin"}
@@ -33,6 +29,8 @@ var npmPrefixSetting = regexp.MustCompile(`(?m)^\s*prefix\s*=`)
 type account struct {
 	name, home string
 	root       bool
+	// capable is true for the root of a sandbox with full root, which needs no workarounds.
+	capable bool
 	// aptSettings is the path of the file that Prepare writes.
 	aptSettings string
 }
@@ -41,20 +39,29 @@ type account struct {
 func newRunner(workdir string, ofClaim, ofE2B *variables) *process.Runner {
 	env := commandEnvironment(workdir)
 	files := &filesystem.Files{Workdir: workdir, Home: env.Get("HOME")}
-	added := func() (process.Environment, error) {
+	return &process.Runner{Files: files, Env: env, Variables: addedVariables(env, ofClaim, ofE2B)}
+}
+
+// addedVariables returns the Variables of a process.Runner with this environment.
+func addedVariables(env process.Environment, ofClaim, ofE2B *variables) func() (process.Environment, error) {
+	return func() (process.Environment, error) {
 		own, err := ofClaim.get()
 		return slices.Concat(ofE2B.missingFrom(env), own), err
 	}
-	return &process.Runner{Files: files, Env: env, Variables: added}
 }
 
 // commandEnvironment is the environment of this process, with what common programs need to work in a sandbox.
 func commandEnvironment(workdir string) process.Environment {
-	who := account{name: defaultUserName, home: cmp.Or(homeFolder(), workdir), root: os.Getuid() == 0, aptSettings: aptSettingsFile()}
+	who := account{name: users.DefaultName, home: cmp.Or(homeFolder(), workdir), root: os.Getuid() == 0, aptSettings: aptSettingsFile()}
 	if entry, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil {
 		who.name = entry.Username
 	}
-	env := who.complete(os.Environ())
+	return who.complete(containerEnvironment())
+}
+
+// containerEnvironment is the part of the environment that is the same for all users.
+func containerEnvironment() process.Environment {
+	env := process.Environment(os.Environ())
 	limitWorkers(&env, cpuLimit(cgroup.Open(os.DirFS("/")), env), runtime.NumCPU())
 	return env
 }
@@ -70,8 +77,11 @@ func (a account) complete(env process.Environment) process.Environment {
 		}
 	}
 	env.Set("PATH", strings.Join(path, ":"))
-	trustRepositories(&env)
 	env.SetDefault("PYTHONUNBUFFERED", "1") // otherwise Python holds back what it prints to a pipe, and a kill loses it
+	if a.capable {                          // git must not run the hooks of other users as root
+		return env
+	}
+	trustRepositories(&env)
 	if a.root {
 		// Without capabilities, root can neither become apt's own user nor give files to others.
 		if _, err := os.Stat(a.aptSettings); err == nil {
@@ -120,21 +130,4 @@ func homeFolder() string {
 		}
 	}
 	return ""
-}
-
-// Exec replaces this process by a program that has the environment of the tool server's commands. It returns only if that fails.
-func Exec(args []string) error {
-	workdir, err := os.Getwd()
-	if err != nil {
-		return err
-	}
-	runner := newRunner(workdir, loadVariables(variablesFile, false), loadVariables(e2bVariablesFile, false))
-	// Runner.Command would refuse a folder that this process is in, but could not enter by its path.
-	env, _ := runner.Environment() // they are not awaited
-	program, err := process.LookPath(args[0], env.Get("PATH"), workdir)
-	if err != nil {
-		return err
-	}
-	unique := (&exec.Cmd{Env: env}).Environ()
-	return fmt.Errorf("starting %s: %w", program, syscall.Exec(program, args, unique))
 }

@@ -42,7 +42,7 @@ func (s *server) readFile(_ context.Context, c call, in readInput) (readResult, 
 	if err != nil {
 		return readResult{}, err
 	}
-	file, err := s.files.Open(in.Path)
+	file, err := c.runner.Files.Open(in.Path)
 	if err != nil {
 		return readResult{}, err
 	}
@@ -85,8 +85,8 @@ type removeInput struct {
 	Recursive bool   `json:"recursive,omitempty" jsonschema:"remove a folder and everything in it"`
 }
 
-func (s *server) removeFile(_ context.Context, _ call, in removeInput) (struct{}, error) {
-	return struct{}{}, s.files.Remove(in.Path, filesystem.RemoveOptions{Recursive: in.Recursive})
+func (s *server) removeFile(_ context.Context, c call, in removeInput) (struct{}, error) {
+	return struct{}{}, c.runner.Files.Remove(in.Path, filesystem.RemoveOptions{Recursive: in.Recursive})
 }
 
 type listInput struct {
@@ -103,7 +103,7 @@ func (s *server) listFiles(_ context.Context, c call, in listInput) (*listing.Re
 	if err != nil {
 		return nil, err
 	}
-	list, err := listing.List(s.files, in.Path, in.Depth, limit)
+	list, err := listing.List(c.runner.Files, in.Path, in.Depth, limit)
 	if err == nil {
 		c.awaitTurn(list.Size())
 	}

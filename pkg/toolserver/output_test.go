@@ -70,7 +70,7 @@ func TestOutputLimit_OfTheCallWins_AndPackagesLiftIt(t *testing.T) {
 func TestSavedOutput_StaysWithinItsBound(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "from before a restart"), make([]byte, 100_000), 0o600))
-	s := newSandbox(t, limited, func(s *server) { s.saved = filesystem.NewSavedOutputs(folder, 400_000) })
+	s := newSandbox(t, limited, func(s *server) { s.saved = filesystem.NewSavedOutputs(folder, 400_000, nil) })
 	var files []string
 	for range 6 {
 		got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
@@ -83,7 +83,7 @@ func TestSavedOutput_StaysWithinItsBound(t *testing.T) {
 }
 
 func TestSavedOutput_CannotBeWritten_TheResultSaysSo(t *testing.T) {
-	s := newSandbox(t, limited, func(s *server) { s.saved = filesystem.NewSavedOutputs(os.DevNull, DefaultMaxSaved) })
+	s := newSandbox(t, limited, func(s *server) { s.saved = filesystem.NewSavedOutputs(os.DevNull, DefaultMaxSaved, nil) })
 	got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
 	assert.Regexp(t, `(?s)^1\n.*they could not be saved: .*200000\n$`, got.Stdout)
 	assert.Empty(t, got.StdoutFile)

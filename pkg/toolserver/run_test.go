@@ -2,14 +2,12 @@ package toolserver
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -283,7 +281,7 @@ func TestRun_Refused_SaysWhatToDo(t *testing.T) {
 	for want, message := range map[string]object{
 		"neither cmd nor args":           {},
 		"timeoutMs is negative":          shell("true", "timeoutMs", -1),
-		"tailBytes must be between":      shell("true", "tailBytes", 1<<20+1),
+		"tailBytes must be between":      shell("true", "tailBytes", 16<<20+1),
 		"give 0 to get all output":       shell("true", "tailBytes", -1),
 		"reading the message":            shell("true", "timeoutMs", "soon"),
 		"none is not a folder":           {"process": object{"cmd": "true", "cwd": "none"}},
@@ -431,11 +429,7 @@ func TestRun_AMemoryKill_IsReportedAsByRunCommand(t *testing.T) {
 
 func TestRun_Shutdown_EndsTheStreamWithAnError(t *testing.T) {
 	s := newSandbox(t)
-	serving, shutDown := context.WithCancel(t.Context())
-	defer shutDown()
-	backend := httptest.NewServer(s.handler(serving))
-	waittest.CloseAtEnd(t, backend)
-	s.address = backend.Listener.Addr().String()
+	shutDown := s.serveUntil()
 	ended := s.watchFamily()
 	running := s.begin(shell(family)).awaitOutput()
 	shutDown()

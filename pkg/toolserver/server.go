@@ -1,12 +1,13 @@
 // Package toolserver serves commands, files and code as the first process of any image: over MCP for models, and through package front for programs.
 //
-// It is not a jail and does not ask who calls: the pod is the jail, and its NetworkPolicy says who may call. It imports nothing of
-// Kubernetes, because every sandbox gets a copy of it.
+// It is not a jail and does not ask who calls: the pod is the jail, and its NetworkPolicy says who may call. With full
+// root it only refuses the pod's own processes. It imports nothing of Kubernetes, because every sandbox gets a copy.
 package toolserver
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"net"
@@ -22,6 +23,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/callers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
@@ -46,6 +48,7 @@ const (
 
 // Options are the flags of sandbox-tools serve.
 type Options struct {
+	// Workdir is empty for the folder in which the process has started.
 	Addr, Workdir string
 	// Shell runs command lines if the image has it. Otherwise /bin/sh does.
 	Shell string
@@ -62,6 +65,12 @@ type Options struct {
 	Canary, ControlHash string
 	// AwaitVariables refuses commands until the API server has sent the claim's variables.
 	AwaitVariables bool
+	// FullRoot means that the process is root with capabilities, and runs each request as the user whom it names.
+	FullRoot bool
+	// User and UID describe the default user with FullRoot, which is root if neither is set. Sudo lets it become root.
+	User string
+	UID  *uint32
+	Sudo bool
 }
 
 type server struct {
@@ -93,6 +102,13 @@ func (o Options) Run(ctx context.Context) error {
 	}
 	debug.SetMemoryLimit(softMemoryLimit)
 	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}
+	if o.FullRoot {
+		local, err := callers.FindLocal(os.Getenv(nodeAddressesVariable))
+		if err != nil {
+			return fmt.Errorf("finding the addresses from which the sandbox's own processes could call: %w", err)
+		}
+		web.Handler = local.Refuse(web.Handler)
+	}
 	if err := o.awaitPolicy(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -103,7 +119,7 @@ func (o Options) Run(ctx context.Context) error {
 	if os.Getpid() == 1 {
 		process.ReapOrphans()
 		go s.memory.Guard(ctx)
-		if os.Getuid() == 0 {
+		if os.Getuid() == 0 && !o.FullRoot {
 			removeClosedFolders(aptFolders, filesystem.Writable)
 			configureApt(aptSettingsFile(), aptSettingsOfImage)
 		}
@@ -143,34 +159,60 @@ func (o Options) awaitPolicy(ctx context.Context) error {
 }
 
 func newServer(o Options) (*server, error) {
-	workdir, err := filepath.Abs(o.Workdir)
-	if err == nil {
-		err = os.MkdirAll(workdir, 0o755)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("making the working folder: %w: give --workdir a folder on a writable volume", err)
-	}
 	s := &server{
 		variables:      loadVariables(onlyInSandbox(variablesFile), o.AwaitVariables),
 		e2bVariables:   loadVariables(onlyInSandbox(e2bVariablesFile), false),
 		defaultTimeout: cmp.Or(o.DefaultTimeout, defaultTimeout),
 		maxOutput:      min(max(o.MaxOutput, 0), maxContent),
 		heartbeat:      heartbeatInterval,
-		saved:          filesystem.NewSavedOutputs(savedOutputFolder, o.MaxSaved),
 		memory:         memory.NewWatch(os.DirFS("/")),
 		calls:          make(chan struct{}, maxCalls),
 		largeMessage:   make(chan struct{}, 1),
 	}
-	s.runner = newRunner(workdir, s.variables, s.e2bVariables)
+	var err error
+	if s.runner, err = o.defaultRunner(s.variables, s.e2bVariables); err != nil {
+		return nil, err
+	}
 	s.runner.Shell = s.runner.FindShell(o.Shell)
 	s.runner.KernelKills = s.memory.KernelKills
 	s.files = s.runner.Files
+	s.saved = filesystem.NewSavedOutputs(savedOutputFolder, o.MaxSaved, s.files.User)
 	s.processes = &process.Table{Runner: s.runner}
 	s.interpreter = interpreter.New(s.runner, s.memory)
 	own := cgroup.Open(os.DirFS("/"))
 	cores := func() float64 { return usableCores(own, s.runner.Env) }
 	s.metrics = metrics.NewRecorder(own, cores, &metrics.Disk{Path: o.Disk, Limit: o.DiskLimit})
 	return s, nil
+}
+
+// defaultRunner prepares the container for commands, and returns the Runner of the default user.
+func (o Options) defaultRunner(ofClaim, ofE2B *variables) (*process.Runner, error) {
+	if o.FullRoot {
+		settings, err := o.prepareFullRoot()
+		if err != nil {
+			return nil, err
+		}
+		return settings.newRunner(ofClaim, ofE2B), nil
+	}
+	if o.User != "" || o.UID != nil || o.Sudo {
+		return nil, errors.New("--user, --uid and --sudo need --full-root: add it, or leave them out")
+	}
+	workdir, err := makeWorkdir(o.Workdir)
+	if err != nil {
+		return nil, err
+	}
+	return newRunner(workdir, ofClaim, ofE2B), nil
+}
+
+func makeWorkdir(path string) (string, error) {
+	workdir, err := filepath.Abs(path)
+	if err == nil {
+		err = os.MkdirAll(workdir, 0o755)
+	}
+	if err != nil {
+		return "", fmt.Errorf("making the working folder: %w: give --workdir a folder on a writable volume", err)
+	}
+	return workdir, nil
 }
 
 // onlyInSandbox returns no file outside a sandbox, where it would be shared with other servers.
@@ -190,7 +232,7 @@ func (s *server) handler(serving context.Context) http.Handler {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.Handle("PUT /variables", s.variables)
 	front.New(front.Config{
-		Files: s.files, Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
+		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
 	}).Register(mux)
 	return refuseWebPages(noteE2B(s.e2bVariables, mux))

@@ -47,7 +47,7 @@ func newSandbox(t *testing.T, changes ...func(*server)) *sandbox {
 	t.Helper()
 	s, err := newServer(Options{Workdir: filepath.Join(t.TempDir(), "work")})
 	require.NoError(t, err)
-	s.saved = filesystem.NewSavedOutputs(filepath.Join(t.TempDir(), "saved"), DefaultMaxSaved)
+	s.saved = filesystem.NewSavedOutputs(filepath.Join(t.TempDir(), "saved"), DefaultMaxSaved, nil)
 	s.memory = memory.NewWatch(fstest.MapFS{})
 	s.runner.KernelKills = s.memory.KernelKills
 	for _, change := range changes {

@@ -9,6 +9,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
@@ -62,6 +63,9 @@ func (s *server) tools(serving context.Context) *mcp.Server {
 type call struct {
 	*mcp.CallToolRequest
 	*request
+	// runner is that of the default user, and ending reports whether the tool server is shutting down.
+	runner *process.Runner
+	ending func() bool
 }
 
 // toolFunc is what a tool does.
@@ -77,6 +81,8 @@ func tool[In, Out any](serving context.Context, s *server, run toolFunc[In, Out]
 			return nil, out, fmt.Errorf("%d calls are running in this sandbox: call again when one has ended", cap(s.calls))
 		}
 		c := call{CallToolRequest: req, request: ctx.Value(requestContextKey{}).(*request)}
+		c.runner = s.runner.Default()
+		c.ending = func() bool { return serving.Err() != nil }
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		defer context.AfterFunc(c.ctx, func() { cancel(nil) })()
@@ -87,7 +93,7 @@ func tool[In, Out any](serving context.Context, s *server, run toolFunc[In, Out]
 			content := append([]mcp.Content{&mcp.TextContent{Text: string(text)}}, attaches.attachments()...)
 			return &mcp.CallToolResult{Content: content}, out, err
 		}
-		return nil, out, s.files.WithRemedy(err)
+		return nil, out, c.runner.Files.WithRemedy(err)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 // User is the user of a sandbox, whose group has the same ID.
@@ -83,7 +84,7 @@ func hasPassword(entries string) bool {
 // withEntry adds an entry to the text of passwd or group. rest are its fields after the ID. An entry that the image has for the ID stays,
 // unless the class gives another name.
 func (u User) withEntry(text, rest string) string {
-	name, id := cmp.Or(u.Name, defaultUserName), strconv.Itoa(u.ID)
+	name, id := cmp.Or(u.Name, users.DefaultName), strconv.Itoa(u.ID)
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")

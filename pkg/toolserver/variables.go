@@ -3,7 +3,6 @@ package toolserver
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"log"
 	"net/http"
 	"sync"
@@ -14,8 +13,6 @@ import (
 
 // variablesFile keeps the claim's variables over a restart of the container. It is in the pod's memory, so they never reach a node's disk.
 const variablesFile = "/dev/shm/.sandbox-variables"
-
-var errNoVariables = errors.New("this sandbox has a new pod, which has not received its environment variables yet: acquire the sandbox again")
 
 // variables are environment variables that arrive after the start: the claim's own from the API server, or E2B's.
 type variables struct {
@@ -28,7 +25,7 @@ type variables struct {
 
 func loadVariables(file string, awaited bool) *variables {
 	v := &variables{file: file}
-	stored := json.Unmarshal(filesystem.ReadSettings(file), &v.values) == nil
+	stored := json.Unmarshal(filesystem.ReadOwn(file), &v.values) == nil
 	v.awaited = awaited && !stored
 	return v
 }
@@ -37,7 +34,7 @@ func (v *variables) get() (process.Environment, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.awaited {
-		return nil, errNoVariables
+		return nil, process.ErrNoVariables
 	}
 	return v.values, nil
 }

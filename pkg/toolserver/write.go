@@ -38,7 +38,7 @@ type writeResult struct {
 	Size int64 `json:"size" jsonschema:"of the whole file, in bytes"`
 }
 
-func (s *server) writeFile(_ context.Context, _ call, in writeInput) (writeResult, error) {
+func (s *server) writeFile(_ context.Context, c call, in writeInput) (writeResult, error) {
 	data, err := decode(in.Content, in.Encoding)
 	if err != nil {
 		return writeResult{}, err
@@ -53,12 +53,12 @@ func (s *server) writeFile(_ context.Context, _ call, in writeInput) (writeResul
 	}
 	size := int64(len(data))
 	if in.Append {
-		size, err = s.files.Append(in.Path, data, mode)
+		size, err = c.runner.Files.Append(in.Path, data, mode)
 	} else {
-		err = s.files.Write(in.Path, bytes.NewReader(data), filesystem.WriteOptions{Mode: mode})
+		err = c.runner.Files.Write(in.Path, bytes.NewReader(data), filesystem.WriteOptions{Mode: mode})
 	}
 	if err != nil {
-		return writeResult{}, fmt.Errorf("writing %s: %w", s.files.Resolve(in.Path), err)
+		return writeResult{}, fmt.Errorf("writing %s: %w", c.runner.Files.Resolve(in.Path), err)
 	}
 	return writeResult{Size: size}, nil
 }

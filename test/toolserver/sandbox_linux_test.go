@@ -123,3 +123,8 @@ func (s *sandbox) eventually(command string) {
 		return err == nil && got.ExitCode == 0
 	}, waittest.Patience, tick, command)
 }
+
+func (s *sandbox) eventuallyTrue(condition func() bool) {
+	s.t.Helper()
+	require.Eventually(s.t, condition, waittest.Patience, tick)
+}

@@ -27,7 +27,7 @@ const (
 // link within the folder, and leaves out pipes, sockets, devices, unfinished writes and whatever vanishes meanwhile.
 // The archive breaks off if a large file becomes shorter while it is sent.
 func (f *Files) Pack(to io.Writer, folder string) error {
-	turn := awaitTurn()
+	turn := awaitTurn(f.User)
 	defer turn.end()
 	buffered := bufio.NewWriterSize(pausing{turn: turn, Writer: to}, archiveBuffer)
 	p := packer{archive: tar.NewWriter(buffered), buffer: make([]byte, packBuffer)}
@@ -120,10 +120,13 @@ func (p packer) addFile(header *tar.Header, entry source) error {
 // its name, also a link or a read-only file, and an archive that breaks off leaves whole files only. Files and folders
 // get the archive's times.
 func (f *Files) Unpack(from io.Reader, folder string) error {
-	turn := awaitTurn()
+	turn := awaitTurn(f.User)
 	defer turn.end()
 	folder = f.Resolve(folder)
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := checkLinks(folder); err != nil {
+		return err
+	}
+	if err := makeFolders(folder); err != nil {
 		return err
 	}
 	folderTimes := map[string]time.Time{} // set at the end, because each new entry changes the time of its folder
@@ -133,7 +136,7 @@ func (f *Files) Unpack(from io.Reader, folder string) error {
 		switch {
 		case errors.Is(err, io.EOF):
 			for path, modTime := range folderTimes {
-				setModTime(path, modTime)
+				setModTime(path, modTime, 0)
 			}
 			return nil
 		case errors.Is(err, tar.ErrHeader):
@@ -158,7 +161,10 @@ func (f *Files) Unpack(from io.Reader, folder string) error {
 
 func unpackEntry(path string, header *tar.Header, content io.Reader) error {
 	mode := header.FileInfo().Mode().Perm()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := checkLinks(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if err := makeFolders(filepath.Dir(path)); err != nil {
 		return err
 	}
 	switch header.Typeflag {

@@ -33,7 +33,7 @@ func (b *Buffer) WriteAt(data []byte, offset int64) (int, error) {
 		b.data = append(b.data, data[overwritten:]...)
 		return len(data), nil
 	}
-	defer awaitTurn().end()
+	defer awaitTurn(nil).end()
 	if b.file == nil {
 		if err := b.moveToFile(); err != nil {
 			return 0, fmt.Errorf("%w: large input and output need a writable /tmp with free space", err)

@@ -167,7 +167,7 @@ func TestTrees_WhileAnEntryComesAndGoes_TheOthersAreSeen(t *testing.T) {
 		}
 	}
 	for range 50 { // closing takes the kernel some milliseconds
-		notifier, err := newNotifier(files.Workdir, true, nil)
+		notifier, err := newNotifier(files.Workdir, true, nil, nil)
 		require.NoError(t, err)
 		notifier.close()
 	}

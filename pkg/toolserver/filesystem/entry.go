@@ -7,7 +7,6 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
-	"sync"
 	"syscall"
 )
 
@@ -27,43 +26,51 @@ type Entry struct {
 
 // Stat describes what is at a path.
 func (f *Files) Stat(path string) (Entry, error) {
-	defer awaitTurn().end()
+	defer awaitTurn(f.User).end()
 	path = f.Resolve(path)
+	if err := checkLinks(filepath.Dir(path)); err != nil {
+		return Entry{}, err
+	}
 	info, err := os.Lstat(path)
 	if err != nil {
 		return Entry{}, err
 	}
-	return describe(path, info), nil
+	return describe(path, info, accountNames{}), nil
 }
 
-func describe(path string, info fs.FileInfo) Entry {
+func describe(path string, info fs.FileInfo, names accountNames) Entry {
 	stat := info.Sys().(*syscall.Stat_t)
-	entry := Entry{FileInfo: info, Path: path, Target: info.Mode(), Metadata: readMetadata(path)}
-	entry.Owner = account{id: stat.Uid}.name()
-	entry.Group = account{id: stat.Gid, isGroup: true}.name()
+	entry := Entry{FileInfo: info, Path: path, Target: info.Mode()}
+	entry.Owner = names.of(account{id: stat.Uid})
+	entry.Group = names.of(account{id: stat.Gid, isGroup: true})
 	if info.Mode().Type() == fs.ModeSymlink {
 		resolved, _ := filepath.EvalSymlinks(path) // empty if it leads nowhere
 		entry.LinkTarget = cmp.Or(resolved, path)
 		entry.Target = fs.ModeSymlink
+		if checkLinks(path) != nil {
+			return entry
+		}
 		if target, err := os.Stat(path); err == nil {
 			entry.Target = target.Mode()
 		}
 	}
+	entry.Metadata = readMetadata(path)
 	return entry
 }
 
-// accountNames caches lookups. Each reads a file, and a list has thousands of entries with the same owner.
-var accountNames sync.Map
+// accountNames caches the lookups of one operation. Each reads a file, and a list has thousands of entries with the
+// same owner. A longer-lived cache would miss the users that commands add.
+type accountNames map[account]string
 
 type account struct {
 	id      uint32
 	isGroup bool
 }
 
-// name returns the number if the account has no name.
-func (a account) name() string {
-	if name, known := accountNames.Load(a); known {
-		return name.(string)
+// of returns the number if the account has no name.
+func (names accountNames) of(a account) string {
+	if name, known := names[a]; known {
+		return name
 	}
 	name := strconv.FormatUint(uint64(a.id), 10)
 	if a.isGroup {
@@ -73,6 +80,6 @@ func (a account) name() string {
 	} else if found, err := user.LookupId(name); err == nil {
 		name = found.Username
 	}
-	accountNames.Store(a, name)
+	names[a] = name
 	return name
 }

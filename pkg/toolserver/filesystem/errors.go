@@ -53,7 +53,7 @@ func (f *Files) WithWritableFolders(err error) error {
 	if !errors.Is(err, syscall.EACCES) && !errors.Is(err, syscall.EROFS) {
 		return err
 	}
-	defer awaitTurn().end()
+	defer awaitTurn(f.User).end()
 	folders := f.writableFolders(string(ReadSettings("/proc/self/mounts")))
 	if len(folders) == 0 {
 		return fmt.Errorf("%w: check the mode, or use a path below a writable volume", err)

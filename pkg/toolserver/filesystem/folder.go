@@ -26,7 +26,7 @@ func openFolder(path string, follow bool) (*os.File, error) {
 	if !follow {
 		flags |= syscall.O_NOFOLLOW
 	}
-	return os.OpenFile(path, flags, 0)
+	return openFile(path, flags)
 }
 
 // eachEntry is readFolder for a path.

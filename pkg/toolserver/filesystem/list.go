@@ -16,8 +16,11 @@ const MaxListed = 10_000
 // anything but a folder is visited itself, as ".". It goes level by level, so that one huge folder deep down does not
 // hide what is above it. A folder within it that has gone or may not be read is visited without its content.
 func (f *Files) Walk(path string, depth int, visit func(name string, info fs.FileInfo) bool) error {
-	defer awaitTurn().end()
+	defer awaitTurn(f.User).end()
 	root := f.Resolve(path)
+	if err := checkLinks(root); err != nil {
+		return err
+	}
 	info, err := os.Stat(root)
 	if err != nil {
 		return err
@@ -55,8 +58,9 @@ func (f *Files) List(folder string, depth int) ([]Entry, error) {
 		return nil, err
 	}
 	var entries []Entry
+	names := accountNames{}
 	err := f.Walk(folder, depth, func(name string, info fs.FileInfo) bool {
-		entries = append(entries, describe(filepath.Join(folder, name), info))
+		entries = append(entries, describe(filepath.Join(folder, name), info, names))
 		return len(entries) <= MaxListed
 	})
 	if len(entries) > MaxListed {

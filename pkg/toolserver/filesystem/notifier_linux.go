@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 const (
@@ -41,6 +43,7 @@ type notifier struct {
 	inotify   *os.File
 	root      string
 	recursive bool
+	user      *users.User
 	report    func(name string, op Op) error
 
 	// folders has the name for each watch descriptor.
@@ -54,13 +57,13 @@ type notifier struct {
 	staged map[uint32]bool
 }
 
-func newNotifier(root string, recursive bool, report func(name string, op Op) error) (*notifier, error) {
+func newNotifier(root string, recursive bool, user *users.User, report func(string, Op) error) (*notifier, error) {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
 		return nil, fmt.Errorf("starting a watcher: %w: the node's fs.inotify.max_user_instances may be too low", err)
 	}
 	n := &notifier{
-		inotify: os.NewFile(uintptr(fd), "inotify"), root: root, recursive: recursive, report: report,
+		inotify: os.NewFile(uintptr(fd), "inotify"), root: root, recursive: recursive, user: user, report: report,
 		folders: map[int32]string{}, moving: map[int32]string{}, staged: map[uint32]bool{},
 	}
 	if err := n.add(".", false); err != nil {
@@ -155,7 +158,7 @@ func (n *notifier) run() error {
 }
 
 func (n *notifier) handleAll(events []byte) error {
-	defer awaitTurn().end()
+	defer awaitTurn(n.user).end()
 	for len(events) > 0 {
 		var event unix.InotifyEvent
 		start, err := binary.Decode(events, binary.NativeEndian, &event)

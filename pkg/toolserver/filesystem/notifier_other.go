@@ -2,12 +2,16 @@
 
 package filesystem
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+)
 
 // notifier exists only so that the package builds on a developer's machine. Sandboxes run Linux.
 type notifier struct{}
 
-func newNotifier(string, bool, func(string, Op) error) (*notifier, error) {
+func newNotifier(string, bool, *users.User, func(string, Op) error) (*notifier, error) {
 	return nil, errors.ErrUnsupported
 }
 

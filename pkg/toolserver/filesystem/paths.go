@@ -1,5 +1,5 @@
 // Package filesystem is the only way in which the tool server's two fronts reach the files of a sandbox. It is not a
-// jail: it takes any path, and has the rights of the sandbox's user.
+// jail: it takes any path, and has the permissions of the user for whom it works.
 package filesystem
 
 import (
@@ -7,11 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 // maxLinks is how many symbolic links Linux follows in one path.
@@ -21,9 +21,8 @@ const maxLinks = 40
 type Files struct {
 	// Workdir is where relative paths start, and Home is what ~ stands for. Both are absolute.
 	Workdir, Home string
-
-	editing  sync.Mutex
-	watchers atomic.Int32
+	// User is whose permissions apply, and who owns new files. It is nil in a sandbox that has only one user.
+	User *users.User
 }
 
 // Resolve returns the absolute form of a path. It takes ~ for the home folder as a shell does, unless the working
@@ -45,8 +44,18 @@ func Absolute(folder, path string) string {
 	return filepath.Join(folder, path)
 }
 
-// Writable reports whether the sandbox's user may write to an absolute path.
-func Writable(path string) bool { return unix.Access(path, unix.W_OK) == nil }
+// Writable reports whether the calling goroutine's user may write to an absolute path.
+func Writable(path string) bool { return permits(path, unix.W_OK) }
+
+// Searchable reports whether the calling goroutine's user may enter a folder.
+func Searchable(path string) bool { return permits(path, unix.X_OK) }
+
+func permits(path string, access uint32) bool {
+	if users.Assumed() {
+		return unix.Faccessat(unix.AT_FDCWD, path, access, unix.AT_EACCESS) == nil
+	}
+	return unix.Access(path, access) == nil
+}
 
 // statRegular refuses all but regular files: a FIFO or a device could keep a call waiting for ever.
 func statRegular(path string) error {
@@ -69,11 +78,14 @@ func checkRegular(path string, info fs.FileInfo) error {
 
 // CheckFolder refuses a path that does not lead to a folder.
 func (f *Files) CheckFolder(path string) error {
-	defer awaitTurn().end()
+	defer awaitTurn(f.User).end()
 	return checkFolder(f.Resolve(path), "")
 }
 
 func checkFolder(path, remedy string) error {
+	if err := checkLinks(path); err != nil {
+		return err
+	}
 	info, err := os.Stat(path)
 	if err == nil && !info.IsDir() {
 		return refuseAs(syscall.ENOTDIR, "%s is not a folder%s", path, remedy)
@@ -83,8 +95,16 @@ func checkFolder(path, remedy string) error {
 
 // followLinks returns the path that a symbolic link leads to, even if nothing is there yet. A rename would replace the
 // link itself.
-func followLinks(path string) string {
+func (f *Files) followLinks(path string) (string, error) {
 	for range maxLinks {
+		info, err := os.Lstat(path)
+		if err != nil || info.Mode().Type() != fs.ModeSymlink {
+			break
+		}
+		if f.User != nil && isPlanted(path, info, f.User.UID) {
+			return "", refuseAs(syscall.EACCES, "%s is another user's symbolic link in a shared folder: "+
+				"remove it, or give the path that it leads to", path)
+		}
 		target, err := os.Readlink(path)
 		if err != nil {
 			break
@@ -98,5 +118,18 @@ func followLinks(path string) string {
 		}
 		path = filepath.Join(folder, name)
 	}
-	return path
+	return path, checkLinks(path)
 }
+
+// isPlanted applies the rule of Linux's fs.protected_symlinks, which followLinks would otherwise bypass: in a folder
+// such as /tmp, a user follows only its own links, and those of the folder's owner.
+func isPlanted(path string, link fs.FileInfo, follower uint32) bool {
+	const shared = fs.ModeSticky | 0o002
+	folder, err := os.Stat(filepath.Dir(path))
+	if err != nil {
+		return true
+	}
+	return folder.Mode()&shared == shared && ownerOf(link) != follower && ownerOf(link) != ownerOf(folder)
+}
+
+func ownerOf(info fs.FileInfo) uint32 { return info.Sys().(*syscall.Stat_t).Uid }

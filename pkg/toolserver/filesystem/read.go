@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"syscall"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 // maxSettings is how much of a file ReadSettings returns.
@@ -15,19 +17,23 @@ type File struct {
 	// Size is what the file had when it was opened. In /proc and /sys, that says nothing about the content.
 	Size int64
 	file *os.File
+	user *users.User
 }
 
 // Open opens a regular file, which must be closed.
 func (f *Files) Open(path string) (*File, error) {
-	defer awaitTurn().end()
-	return open(f.Resolve(path))
+	defer awaitTurn(f.User).end()
+	return open(f.Resolve(path), f.User)
 }
 
-func open(path string) (*File, error) {
+func open(path string, reader *users.User) (*File, error) {
+	if err := checkLinks(path); err != nil {
+		return nil, err
+	}
 	if err := statRegular(path); err != nil {
 		return nil, err
 	}
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	file, err := openFile(path, os.O_RDONLY|syscall.O_NONBLOCK)
 	if err != nil {
 		return nil, err
 	}
@@ -38,18 +44,18 @@ func open(path string) (*File, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &File{Size: info.Size(), file: file}, nil
+	return &File{Size: info.Size(), file: file, user: reader}, nil
 }
 
 // ReadAt implements io.ReaderAt.
 func (f *File) ReadAt(data []byte, offset int64) (int, error) {
-	defer awaitTurn().end()
+	defer awaitTurn(f.user).end()
 	return f.file.ReadAt(data, offset)
 }
 
 // Read also works for the few files of /proc that cannot seek.
 func (f *File) Read(data []byte) (int, error) {
-	defer awaitTurn().end()
+	defer awaitTurn(f.user).end()
 	return f.file.Read(data)
 }
 
@@ -58,7 +64,7 @@ func (f *File) Close() { _ = f.file.Close() }
 
 // readStart reads up to length bytes of a regular file.
 func readStart(path string, length int64) ([]byte, error) {
-	f, err := open(path)
+	f, err := open(path, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -69,5 +75,24 @@ func readStart(path string, length int64) ([]byte, error) {
 // ReadSettings returns one of the tool server's own small files, or of the image's; nothing if it cannot be read.
 func ReadSettings(path string) []byte {
 	data, _ := readStart(path, maxSettings)
+	return data
+}
+
+// ReadOwn is ReadSettings for a file that the tool server has written to a folder where every user may write. It returns
+// nothing if another user has put a file or a link there.
+func ReadOwn(path string) []byte {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = file.Close() }()
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() || int(ownerOf(info)) != os.Geteuid() {
+		return nil
+	}
+	if info.Sys().(*syscall.Stat_t).Nlink > 1 {
+		return nil
+	}
+	data, _ := io.ReadAll(io.LimitReader(file, maxSettings))
 	return data
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 // streamsSaved is how many streams of the largest size are kept.
@@ -19,6 +21,8 @@ var errNoRoom = errors.New("no more is saved")
 type SavedOutputs struct {
 	folder string
 	limit  int64
+	// owner is the only user who can read them. It is nil in a sandbox that has no other.
+	owner *users.User
 
 	mu       sync.Mutex
 	used     int64
@@ -31,8 +35,11 @@ type savedFile struct {
 }
 
 // NewSavedOutputs counts the files that are left from before a restart of the container.
-func NewSavedOutputs(folder string, limit int64) *SavedOutputs {
-	s := &SavedOutputs{folder: folder, limit: limit}
+func NewSavedOutputs(folder string, limit int64, owner *users.User) *SavedOutputs {
+	s := &SavedOutputs{folder: folder, limit: limit, owner: owner}
+	if owner != nil && !s.hasPrivateFolder() {
+		return s
+	}
 	entries, _ := os.ReadDir(folder) // usually there is no such folder
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil {
@@ -43,12 +50,42 @@ func NewSavedOutputs(folder string, limit int64) *SavedOutputs {
 	return s
 }
 
+func (s *SavedOutputs) hasPrivateFolder() bool {
+	info, err := os.Lstat(s.folder)
+	return err == nil && info.IsDir() && info.Mode().Perm() == 0o700 && ownerOf(info) == s.owner.UID
+}
+
+// create makes a new file. Any user can take the folder's name in /tmp, so whatever else has it is removed first.
+func (s *SavedOutputs) create(pattern string) (*os.File, error) {
+	if s.owner == nil {
+		if err := os.MkdirAll(s.folder, 0o755); err != nil {
+			return nil, err
+		}
+		return os.CreateTemp(s.folder, pattern)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	exists := s.hasPrivateFolder()
+	if !exists {
+		_ = os.RemoveAll(s.folder) // what stays makes Mkdir fail
+	}
+	defer s.owner.Assume()()
+	if !exists {
+		if err := os.Mkdir(s.folder, 0o700); err != nil {
+			return nil, err
+		}
+	}
+	return os.CreateTemp(s.folder, pattern)
+}
+
 // reserve makes room for up to this many bytes, and returns for how many.
 func (s *SavedOutputs) reserve(size int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for s.used+size > s.limit && len(s.finished) > 0 {
+		restore := s.owner.Assume()
 		_ = os.Remove(s.finished[0].path) // the agent may have removed it
+		restore()
 		s.used -= s.finished[0].size
 		s.finished = slices.Delete(s.finished, 0, 1)
 	}
@@ -88,7 +125,7 @@ func (s *Spool) Add(data []byte) {
 	n := min(len(data), s.headSize-len(s.head))
 	s.head = append(s.head, data[:n]...)
 	if n < len(data) && s.err == nil {
-		defer awaitTurn().end()
+		defer awaitTurn(nil).end()
 		s.open()
 		s.append(data[n:])
 	}
@@ -98,10 +135,7 @@ func (s *Spool) open() {
 	if s.file != nil || s.err != nil {
 		return
 	}
-	if s.err = os.MkdirAll(s.store.folder, 0o755); s.err != nil {
-		return
-	}
-	s.file, s.err = os.CreateTemp(s.store.folder, "*."+s.stream)
+	s.file, s.err = s.store.create("*." + s.stream)
 	s.append(s.head)
 }
 
@@ -120,7 +154,7 @@ func (s *Spool) append(data []byte) {
 
 // Save makes sure that there is a file. It returns its path, and a clause that says what is in it.
 func (s *Spool) Save() (path, where string) {
-	defer awaitTurn().end()
+	defer awaitTurn(nil).end()
 	s.open()
 	switch {
 	case s.file == nil:

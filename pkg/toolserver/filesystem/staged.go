@@ -31,6 +31,9 @@ type staged struct {
 	// temporary is empty once it has been renamed. It is elsewhere if the folder of path may not be written.
 	temporary string
 	elsewhere bool
+	// content is the temporary file, open for reading. Another user who may write to the folder can put a link in its
+	// place, so its mode and its content are never reached by its name.
+	content *os.File
 	// metadata is nil if the file keeps its own.
 	metadata Metadata
 }
@@ -48,7 +51,7 @@ func prepare(path string) (exists bool, _ error) {
 func (s *staged) stage(content io.Reader) error {
 	exists, err := prepare(s.path)
 	if exists { // a rename would not mind that the file is read-only
-		s.old, err = os.OpenFile(s.path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+		s.old, err = openFile(s.path, writeFlags)
 	}
 	if err != nil {
 		return err
@@ -70,13 +73,33 @@ func (s *staged) receive(content io.Reader) error {
 		return err
 	}
 	s.temporary = file.Name()
-	_, err = io.Copy(file, content)
+	if s.content, err = reopen(file); err == nil {
+		_, err = io.Copy(file, content)
+	}
 	return errors.Join(err, file.Close())
+}
+
+// reopen opens a new file again, for reading. A program cannot be run while it is open for writing.
+func reopen(file *os.File) (*os.File, error) {
+	again, err := openFile(file.Name(), os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW)
+	if err != nil {
+		return nil, err
+	}
+	created, createdErr := file.Stat()
+	opened, openedErr := again.Stat()
+	if err = errors.Join(createdErr, openedErr); err == nil && !os.SameFile(created, opened) {
+		err = refuse("a command has replaced the temporary file %s: stop that command", file.Name())
+	}
+	if err != nil {
+		return nil, errors.Join(err, again.Close())
+	}
+	return again, nil
 }
 
 // close leaves nothing behind.
 func (s *staged) close() {
 	_ = s.old.Close() // it may be nil, or closed
+	_ = s.content.Close()
 	if s.temporary != "" {
 		_ = os.Remove(s.temporary)
 	}
@@ -124,10 +147,10 @@ func (s *staged) overwrite(before fs.FileInfo, mode fs.FileMode, modTime time.Ti
 			return err
 		}
 	}
-	if err := errors.Join(copyInPlace(s.old, before.Size(), s.temporary), s.old.Close()); err != nil {
+	if err := errors.Join(copyInPlace(s.old, before.Size(), s.content), s.old.Close()); err != nil {
 		return err
 	}
-	setModTime(s.path, modTime)
+	setModTime(s.path, modTime, unix.AT_SYMLINK_NOFOLLOW)
 	return nil
 }
 
@@ -137,10 +160,10 @@ func (s *staged) rename(mode fs.FileMode, modTime time.Time) error {
 			return err
 		}
 	}
-	if err := os.Chmod(s.temporary, mode); err != nil {
+	if err := s.content.Chmod(mode); err != nil {
 		return err
 	}
-	setModTime(s.temporary, modTime)
+	setModTime(s.temporary, modTime, unix.AT_SYMLINK_NOFOLLOW)
 	if _, err := os.Lstat(s.path); err == nil {
 		if err := os.Rename(s.temporary, s.temporary+replacementSuffix); err != nil {
 			return err
@@ -156,9 +179,9 @@ func (s *staged) rename(mode fs.FileMode, modTime time.Time) error {
 
 // setModTime does nothing for the zero time. Only the owner of a file may set its times, and that is no reason to fail
 // a write. os.Chtimes would overflow after the year 2262.
-func setModTime(path string, modTime time.Time) {
+func setModTime(path string, modTime time.Time, flags int) {
 	if spec, err := unix.TimeToTimespec(modTime); err == nil && !modTime.IsZero() {
-		_ = unix.UtimesNano(path, []unix.Timespec{spec, spec})
+		_ = unix.UtimesNanoAt(unix.AT_FDCWD, path, []unix.Timespec{spec, spec}, flags)
 	}
 }
 
@@ -185,15 +208,7 @@ func forbidsRename(err error) bool {
 }
 
 // copyInPlace writes the part beyond the old size first, so that a full disk leaves the old content as it is.
-func copyInPlace(file *os.File, oldSize int64, stagedPath string) error {
-	if err := os.Chmod(stagedPath, 0o600); err != nil {
-		return err
-	}
-	staged, err := os.Open(stagedPath)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = staged.Close() }()
+func copyInPlace(file *os.File, oldSize int64, staged *os.File) error {
 	size, err := staged.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err

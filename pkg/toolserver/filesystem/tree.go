@@ -14,14 +14,28 @@ import (
 
 // MakeFolder makes a new folder, and those above it that are missing.
 func (f *Files) MakeFolder(path string) error {
-	defer awaitTurn().end()
+	defer awaitTurn(f.User).end()
 	path = f.Resolve(path)
+	if err := checkLinks(path); err != nil {
+		return err
+	}
 	if checkFolder(path, "") == nil {
 		return fmt.Errorf("making %s: %w", path, fs.ErrExist)
 	}
-	err := os.MkdirAll(path, 0o755)
+	err := makeFolders(path)
 	if errors.Is(err, syscall.ENOTDIR) {
 		return refuseAs(err, "%v: a file is in the way", err)
+	}
+	return err
+}
+
+// makeFolders is os.MkdirAll, which would report a link into a forbidden folder as a file that exists.
+func makeFolders(path string) error {
+	err := os.MkdirAll(path, 0o755)
+	if errors.Is(err, fs.ErrExist) {
+		if _, statErr := os.Stat(path); errors.Is(statErr, fs.ErrPermission) {
+			return statErr
+		}
 	}
 	return err
 }
@@ -34,7 +48,7 @@ type RemoveOptions struct {
 
 // Remove removes a file or a folder. Of a symbolic link, it removes only the link.
 func (f *Files) Remove(path string, options RemoveOptions) error {
-	defer awaitTurn().end()
+	defer awaitTurn(f.User).end()
 	path = f.Resolve(path)
 	if err := f.checkRemovable(path); err != nil {
 		return err
@@ -51,7 +65,7 @@ func (f *Files) checkRemovable(path string) error {
 	if path == "/" || strings.HasPrefix(f.Workdir+"/", path+"/") {
 		return refuse("removing %s would remove the working folder: name something in it", path)
 	}
-	return nil
+	return checkLinks(filepath.Dir(path))
 }
 
 // removeTree tries again if a command adds files meanwhile, or changes their types.
@@ -87,17 +101,20 @@ func removeAll(root string) error {
 
 // Move renames a file or a folder, and makes missing folders. Between two volumes it copies, and then removes the original.
 func (f *Files) Move(from, to string) error {
-	defer awaitTurn().end()
+	defer awaitTurn(f.User).end()
 	from = f.Resolve(from)
 	to = f.Resolve(to)
 	if err := f.checkRemovable(from); err != nil {
+		return err
+	}
+	if err := checkLinks(filepath.Dir(to)); err != nil {
 		return err
 	}
 	info, err := os.Lstat(from)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+	if err := makeFolders(filepath.Dir(to)); err != nil {
 		return err
 	}
 	if err := os.Rename(from, to); !errors.Is(err, syscall.EXDEV) {

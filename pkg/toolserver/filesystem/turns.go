@@ -4,6 +4,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 const (
@@ -16,20 +18,25 @@ const (
 
 var turns = make(chan struct{}, maxTurns)
 
-// turn is the permission to work on files. All work for a caller happens between awaitTurn and end, in one goroutine.
+// turn is the permission to work on files as a user. All work for a caller happens between awaitTurn and end, in one
+// goroutine, because only that has the user's permissions.
 type turn struct {
+	user    *users.User
+	restore func()
 	release func()
 	expiry  *time.Timer
 }
 
-func awaitTurn() *turn {
+func awaitTurn(user *users.User) *turn {
 	turns <- struct{}{}
 	release := sync.OnceFunc(func() { <-turns })
-	return &turn{release: release, expiry: time.AfterFunc(maxTurn, release)}
+	expiry := time.AfterFunc(maxTurn, release)
+	return &turn{user: user, restore: sync.OnceFunc(user.Assume()), release: release, expiry: expiry}
 }
 
 // end may be called more than once.
 func (t *turn) end() {
+	t.restore()
 	t.expiry.Stop()
 	t.release()
 }
@@ -46,6 +53,6 @@ func (p pausing) Write(data []byte) (int, error) { return p.pauseFor(p.Writer.Wr
 
 func (p pausing) pauseFor(transfer func([]byte) (int, error), data []byte) (int, error) {
 	p.turn.end()
-	defer func() { *p.turn = *awaitTurn() }()
+	defer func() { *p.turn = *awaitTurn(p.turn.user) }()
 	return transfer(data)
 }

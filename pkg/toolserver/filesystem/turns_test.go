@@ -14,11 +14,11 @@ func TestAwaitTurn_FewWorkAtOnce_AndOneThatHangsLosesItsTurn(t *testing.T) {
 	defer func(original chan struct{}) { turns = original }(turns)
 	synctest.Test(t, func(t *testing.T) {
 		turns = make(chan struct{}, maxTurns)
-		end := awaitTurn().end
+		end := awaitTurn(nil).end
 		var admitted atomic.Int32
 		for range 2 * maxTurns {
 			go func() {
-				awaitTurn()
+				awaitTurn(nil)
 				admitted.Add(1)
 			}()
 		}
@@ -35,7 +35,7 @@ func TestAwaitTurn_FewWorkAtOnce_AndOneThatHangsLosesItsTurn(t *testing.T) {
 }
 
 func TestTurn_IsGivenUpWhileTheClientIsAwaited(t *testing.T) {
-	held := awaitTurn()
+	held := awaitTurn(nil)
 	client := transferFunc(func([]byte) (int, error) {
 		assert.Empty(t, turns)
 		return 7, io.EOF

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -21,6 +22,9 @@ var (
 	// ErrEventsLost ends a watcher whose events were not read in time.
 	ErrEventsLost = fmt.Errorf("more than %d events were not read, so some are lost: list the folder, and watch it again", maxPendingEvents)
 )
+
+// watchers counts those of all users.
+var watchers atomic.Int32
 
 // Op is the kind of a change.
 type Op string
@@ -61,24 +65,24 @@ type Watcher struct {
 
 // Watch starts a watcher, which must be closed.
 func (f *Files) Watch(folder string, options WatchOptions) (*Watcher, error) {
-	defer awaitTurn().end()
+	defer awaitTurn(f.User).end()
 	folder = f.Resolve(folder)
 	if err := checkFolder(folder, ": watch the folder that it is in"); err != nil {
 		return nil, err
 	}
-	if f.watchers.Add(1) > MaxWatchers {
-		f.watchers.Add(-1)
+	if watchers.Add(1) > MaxWatchers {
+		watchers.Add(-1)
 		return nil, ErrTooManyWatchers
 	}
 	w := &Watcher{folder: folder, options: options, events: make(chan Event, maxPendingEvents)}
-	notifier, err := newNotifier(folder, options.Recursive, w.report)
+	notifier, err := newNotifier(folder, options.Recursive, f.User, w.report)
 	if err != nil {
-		f.watchers.Add(-1)
+		watchers.Add(-1)
 		return nil, err
 	}
 	w.Close = sync.OnceFunc(func() {
 		notifier.close()
-		f.watchers.Add(-1)
+		watchers.Add(-1)
 	})
 	go func() {
 		defer close(w.events)
@@ -93,7 +97,7 @@ func (w *Watcher) report(name string, op Op) error {
 	if w.options.IncludeEntry && op != OpRename && op != OpRemove { // what has the name now is another file
 		path := filepath.Join(w.folder, name)
 		if info, err := os.Lstat(path); err == nil {
-			event.Entry = new(describe(path, info))
+			event.Entry = new(describe(path, info, accountNames{}))
 		}
 	}
 	select {

@@ -17,6 +17,9 @@ import (
 // maxEdited is the size of the largest file that can be edited. It is held in memory twice.
 const maxEdited = 8 << 20
 
+// writeFlags open a path that followLinks has returned. A link that is there by now has not passed its checks.
+const writeFlags = os.O_WRONLY | syscall.O_NONBLOCK | syscall.O_NOFOLLOW
+
 // WriteOptions are the attributes that a written file gets.
 type WriteOptions struct {
 	// Mode is nil if the file keeps its own. A new one then gets 0644.
@@ -30,6 +33,9 @@ type WriteOptions struct {
 // locks keep a write from landing in the middle of another write or of an edit, which would undo it. They are not held
 // while content arrives, and there are many, so that a large file rarely delays another.
 var locks [64]sync.Mutex
+
+// editing allows one edit at a time, for the memory that it takes.
+var editing sync.Mutex
 
 // lock chooses by the last name, which all paths of a file have in common. Files with hard links share one lock.
 func lock(path string) (unlock func()) {
@@ -48,9 +54,13 @@ func (f *Files) Write(path string, content io.Reader, options WriteOptions) erro
 	if err := options.Metadata.check(); err != nil {
 		return err
 	}
-	turn := awaitTurn()
+	turn := awaitTurn(f.User)
 	defer turn.end()
-	s := &staged{path: followLinks(f.Resolve(path)), metadata: options.Metadata}
+	path, err := f.followLinks(f.Resolve(path))
+	if err != nil {
+		return err
+	}
+	s := &staged{path: path, metadata: options.Metadata}
 	defer s.close()
 	if err := s.stage(pausing{turn: turn, Reader: content}); err != nil {
 		return err
@@ -61,8 +71,11 @@ func (f *Files) Write(path string, content io.Reader, options WriteOptions) erro
 
 // Append adds to the end of a file, which it makes if necessary, and returns its new size. mode is as for Write.
 func (f *Files) Append(path string, data []byte, mode *fs.FileMode) (size int64, err error) {
-	defer awaitTurn().end()
-	path = followLinks(f.Resolve(path))
+	defer awaitTurn(f.User).end()
+	path, err = f.followLinks(f.Resolve(path))
+	if err != nil {
+		return 0, err
+	}
 	defer lock(path)()
 	if _, err := prepare(path); err != nil {
 		return 0, err
@@ -71,7 +84,7 @@ func (f *Files) Append(path string, data []byte, mode *fs.FileMode) (size int64,
 	if mode != nil {
 		initialMode = *mode
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND|syscall.O_NONBLOCK, initialMode)
+	file, err := os.OpenFile(path, writeFlags|os.O_CREATE|os.O_APPEND, initialMode)
 	if err != nil {
 		return 0, err
 	}
@@ -89,10 +102,13 @@ func (f *Files) Append(path string, data []byte, mode *fs.FileMode) (size int64,
 
 // Edit writes what change makes of a file's content. No other write comes between.
 func (f *Files) Edit(path string, change func(content []byte) ([]byte, error)) error {
-	f.editing.Lock() // for the memory that an edit takes
-	defer f.editing.Unlock()
-	defer awaitTurn().end()
-	path = followLinks(f.Resolve(path))
+	editing.Lock()
+	defer editing.Unlock()
+	defer awaitTurn(f.User).end()
+	path, err := f.followLinks(f.Resolve(path))
+	if err != nil {
+		return err
+	}
 	defer lock(path)()
 	content, err := readStart(path, maxEdited+1)
 	if err != nil {

@@ -75,6 +75,7 @@ func (f *Front) execute(w http.ResponseWriter, r *http.Request) error {
 	} else if err := f.Interpreter.Run(ctx, request, out.write); err != nil {
 		out.refuse("InterpreterUnavailable", err)
 	}
+	abortIf(f.Serving.Err()) // the code may have failed because of the shutdown
 	out.write(interpreter.Event{Type: "end_of_execution"})
 	return nil
 }
@@ -174,7 +175,7 @@ func asASCII(text []byte) []byte {
 }
 
 func (f *Front) describeContext(c *interpreter.Context) map[string]string {
-	return map[string]string{"id": c.ID, "language": interpreter.Language, "cwd": f.Files.Resolve(c.Dir)}
+	return map[string]string{"id": c.ID, "language": interpreter.Language, "cwd": f.Runner.Files.Resolve(c.Dir)}
 }
 
 func (f *Front) createContext(w http.ResponseWriter, r *http.Request) error {

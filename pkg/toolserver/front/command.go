@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
@@ -34,7 +36,7 @@ func withRestoredPath(line string) string {
 }
 
 // plainCommand builds the process for a request. Without a program, the class's shell gets the arguments.
-func (f *Front) plainCommand(asked processConfig) (*exec.Cmd, error) {
+func plainCommand(runner *process.Runner, asked processConfig) (*exec.Cmd, error) {
 	for name := range asked.Envs {
 		if name == "" || strings.Contains(name, "=") {
 			return nil, invalid("envs has the name %.100q: give one that is not empty and has no equals sign", name)
@@ -44,9 +46,9 @@ func (f *Front) plainCommand(asked processConfig) (*exec.Cmd, error) {
 	if asked.Cmd == "" && len(asked.Args) == 2 && asked.Args[0] == "-c" && asked.Args[1] != "" {
 		command.Line = asked.Args[1]
 	} else {
-		command.Args = append([]string{cmp.Or(asked.Cmd, f.Runner.Shell)}, asked.Args...)
+		command.Args = append([]string{cmp.Or(asked.Cmd, runner.Shell)}, asked.Args...)
 	}
-	cmd, err := f.Runner.Command(command)
+	cmd, err := runner.Command(command)
 	if err != nil {
 		return nil, invalidError{err}
 	}
@@ -54,14 +56,14 @@ func (f *Front) plainCommand(asked processConfig) (*exec.Cmd, error) {
 }
 
 // e2bCommand is plainCommand, with what E2B's SDKs expect of bash.
-func (f *Front) e2bCommand(asked processConfig) (*exec.Cmd, error) {
+func e2bCommand(runner *process.Runner, asked processConfig) (*exec.Cmd, error) {
 	if asked.Cmd != bash {
-		return f.plainCommand(asked)
+		return plainCommand(runner, asked)
 	}
-	if f.Runner.FindShell(bash) != bash {
-		asked.Cmd = f.Runner.Shell
+	if runner.FindShell(bash) != bash {
+		asked.Cmd = runner.Shell
 	}
-	cmd, err := f.plainCommand(asked)
+	cmd, err := plainCommand(runner, asked)
 	if err != nil {
 		return nil, err
 	}
@@ -82,5 +84,18 @@ func startError(cmd *exec.Cmd, err error) error {
 	if errors.Is(err, process.ErrTooMany) || errors.Is(err, process.ErrProcessLimit) {
 		return err
 	}
-	return invalid("starting %.200q: %v", cmd.Path, err)
+	return invalid("starting %.200q: %w", cmd.Path, err)
+}
+
+// startErrno names the cause if the request or the sandbox's own processes have kept a command from starting. It
+// returns nothing for a fault of the tool server, after which the same request may succeed.
+func startErrno(err error) string {
+	_, isInvalid := errors.AsType[invalidError](err)
+	if !isInvalid && !errors.Is(err, process.ErrProcessLimit) || errors.Is(err, process.ErrNoVariables) {
+		return ""
+	}
+	if errno, found := process.ErrnoOf(err); found {
+		return unix.ErrnoName(errno)
+	}
+	return unix.ErrnoName(unix.EINVAL)
 }

@@ -73,7 +73,7 @@ func infoOf(ctx context.Context, entry filesystem.Entry) entryInfo {
 }
 
 func (f *Front) stat(ctx context.Context, in *pathRequest) (*entryResponse, error) {
-	entry, err := f.Files.Stat(in.Path)
+	entry, err := filesOf(ctx).Stat(in.Path)
 	if err != nil {
 		return nil, err
 	}
@@ -81,22 +81,22 @@ func (f *Front) stat(ctx context.Context, in *pathRequest) (*entryResponse, erro
 }
 
 func (f *Front) makeDir(ctx context.Context, in *pathRequest) (*entryResponse, error) {
-	if err := f.Files.MakeFolder(in.Path); err != nil {
-		return nil, f.Files.WithWritableFolders(err)
+	if err := filesOf(ctx).MakeFolder(in.Path); err != nil {
+		return nil, filesOf(ctx).WithWritableFolders(err)
 	}
 	return f.stat(ctx, in)
 }
 
 func (f *Front) move(ctx context.Context, in *moveRequest) (*entryResponse, error) {
-	to := f.Files.Resolve(in.Destination) // a move can change what ~ means
-	if err := f.Files.Move(in.Source, to); err != nil {
-		return nil, f.Files.WithWritableFolders(err)
+	to := filesOf(ctx).Resolve(in.Destination) // a move can change what ~ means
+	if err := filesOf(ctx).Move(in.Source, to); err != nil {
+		return nil, filesOf(ctx).WithWritableFolders(err)
 	}
 	return f.stat(ctx, &pathRequest{Path: to})
 }
 
 func (f *Front) listDir(ctx context.Context, in *pathRequest) (*listResponse, error) {
-	entries, err := f.Files.List(in.Path, in.Depth)
+	entries, err := filesOf(ctx).List(in.Path, in.Depth)
 	list := &listResponse{}
 	for _, entry := range entries {
 		list.Entries = append(list.Entries, infoOf(ctx, entry))
@@ -104,19 +104,21 @@ func (f *Front) listDir(ctx context.Context, in *pathRequest) (*listResponse, er
 	return list, err
 }
 
-func (f *Front) remove(_ context.Context, in *pathRequest) (*empty, error) {
-	return &empty{}, f.Files.WithWritableFolders(f.Files.Remove(in.Path, filesystem.RemoveOptions{Force: true}))
+func (f *Front) remove(ctx context.Context, in *pathRequest) (*empty, error) {
+	files := filesOf(ctx)
+	return &empty{}, files.WithWritableFolders(files.Remove(in.Path, filesystem.RemoveOptions{Force: true}))
 }
 
 // list and delete are ours. They do what the tools list_files and remove_file do.
-func (f *Front) list(_ context.Context, in *pathRequest) (*listing.Result, error) {
+func (f *Front) list(ctx context.Context, in *pathRequest) (*listing.Result, error) {
 	if err := listing.CheckDepth(in.Depth); err != nil {
 		return nil, invalidError{err}
 	}
-	list, err := listing.List(f.Files, in.Path, in.Depth, 0)
-	return list, f.Files.WithRemedy(err)
+	list, err := listing.List(filesOf(ctx), in.Path, in.Depth, 0)
+	return list, filesOf(ctx).WithRemedy(err)
 }
 
-func (f *Front) delete(_ context.Context, in *pathRequest) (*empty, error) {
-	return &empty{}, f.Files.WithRemedy(f.Files.Remove(in.Path, filesystem.RemoveOptions{Recursive: in.Recursive}))
+func (f *Front) delete(ctx context.Context, in *pathRequest) (*empty, error) {
+	files := filesOf(ctx)
+	return &empty{}, files.WithRemedy(files.Remove(in.Path, filesystem.RemoveOptions{Recursive: in.Recursive}))
 }

@@ -85,14 +85,18 @@ func (s *eventStream) send(event processEvent) {
 func (s *eventStream) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.timer != nil {
+	started := s.timer != nil
+	if started {
 		s.timer.Stop()
 		s.timer = nil
 	}
 	var last any = empty{}
 	if err != nil {
-		code, _ := classify(err)
-		last = map[string]any{"error": map[string]string{"code": code.String(), "message": err.Error()}}
+		failure := rpcErrorBodyOf(err)
+		if !started && failure.Reason == "" {
+			failure.Errno = startErrno(err)
+		}
+		last = map[string]any{"error": failure}
 	}
 	s.write(flagEndStream, last)
 }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 const (
@@ -30,6 +32,8 @@ const (
 
 // invalidError is a request that cannot succeed as it stands.
 type invalidError struct{ error }
+
+func (e invalidError) Unwrap() error { return e.error }
 
 func invalid(format string, args ...any) error { return invalidError{fmt.Errorf(format, args...)} }
 
@@ -56,6 +60,7 @@ var kinds = []struct {
 	{[]error{process.ErrTooSlow, filesystem.ErrEventsLost}, connect.CodeDataLoss, http.StatusConflict},
 	{[]error{io.ErrUnexpectedEOF, syscall.EINVAL, syscall.EISDIR, syscall.ENAMETOOLONG, syscall.ELOOP}, connect.CodeInvalidArgument, http.StatusBadRequest},
 	{[]error{errPortClosed, ErrEnding}, connect.CodeUnavailable, http.StatusBadGateway},
+	{[]error{errOtherBoot}, connect.CodeFailedPrecondition, http.StatusGone},
 	{[]error{context.DeadlineExceeded}, connect.CodeDeadlineExceeded, http.StatusGatewayTimeout},
 	{[]error{context.Canceled}, connect.CodeCanceled, http.StatusBadRequest},
 }
@@ -132,6 +137,42 @@ type errorBody struct {
 	Code    int    `json:"code"`
 	Message string `json:"message"`
 	Errno   string `json:"errno,omitempty"`
+	Reason  string `json:"reason,omitempty"`
+}
+
+// rpcErrorBody is an error of Connect, with our fields.
+type rpcErrorBody struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+	Errno   string `json:"errno,omitempty"`
+	Reason  string `json:"reason,omitempty"`
+}
+
+func rpcErrorBodyOf(err error) rpcErrorBody {
+	code, _ := classify(err)
+	return rpcErrorBody{Code: code.String(), Message: err.Error(), Reason: reasonOf(err)}
+}
+
+// reasonOf names the errors that callers must tell from others with the same code.
+func reasonOf(err error) string {
+	if _, unknown := errors.AsType[users.UnknownError](err); unknown {
+		return "UnknownUser"
+	}
+	return ""
+}
+
+// refuseProcedure answers a request that was not admitted. Connect's own writer has no way to add a reason.
+func refuseProcedure(w http.ResponseWriter, r *http.Request, err error) {
+	switch {
+	case reasonOf(err) == "":
+		_ = connect.NewErrorWriter().Write(w, r, rpcError(err))
+	case strings.HasPrefix(r.Header.Get("Content-Type"), "application/connect+"):
+		_, _ = io.Copy(io.Discard, io.LimitReader(r.Body, maxMessage+maxInput)) // clients do not read while they send
+		newEventStream(w, maxKeepAlive).end(err)
+	default:
+		_, status := classify(err)
+		writeJSON(w, status, rpcErrorBodyOf(err))
+	}
 }
 
 // writeError answers at once, and then discards the rest of a large upload. Otherwise the connection would be reset,
@@ -148,7 +189,7 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 		}()
 	}
 	_, status := classify(err)
-	writeJSON(w, status, errorBody{Code: status, Message: err.Error(), Errno: errnoOf(err)})
+	writeJSON(w, status, errorBody{Code: status, Message: err.Error(), Errno: errnoOf(err), Reason: reasonOf(err)})
 }
 
 func writeJSON(w http.ResponseWriter, status int, body any) {

@@ -4,6 +4,7 @@ package front
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 
 	"connectrpc.com/connect"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/metrics"
@@ -29,15 +29,13 @@ const (
 	maxMessage = 4 << 20
 	// maxKeepAlive is the longest silence on a stream. Proxies end silent connections.
 	maxKeepAlive = 20 * time.Second
-	// sandboxUser is the name by which E2B's SDKs mean the sandbox's user.
-	sandboxUser = "user"
 )
 
 var errTooManyRequests = fmt.Errorf("%d streams and requests are open in this sandbox, which is the limit: close some", maxRequests)
 
 // Config is the core that a Front serves.
 type Config struct {
-	Files       *filesystem.Files
+	// Runner is that of the default user. A request uses runnerOf and filesOf.
 	Runner      *process.Runner
 	Processes   *process.Table
 	Interpreter *interpreter.Interpreter
@@ -51,6 +49,7 @@ type Config struct {
 // Front serves the routes that Register adds.
 type Front struct {
 	Config
+	bootID                  string
 	open, tunnels, commands chan struct{} // have an element for each open request
 	polled                  polledWatchers
 }
@@ -59,6 +58,7 @@ type Front struct {
 func New(config Config) *Front {
 	return &Front{
 		Config:   config,
+		bootID:   rand.Text(),
 		open:     make(chan struct{}, maxRequests),
 		tunnels:  make(chan struct{}, maxRequests),
 		commands: make(chan struct{}, maxRequests),
@@ -70,7 +70,8 @@ type handler func(http.ResponseWriter, *http.Request) error
 
 // Register adds the front's routes to a mux.
 func (f *Front) Register(mux *http.ServeMux) {
-	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	route := func(pattern string, serve http.HandlerFunc) { mux.Handle(pattern, f.refuseOtherBoots(serve)) }
+	route("GET /health", f.health)
 	for pattern, serve := range map[string]handler{
 		"GET /files": f.download, "POST /files": f.upload, "POST /files/with-metadata": f.upload,
 		"GET /archive": f.downloadFolder, "POST /archive": f.uploadFolder,
@@ -78,17 +79,20 @@ func (f *Front) Register(mux *http.ServeMux) {
 		"DELETE /contexts/{id}": f.removeContext, "POST /contexts/{id}/restart": f.restartContext,
 		"GET /metrics": f.samples, tunnelPattern: tunnel,
 	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			if err := f.admit(r, func() error { return serve(w, r) }); err != nil {
+		route(pattern, func(w http.ResponseWriter, r *http.Request) {
+			if err := f.admit(w, r, serve); err != nil {
 				writeError(w, r, err)
 			}
 		})
 	}
-	refusals := connect.NewErrorWriter()
 	for procedure, handler := range f.procedures() {
-		mux.HandleFunc("POST "+procedure, func(w http.ResponseWriter, r *http.Request) {
-			if err := f.admit(r, func() error { handler.ServeHTTP(w, r); return nil }); err != nil {
-				_ = refusals.Write(w, r, rpcError(err))
+		serve := func(w http.ResponseWriter, r *http.Request) error {
+			handler.ServeHTTP(w, r)
+			return nil
+		}
+		route("POST "+procedure, func(w http.ResponseWriter, r *http.Request) {
+			if err := f.admit(w, r, serve); err != nil {
+				refuseProcedure(w, r, err)
 			}
 		})
 	}
@@ -120,14 +124,11 @@ func (f *Front) procedures() map[string]http.Handler {
 	return all
 }
 
-// admit serves a request, unless too many are open or it asks for another user.
-func (f *Front) admit(r *http.Request, serve func() error) error {
-	asked, _, _ := r.BasicAuth()
-	for _, user := range []string{asked, r.URL.Query().Get("username")} {
-		if own := f.Runner.Env.Get("USER"); user != "" && user != sandboxUser && user != own {
-			return invalid("this sandbox runs everything as %s, and cannot switch to %.40q: leave the user out, or use a class with that user "+
-				"(kubectl sandbox init --root writes one for root)", own, user)
-		}
+// admit serves a request as its user, unless there is no such user or too many requests are open.
+func (f *Front) admit(w http.ResponseWriter, r *http.Request, serve handler) error {
+	runner, err := f.runnerFor(r)
+	if err != nil {
+		return err
 	}
 	open := f.open
 	switch r.Pattern {
@@ -139,9 +140,19 @@ func (f *Front) admit(r *http.Request, serve func() error) error {
 	select {
 	case open <- struct{}{}:
 		defer func() { <-open }()
-		return serve()
+		return serve(w, r.WithContext(context.WithValue(r.Context(), runnerKey{}, runner)))
 	default:
 		return errTooManyRequests
+	}
+}
+
+// whileServing returns a context that also ends, with the cause ErrEnding, when the tool server begins to shut down.
+func (f *Front) whileServing(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(f.Serving, func() { cancel(ErrEnding) })
+	return ctx, func(cause error) {
+		stop()
+		cancel(cause)
 	}
 }
 

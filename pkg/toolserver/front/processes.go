@@ -115,7 +115,7 @@ var streamNames = map[process.Stream]string{process.Stdout: "stdout", process.St
 func (f *Front) start(ctx context.Context, request *connect.Request[startRequest], stream *connect.ServerStream[processResponse]) error {
 	in := request.Msg
 	asked := process.Description{Program: in.Process.Cmd, Args: in.Process.Args, Env: in.Process.Envs, Dir: in.Process.Cwd, Tag: in.Tag}
-	cmd, err := f.e2bCommand(in.Process)
+	cmd, err := e2bCommand(runnerOf(ctx), in.Process)
 	if err != nil {
 		return err
 	}
@@ -126,10 +126,10 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 	spec.Deadline, _ = ctx.Deadline()
 	p, reader, err := f.Processes.Start(spec, asked)
 	if err != nil {
-		return startError(cmd, f.Files.WithRemedy(err))
+		return startError(cmd, filesOf(ctx).WithRemedy(err))
 	}
 	defer reader.Close()
-	return follow(ctx, request.Header(), stream, p, reader, processEvent{Start: &startEvent{PID: p.PID}})
+	return f.follow(ctx, request.Header(), stream, p, reader, processEvent{Start: &startEvent{PID: p.PID}})
 }
 
 // maxTimeoutMs is a year. It keeps a duration from overflowing.
@@ -158,12 +158,15 @@ func (f *Front) attach(ctx context.Context, request *connect.Request[processRequ
 		notice := fmt.Appendf(nil, "[%d bytes of earlier output were dropped]\n", reader.Missed)
 		first = append(first, dataOf(process.Stderr, notice))
 	}
-	return follow(ctx, request.Header(), stream, p, reader, first...)
+	return f.follow(ctx, request.Header(), stream, p, reader, first...)
 }
 
-// follow sends the first events, then a process's output, and then its end.
-func follow(ctx context.Context, header http.Header, stream *connect.ServerStream[processResponse], p *process.Job, reader *process.Reader,
-	first ...processEvent) error {
+// follow sends the first events, then a process's output, and then its end. Once the tool server shuts down it ends
+// with an error instead, because an exit code would look like the command's own failure.
+func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.ServerStream[processResponse],
+	p *process.Job, reader *process.Reader, first ...processEvent) error {
+	ctx, cancel := f.whileServing(ctx)
+	defer cancel(nil)
 	send := func(event processEvent) error { return stream.Send(&processResponse{event}) }
 	for _, event := range first {
 		if err := send(event); err != nil {
@@ -172,6 +175,9 @@ func follow(ctx context.Context, header http.Header, stream *connect.ServerStrea
 	}
 	sendChunk := func(chunk process.Chunk) error { return send(dataOf(chunk.Stream, chunk.Data)) }
 	err := relay(ctx, header, reader.Next, sendChunk, func() error { return send(processEvent{KeepAlive: &empty{}}) })
+	if f.Serving.Err() != nil {
+		return ErrEnding
+	}
 	if !errors.Is(err, io.EOF) {
 		return err
 	}

@@ -15,7 +15,7 @@ const (
 	// runProcedure is ours. Its request is one message followed by the raw input, so Connect's library cannot serve it.
 	runProcedure = "/process.Process/Run"
 	maxInput     = 256 << 20
-	maxTail      = 1 << 20
+	maxTail      = 16 << 20
 	// tailPiece is how much of a tail one event has.
 	tailPiece = 32 << 10
 )
@@ -68,7 +68,7 @@ func (f *Front) serveRun(r *http.Request, events *eventStream) error {
 		return err
 	}
 	spec := process.Spec{Timeout: f.DefaultTimeout}
-	if spec.Cmd, err = f.plainCommand(in.Process); err != nil {
+	if spec.Cmd, err = plainCommand(runnerOf(r.Context()), in.Process); err != nil {
 		return err
 	}
 	if in.TimeoutMs != nil {
@@ -98,9 +98,8 @@ func (f *Front) runCommand(ctx context.Context, spec process.Spec, tailBytes int
 	if f.Serving.Err() != nil {
 		return ErrEnding
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := f.whileServing(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(f.Serving, func() { cancel(ErrEnding) })()
 	tails := [...]tail{process.Stdout: {size: tailBytes}, process.Stderr: {size: tailBytes}}
 	defer tails[process.Stdout].buffer.Close()
 	defer tails[process.Stderr].buffer.Close()
@@ -111,10 +110,13 @@ func (f *Front) runCommand(ctx context.Context, spec process.Spec, tailBytes int
 	}
 	p, err := f.Runner.Start(spec)
 	if err != nil {
-		return startError(spec.Cmd, f.Files.WithRemedy(err))
+		return startError(spec.Cmd, filesOf(ctx).WithRemedy(err))
 	}
 	events.start(p.PID)
 	exit := p.Wait(ctx)
+	if f.Serving.Err() != nil { // the command may have failed because another was killed first
+		cancel(ErrEnding)
+	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("the command was killed and may have run in part: %w", context.Cause(ctx))
 	}

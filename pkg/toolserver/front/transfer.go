@@ -22,7 +22,7 @@ import (
 const maxUploadedFiles = 10_000
 
 func (f *Front) download(w http.ResponseWriter, r *http.Request) error {
-	file, err := f.Files.Open(r.URL.Query().Get("path"))
+	file, err := filesOf(r.Context()).Open(r.URL.Query().Get("path"))
 	if err != nil {
 		return err
 	}
@@ -97,15 +97,16 @@ func (f *Front) upload(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	options.Metadata = metadataOf(r.Header)
+	files := filesOf(r.Context())
 	written := []writtenFile{}
 	write := func(path string, content io.Reader) error {
 		if path == "" || len(written) == maxUploadedFiles {
 			return invalid("give each file a path, and upload at most %d at once", maxUploadedFiles)
 		}
-		path = f.Files.Resolve(path)
+		path = files.Resolve(path)
 		file := writtenFile{Name: filepath.Base(path), Type: "file", Path: path, Metadata: options.Metadata}
 		written = append(written, file)
-		return f.Files.WithWritableFolders(f.Files.Write(path, content, options))
+		return files.WithWritableFolders(files.Write(path, content, options))
 	}
 	body, err := bodyOf(r)
 	if err != nil {
@@ -161,11 +162,12 @@ func eachFile(form *multipart.Reader, visit func(name string, content io.Reader)
 // downloadFolder and uploadFolder are ours. They move a folder as a tar archive.
 func (f *Front) downloadFolder(w http.ResponseWriter, r *http.Request) error {
 	path := r.URL.Query().Get("path")
-	if err := f.Files.CheckFolder(path); err != nil {
+	files := filesOf(r.Context())
+	if err := files.CheckFolder(path); err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/x-tar")
-	err := f.Files.Pack(w, path)
+	err := files.Pack(w, path)
 	abortIf(errors.Join(http.NewResponseController(w).Flush(), err))
 	return nil
 }
@@ -175,8 +177,9 @@ func (f *Front) uploadFolder(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := f.Files.Unpack(body, r.URL.Query().Get("path")); err != nil {
-		return f.Files.WithWritableFolders(err)
+	files := filesOf(r.Context())
+	if err := files.Unpack(body, r.URL.Query().Get("path")); err != nil {
+		return files.WithWritableFolders(err)
 	}
 	_, _ = io.Copy(io.Discard, io.LimitReader(body, 1<<20)) // tar pads an archive
 	w.WriteHeader(http.StatusNoContent)

@@ -50,7 +50,7 @@ type watchResponse struct {
 }
 
 func (f *Front) watch(ctx context.Context, request *connect.Request[watchRequest], stream *connect.ServerStream[watchResponse]) error {
-	watcher, err := f.Files.Watch(request.Msg.Path, request.Msg.options())
+	watcher, err := filesOf(ctx).Watch(request.Msg.Path, request.Msg.options())
 	if err != nil {
 		return err
 	}
@@ -87,8 +87,8 @@ type watcherCreated struct {
 	WatcherID string `json:"watcherId"`
 }
 
-func (f *Front) createWatcher(_ context.Context, in *watchRequest) (*watcherCreated, error) {
-	watcher, err := f.Files.Watch(in.Path, in.options())
+func (f *Front) createWatcher(ctx context.Context, in *watchRequest) (*watcherCreated, error) {
+	watcher, err := filesOf(ctx).Watch(in.Path, in.options())
 	if err != nil {
 		return nil, err
 	}

@@ -67,7 +67,7 @@ func (in *Interpreter) python(dir string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	return in.runner.Command(process.Command{Args: []string{program, "-"}, Dir: dir})
+	return in.runner.Default().Command(process.Command{Args: []string{program, "-"}, Dir: dir})
 }
 
 // CheckLanguage refuses every language but Python. An empty one means Python.

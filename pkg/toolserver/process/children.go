@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 )
@@ -31,6 +32,7 @@ func (p *Process) start(cmd *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
+	giveFilesToUser(cmd)
 	err = p.startListed(cmd)
 	_ = childEnd.Close() // it may be nil
 	switch {
@@ -48,11 +50,30 @@ func (p *Process) start(cmd *exec.Cmd) error {
 	return nil
 }
 
+// giveFilesToUser makes a command's user the owner of its pipes or its terminal. Otherwise it could use them, but not
+// open them again by a name such as /dev/stdout.
+func giveFilesToUser(cmd *exec.Cmd) {
+	user := cmd.SysProcAttr.Credential
+	if user == nil || user.Uid == 0 {
+		return
+	}
+	files := slices.Clone(cmd.ExtraFiles)
+	for _, stream := range []any{cmd.Stdin, cmd.Stdout, cmd.Stderr} {
+		if file, isFile := stream.(*os.File); isFile {
+			files = append(files, file)
+		}
+	}
+	for _, file := range files {
+		_ = file.Chown(int(user.Uid), -1) // most commands work without it
+	}
+}
+
 func (p *Process) startListed(cmd *exec.Cmd) error {
 	startReaper()
 	children.Lock()
 	defer children.Unlock()
 	p.mark = markNextChild()
+	defer unmarkSelf()
 	if err := cmd.Start(); err != nil {
 		return err
 	}

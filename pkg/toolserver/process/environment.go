@@ -26,8 +26,13 @@ func (e Environment) Get(name string) string {
 
 // Set adds or replaces a variable.
 func (e *Environment) Set(name, value string) {
-	*e = slices.DeleteFunc(*e, func(variable string) bool { return strings.HasPrefix(variable, name+"=") })
+	e.Unset(name)
 	*e = append(*e, name+"="+value)
+}
+
+// Unset removes a variable.
+func (e *Environment) Unset(name string) {
+	*e = slices.DeleteFunc(*e, func(variable string) bool { return strings.HasPrefix(variable, name+"=") })
 }
 
 // SetDefault leaves a variable of the image or the class as it is.

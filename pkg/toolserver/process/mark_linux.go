@@ -1,7 +1,11 @@
 package process
 
 import (
+	"errors"
+	"fmt"
 	"math/rand/v2"
+	"os"
+	"strings"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -30,14 +34,34 @@ func markNextChild() mark {
 	return mark(limit.Cur)
 }
 
+// unmarkSelf undoes markNextChild. PAM can give a session of su or sudo the limits of PID 1, and with them the mark of
+// whichever command has started last.
+func unmarkSelf() {
+	_ = unix.Setrlimit(markResource(), &unix.Rlimit{Cur: unix.RLIM_INFINITY, Max: unix.RLIM_INFINITY}) // as for the mark
+}
+
 // markOf returns the mark of the command that a process belongs to.
 func markOf(pid int) mark { return callMarkOf(pid) &^ callBits }
 
 // callMarkOf returns the mark with the number of a Call.
 func callMarkOf(pid int) mark {
 	var limit unix.Rlimit
-	if unix.Prlimit(pid, markResource(), nil, &limit) != nil || limit.Cur/firstMark != 1 {
+	if err := unix.Prlimit(pid, markResource(), nil, &limit); errors.Is(err, unix.EPERM) {
+		limit.Cur = listedLimit(pid)
+	}
+	if limit.Cur/firstMark != 1 {
 		return 0
 	}
 	return mark(limit.Cur)
+}
+
+// limitNames are the marks' resources in /proc/PID/limits.
+var limitNames = map[int]string{unix.RLIMIT_LOCKS: "Max file locks", unix.RLIMIT_RSS: "Max resident set"}
+
+// listedLimit reads the soft limit of another user's process, for which prlimit would need CAP_SYS_RESOURCE.
+func listedLimit(pid int) (soft uint64) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/limits", pid)) // it may have ended
+	_, values, _ := strings.Cut(string(text), limitNames[markResource()])
+	_, _ = fmt.Sscan(values, &soft) // "unlimited" is no mark
+	return soft
 }

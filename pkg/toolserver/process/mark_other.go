@@ -6,6 +6,8 @@ package process
 
 func markNextChild() mark { return 0 }
 
+func unmarkSelf() {}
+
 func markOf(int) mark { return 0 }
 
 func callMarkOf(int) mark { return 0 }

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 // entry is a process as /proc shows it.
@@ -114,11 +117,23 @@ func readEntry(pid int) (_ entry, exists bool) {
 // workers would seem to have its parent's memory many times over.
 func residentKiB(e entry) int {
 	if e.forked {
-		if own := sumFields(e.pid, "smaps_rollup", "Private_Dirty:"); own > 0 {
+		if own := privateKiB(e.pid); own > 0 {
 			return own
 		}
 	}
 	return sumFields(e.pid, "status", "RssAnon:", "RssShmem:")
+}
+
+// privateKiB returns zero if that is not known. Without CAP_SYS_PTRACE, only a process's own user may read its maps.
+func privateKiB(pid int) int {
+	var process syscall.Stat_t
+	if syscall.Stat(fmt.Sprintf("/proc/%d", pid), &process) == nil && int(process.Uid) != os.Getuid() {
+		owner := &users.User{UID: process.Uid, GID: process.Gid}
+		if restore, err := owner.TryAssume(); err == nil {
+			defer restore()
+		}
+	}
+	return sumFields(pid, "smaps_rollup", "Private_Dirty:")
 }
 
 func sumFields(pid int, file string, names ...string) (total int) {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +20,31 @@ import (
 // DefaultShell runs command lines if the image lacks the class's shell.
 const DefaultShell = "/bin/sh"
 
+// ErrNoVariables is the error of Runner.Variables until the API server has sent them.
+var ErrNoVariables = errors.New("this sandbox has a new pod, which has not received its environment variables yet: " +
+	"acquire the sandbox again")
+
+// foreseenError is a refusal, with the error that the kernel would have returned.
+type foreseenError struct {
+	error
+	errno syscall.Errno
+}
+
+func foresee(errno syscall.Errno, format string, args ...any) error {
+	return foreseenError{fmt.Errorf(format, args...), errno}
+}
+
+// ErrnoOf returns the kernel's error that has kept a command from starting, or its equivalent.
+func ErrnoOf(err error) (_ syscall.Errno, found bool) {
+	if foreseen, ok := errors.AsType[foreseenError](err); ok {
+		return foreseen.errno, true
+	}
+	if errors.Is(err, ErrProcessLimit) {
+		return syscall.EAGAIN, true
+	}
+	return errors.AsType[syscall.Errno](err)
+}
+
 // Runner builds and starts every process of the tool server.
 type Runner struct {
 	Files *filesystem.Files
@@ -30,6 +56,23 @@ type Runner struct {
 	Variables func() (Environment, error)
 	// KernelKills returns how many processes the kernel has killed for lack of memory so far.
 	KernelKills func() int
+	// Users is nil in a sandbox that has only one user. Otherwise commands run as Files.User.
+	Users Users
+}
+
+// Users makes the Runners of a sandbox's users, with the groups that they have at that moment.
+type Users interface {
+	Default() *Runner
+	// Named takes USER or USER:GROUP, each a name or a number.
+	Named(user string) (*Runner, error)
+}
+
+// Default returns the Runner of the default user.
+func (r *Runner) Default() *Runner {
+	if r.Users == nil {
+		return r
+	}
+	return r.Users.Default()
 }
 
 // Command is what a caller wants to run.
@@ -53,9 +96,10 @@ func (r *Runner) Command(c Command) (*exec.Cmd, error) {
 	if (c.Line == "") == (len(c.Args) == 0) {
 		return nil, errors.New("give either command or args")
 	}
+	defer r.Files.User.Assume()()
 	dir := r.Files.Resolve(c.Dir)
-	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("cwd %s is not a folder: create it first, or give another", dir)
+	if err := r.checkDir(dir); err != nil {
+		return nil, err
 	}
 	for _, variable := range c.Env {
 		if strings.Index(variable, "=") < 1 {
@@ -67,16 +111,31 @@ func (r *Runner) Command(c Command) (*exec.Cmd, error) {
 		return nil, err
 	}
 	env = slices.Concat(env, Environment{"PWD=" + dir}, c.Env)
-	cmd := &exec.Cmd{Args: c.Args, Dir: dir, Env: env, SysProcAttr: &syscall.SysProcAttr{}}
+	attributes := &syscall.SysProcAttr{Credential: r.Files.User.Credential()}
+	cmd := &exec.Cmd{Args: c.Args, Dir: dir, Env: env, SysProcAttr: attributes}
 	if c.Line == "" {
 		cmd.Path, err = LookPath(c.Args[0], cmp.Or(env.Get("PATH"), r.Env.Get("PATH")), dir)
 		return cmd, err
 	}
 	if cmd.Path, err = exec.LookPath(r.Shell); err != nil {
-		return nil, fmt.Errorf("this image has no %s: give args", r.Shell)
+		return nil, foresee(syscall.ENOENT, "this image has no %s: give args", r.Shell)
 	}
 	cmd.Args = []string{r.Shell, "-c", c.Line}
 	return cmd, nil
+}
+
+func (r *Runner) checkDir(dir string) error {
+	info, err := os.Stat(dir)
+	isFolder := err == nil && info.IsDir()
+	forbidden := errors.Is(err, fs.ErrPermission) || isFolder && !filesystem.Searchable(dir)
+	switch {
+	case forbidden && r.Files.User != nil:
+		return foresee(syscall.EACCES, "the user %s may not enter cwd %s: give another cwd, or another user",
+			r.Files.User.Name, dir)
+	case !isFolder:
+		return foresee(syscall.ENOENT, "cwd %s is not a folder: create it first, or give another", dir)
+	}
+	return nil
 }
 
 // FindShell returns the path of the wanted shell if the image has it, and otherwise DefaultShell.
@@ -101,6 +160,6 @@ func LookPath(name, path, cwd string) (string, error) {
 			return found, nil
 		}
 	}
-	return "", fmt.Errorf("there is no program %q in PATH (%s): give its full path, or use an image that has it",
-		name, path)
+	return "", foresee(syscall.ENOENT,
+		"there is no program %q in PATH (%s): give its full path, or use an image that has it", name, path)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 )
 
 const (
@@ -40,6 +41,8 @@ type Description struct {
 type Job struct {
 	*Process
 	Asked Description
+	// User is nil in a sandbox that has only one.
+	User *syscall.Credential
 
 	output    *output
 	collected atomic.Bool // somebody has been told its exit code
@@ -93,6 +96,7 @@ func (t *Table) Start(spec Spec, asked Description) (*Job, *Reader, error) {
 		return nil, nil, err
 	}
 	job := &Job{Process: p, Asked: asked.abridged(), output: output, done: make(chan struct{})}
+	job.User = spec.Cmd.SysProcAttr.Credential
 	t.add(job)
 	reader := job.Attach(0)
 	go func() {

@@ -1,0 +1,71 @@
+package toolserver
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+)
+
+// Exec replaces this process by a program that has the environment of the tool server's commands, and with full root
+// their user. It returns only if that fails.
+func Exec(args []string) error {
+	workdir, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	ofClaim := loadVariables(variablesFile, false)
+	ofE2B := loadVariables(e2bVariablesFile, false)
+	var runner *process.Runner
+	if settings := loadFullRoot(fullRootFile); settings == nil {
+		runner = newRunner(workdir, ofClaim, ofE2B)
+	} else {
+		runner = settings.newRunner(ofClaim, ofE2B).Default()
+		if workdir == settings.ContainerDir && os.Chdir(settings.Workdir) == nil {
+			workdir = settings.Workdir
+		}
+		if err := become(runner.Files.User); err != nil {
+			return fmt.Errorf("switching to the user %s: %w", runner.Files.User.Name, err)
+		}
+	}
+	// Runner.Command would refuse a folder that this process is in, but could not enter by its path.
+	env, _ := runner.Environment() // they are not awaited
+	program, err := process.LookPath(args[0], env.Get("PATH"), workdir)
+	if err != nil {
+		return err
+	}
+	unique := (&exec.Cmd{Env: env}).Environ()
+	return fmt.Errorf("starting %s: %w", program, syscall.Exec(program, args, unique))
+}
+
+// become changes the user of this process for good, and gives that user its terminal or its pipes.
+func become(user *users.User) error {
+	for _, stream := range []*os.File{os.Stdin, os.Stdout, os.Stderr} {
+		if isPipeOrTerminal(stream) {
+			_ = stream.Chown(int(user.UID), -1) // most programs work without it
+		}
+	}
+	var groups []int
+	for _, group := range user.Groups {
+		groups = append(groups, int(group))
+	}
+	if err := cmp.Or(syscall.Setgroups(groups), syscall.Setgid(int(user.GID))); err != nil {
+		return err
+	}
+	return syscall.Setuid(int(user.UID))
+}
+
+func isPipeOrTerminal(file *os.File) bool {
+	if info, err := file.Stat(); err == nil && info.Mode().Type() == fs.ModeNamedPipe {
+		return true
+	}
+	_, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ)
+	return err == nil
+}

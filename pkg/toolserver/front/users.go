@@ -1,0 +1,54 @@
+package front
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+)
+
+// sandboxUser is the name by which E2B's SDKs mean the sandbox's user.
+const sandboxUser = "user"
+
+// runnerFor returns the Runner of the user whom a request names.
+func (f *Front) runnerFor(r *http.Request) (*process.Runner, error) {
+	inHeader, _, _ := r.BasicAuth()
+	inQuery := r.URL.Query().Get("username")
+	if f.Runner.Users == nil {
+		return f.Runner, cmp.Or(f.checkOnlyUser(inHeader), f.checkOnlyUser(inQuery))
+	}
+	name := cmp.Or(inQuery, inHeader)
+	if name == "" {
+		return f.Runner.Default(), nil
+	}
+	runner, err := f.Runner.Users.Named(name)
+	if _, unknown := errors.AsType[users.UnknownError](err); unknown && name == sandboxUser && fromE2B(r.Header) {
+		return f.Runner.Default(), nil
+	}
+	if err != nil {
+		return nil, invalidError{err}
+	}
+	return runner, nil
+}
+
+// checkOnlyUser refuses any other user than that of a sandbox without full root.
+func (f *Front) checkOnlyUser(name string) error {
+	own := f.Runner.Env.Get("USER")
+	if name == "" || name == sandboxUser || name == own {
+		return nil
+	}
+	return invalid("this sandbox runs everything as %s, and cannot switch to %.40q: leave the user out, or use a "+
+		"class with full root (kubectl sandbox init --full-root writes one)", own, name)
+}
+
+type runnerKey struct{}
+
+// runnerOf returns the Runner of an admitted request's user.
+func runnerOf(ctx context.Context) *process.Runner { return ctx.Value(runnerKey{}).(*process.Runner) }
+
+// filesOf returns the files as an admitted request's user sees them.
+func filesOf(ctx context.Context) *filesystem.Files { return runnerOf(ctx).Files }

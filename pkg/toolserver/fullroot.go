@@ -1,0 +1,203 @@
+package toolserver
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+)
+
+const (
+	// nodeAddressesVariable has the addresses of the pod's node, with commas. Package hostobjects sets it.
+	nodeAddressesVariable = "SANDBOX_NODE_ADDRESSES"
+	// fullRootFile has the fullRoot of the running tool server, for Exec.
+	fullRootFile = "/dev/shm/.sandbox-full-root"
+)
+
+// imageUsers are the users of this container.
+var imageUsers = users.Database{Root: "/"}
+
+// fullRoot is what a tool server with full root has decided at its start.
+type fullRoot struct {
+	// User is the default user.
+	User *users.User
+	// Home is empty unless the image or the class sets HOME, which then applies to the default user.
+	Home string
+	// Workdir is the working folder, and ContainerDir is where the container runtime starts a process.
+	Workdir, ContainerDir string
+}
+
+// prepareFullRoot gives the container what Docker would, and the default user.
+func (o Options) prepareFullRoot() (*fullRoot, error) {
+	if os.Getuid() != 0 {
+		return nil, fmt.Errorf("--full-root needs the uid 0, and this process has %d: run it as root", os.Getuid())
+	}
+	withholdInheritedFiles()
+	if err := makeTemporaryFolder("/tmp"); err != nil {
+		return nil, err
+	}
+	user, err := imageUsers.Ensure(o.User, o.UID)
+	if err != nil {
+		return nil, err
+	}
+	if err := user.Check(); err != nil {
+		return nil, err
+	}
+	settings := &fullRoot{User: user, Home: chosenHome()}
+	if err := settings.chooseWorkdir(o.Workdir); err != nil {
+		return nil, err
+	}
+	env := process.Environment(os.Environ())
+	prepared := aptSettingsFile()
+	var kept []string
+	if usesConnections(env, prepared) {
+		writeAptSettings(aptSettingsOfImage, aptSettingsWithFullRoot(string(filesystem.ReadSettings(prepared)), env))
+		kept = connectionVariables(env, filepath.Dir(prepared))
+	}
+	if o.Sudo {
+		if err := grantSudo(sudoersFile, user, kept); err != nil {
+			return nil, fmt.Errorf("letting %s run sudo: %w", user.Name, err)
+		}
+	}
+	settings.store(onlyInSandbox(fullRootFile))
+	return settings, os.Chdir("/") // /proc/1/cwd must not be a way into a folder whose parent is private
+}
+
+// withholdInheritedFiles keeps what the container runtime has left open for root from reaching the commands of others.
+func withholdInheritedFiles() {
+	open, _ := os.ReadDir("/proc/self/fd") // without /proc, the search for local callers fails
+	for _, entry := range open {
+		if fd, err := strconv.Atoi(entry.Name()); err == nil && fd > syscall.Stderr {
+			syscall.CloseOnExec(fd)
+		}
+	}
+}
+
+func makeTemporaryFolder(path string) error {
+	err := os.Mkdir(path, 0o700)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return os.Chmod(path, fs.ModePerm|fs.ModeSticky)
+}
+
+// chosenHome returns HOME, unless that is only what a container runtime sets for root.
+func chosenHome() string {
+	home := os.Getenv("HOME")
+	if root, err := imageUsers.Lookup("0"); home == "/" || err == nil && home == root.Home {
+		return ""
+	}
+	return home
+}
+
+// chooseWorkdir takes the default user's home if neither the class nor the image has a working folder, as E2B does.
+func (f *fullRoot) chooseWorkdir(ofClass string) (err error) {
+	if f.ContainerDir, err = os.Getwd(); err != nil {
+		return fmt.Errorf("finding the image's working folder: %w", err)
+	}
+	if ofClass == "" {
+		f.Workdir = f.ContainerDir
+		home := f.homeOf(f.User)
+		if info, err := os.Stat(home); err == nil && info.IsDir() && f.Workdir == "/" && f.User.UID != 0 {
+			f.Workdir = home
+		}
+		return nil
+	}
+	_, missing := os.Stat(ofClass)
+	if f.Workdir, err = makeWorkdir(ofClass); err != nil || missing == nil {
+		return err
+	}
+	return os.Chown(f.Workdir, int(f.User.UID), int(f.User.GID))
+}
+
+func (f *fullRoot) homeOf(user *users.User) string {
+	if f.Home != "" && user.UID == f.User.UID {
+		return filesystem.Absolute("/", f.Home)
+	}
+	return filesystem.Absolute("/", user.Home)
+}
+
+func (f *fullRoot) store(file string) {
+	if file == "" {
+		return
+	}
+	encoded, _ := json.Marshal(f) // strings and numbers cannot fail
+	if err := filesystem.Replace(file, bytes.NewReader(encoded), 0o600); err != nil {
+		log.Printf("sandbox-tools exec will not switch to the default user: %v", err)
+	}
+}
+
+// loadFullRoot returns nil in a sandbox without full root.
+func loadFullRoot(file string) *fullRoot {
+	var settings fullRoot
+	if json.Unmarshal(filesystem.ReadOwn(file), &settings) != nil || settings.User == nil {
+		return nil
+	}
+	return &settings
+}
+
+// newRunner returns the Runner of the default user. Its Users give their Runners its later Shell and KernelKills.
+func (f *fullRoot) newRunner(ofClaim, ofE2B *variables) *process.Runner {
+	env := containerEnvironment()
+	env.Unset(nodeAddressesVariable)
+	if usesConnections(env, aptSettingsFile()) { // prepareFullRoot has copied the settings that are needed
+		env.Unset("APT_CONFIG")
+	}
+	all := &userRunners{fullRoot: f, env: env}
+	all.first = &process.Runner{Variables: addedVariables(env, ofClaim, ofE2B), Users: all}
+	all.first = all.runnerOf(f.User)
+	return all.first
+}
+
+// userRunners implements process.Users.
+type userRunners struct {
+	*fullRoot
+	// env is what all users have in common.
+	env process.Environment
+	// first is the Runner of the default user, with the groups that it had at the start.
+	first *process.Runner
+}
+
+func (u *userRunners) Default() *process.Runner {
+	if runner, err := u.Named(u.User.Name); err == nil {
+		return runner
+	}
+	return u.first // a command has removed the user, or damaged /etc/passwd
+}
+
+func (u *userRunners) Named(name string) (*process.Runner, error) {
+	user, err := imageUsers.Lookup(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := user.Check(); err != nil {
+		return nil, err
+	}
+	return u.runnerOf(user), nil
+}
+
+func (u *userRunners) runnerOf(user *users.User) *process.Runner {
+	defer user.Assume()() // the environment depends on what the user may read and write
+	who := account{name: user.Name, home: u.homeOf(user), capable: user.UID == 0}
+	env := slices.Clone(u.env)
+	env.Set("USER", user.Name)
+	env.Set("LOGNAME", user.Name)
+	runner := *u.first
+	runner.Env = who.complete(env)
+	runner.Files = &filesystem.Files{Workdir: u.Workdir, Home: who.home, User: user}
+	return &runner
+}
