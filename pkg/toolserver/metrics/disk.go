@@ -1,8 +1,6 @@
 package metrics
 
 import (
-	"os"
-	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
@@ -15,14 +13,12 @@ const (
 	pauseFactor = 10
 	// maxAge is how long the history reuses a measurement, because each may be a request to a file server.
 	maxAge = time.Minute
-	// blockSize is the unit of Stat_t.Blocks.
-	blockSize = 512
 )
 
 // Disk is the volume that holds the working folder. One measurement runs at a time, so a volume that hangs blocks
 // only one thread.
 type Disk struct {
-	// Path is where it is mounted; empty if there is none.
+	// Path is where it is mounted; empty if there is none. It is "/" for what the container has written to its image.
 	Path string
 	// Limit is set for a volume that is only a folder on the node's disk. The file system would report the figures of
 	// that whole disk, so the files are added up instead, as the kubelet does.
@@ -76,7 +72,10 @@ func (d *Disk) measureIfDue(age time.Duration) <-chan struct{} {
 func (d *Disk) measure() {
 	began := time.Now()
 	read := useOfFileSystem
-	if d.Limit > 0 {
+	switch {
+	case d.Limit > 0 && d.Path == "/":
+		read = useOfOverlay
+	case d.Limit > 0:
 		read = useOfFolder
 	}
 	use := read(d.Path)
@@ -101,42 +100,4 @@ func useOfFileSystem(path string) diskUse {
 		return diskUse{}
 	}
 	return diskUse{used: &used, limit: max(limit, 0)} // An elastic file system reports a size that may overflow.
-}
-
-func useOfFolder(path string) diskUse {
-	var root syscall.Stat_t
-	if syscall.Stat(path, &root) != nil {
-		return diskUse{}
-	}
-	return diskUse{used: new(sizeBelow(path, &root))}
-}
-
-// sizeBelow returns the space that a folder's content takes on the device of root. It leaves out what it cannot read.
-// Unlike filepath.WalkDir, it never holds all names of a folder in memory.
-func sizeBelow(path string, root *syscall.Stat_t) (total int64) {
-	folder, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
-	if err != nil {
-		return 0
-	}
-	defer func() { _ = folder.Close() }()
-	for err == nil {
-		var names []string
-		names, err = folder.Readdirnames(256)
-		for _, name := range names {
-			total += sizeOf(filepath.Join(path, name), root)
-		}
-	}
-	return total
-}
-
-func sizeOf(path string, root *syscall.Stat_t) int64 {
-	var stat syscall.Stat_t
-	if syscall.Lstat(path, &stat) != nil || stat.Dev != root.Dev {
-		return 0
-	}
-	size := stat.Blocks * blockSize
-	if stat.Mode&syscall.S_IFMT == syscall.S_IFDIR {
-		return size + sizeBelow(path, root)
-	}
-	return size / max(int64(stat.Nlink), 1) // each hard link counts for its share
 }

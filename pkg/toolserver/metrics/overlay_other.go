@@ -1,0 +1,8 @@
+//go:build !linux
+
+package metrics
+
+import "time"
+
+// Only Linux has overlays.
+func overlayCreated(string) (_ time.Time, known bool) { return time.Time{}, false }
