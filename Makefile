@@ -146,6 +146,14 @@ test-isolation: test-cluster ## Attack sandboxes in real pods from within, and p
 test-coding-agent: test-cluster ## Work in a Debian sandbox through the gateway, with other people's clients
 	$(SUITE) ./test/install -run='^TestCodingAgent$$'
 
+.PHONY: test-full-root
+test-full-root: test-cluster ## Install Debian's packages as full root, and choose a sandbox's image, size and network
+	$(SUITE) -parallel=4 ./test/install -run='^TestFullRoot$$'
+
+.PHONY: test-evaluations
+test-evaluations: test-cluster ## Run Inspect AI and Harbor on sandboxes
+	$(SUITE) ./test/install -run='^TestEvaluations$$'
+
 .PHONY: test-manual
 test-manual: test-cluster ## Follow the pages of the manual
 	$(SUITE) ./test/install -run='^TestManual_'
@@ -164,7 +172,7 @@ test-ha: test-cluster ## Roll three replicas out and back, and stop their leader
 
 .PHONY: test-install
 test-install: test-cluster ## Run the tests of test/install that have no target of their own, and test the monitoring
-	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
+	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Evaluations|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
 
 .PHONY: test-upgrade
 test-upgrade: $(addprefix test-upgrade-format-,1 2 3) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)

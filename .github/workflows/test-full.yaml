@@ -31,6 +31,8 @@ jobs:
           - test-coding-agent
           - test-doctor
           - test-e2b-python
+          - test-evaluations
+          - test-full-root
           - test-gvisor
           - test-ha
           - test-install

@@ -27,6 +27,24 @@ type System struct {
 	Setup string
 }
 
+// Defaults are what a Dockerfile's ENV, WORKDIR and USER set.
+type Defaults struct {
+	// Programs is a folder that comes first on the PATH.
+	Programs string
+	// Env has further variables, as NAME=value.
+	Env           []string
+	WorkDir, User string
+}
+
+func (d Defaults) config() v1.Config {
+	path := "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+	if d.Programs != "" {
+		path = d.Programs + ":" + path
+	}
+	env := append([]string{"PATH=" + path}, d.Env...)
+	return v1.Config{Cmd: []string{"bash"}, Env: env, WorkingDir: d.WorkDir, User: d.User}
+}
+
 // bootstrapScript writes a system of this machine's Debian release to the tarball $1, with the packages $2, and runs $SETUP in it.
 const bootstrapScript = `command -v mmdebstrap || { apt-get update; apt-get install --yes --no-install-recommends mmdebstrap; }
 . /etc/os-release
@@ -55,9 +73,7 @@ func WriteSystem(ctx context.Context, file string, system System) error {
 	if err != nil {
 		return err
 	}
-	img, err := ofLayer(layer, runtime.GOARCH, v1.Config{
-		Cmd: []string{"bash"}, Env: []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
-	})
+	img, err := ofLayer(layer, runtime.GOARCH, Defaults{}.config())
 	if err == nil {
 		err = tarball.WriteToFile(written, tag, img)
 	}
@@ -67,9 +83,9 @@ func WriteSystem(ctx context.Context, file string, system System) error {
 	return os.Rename(written, file)
 }
 
-// WriteExtended writes to file the image of the tarball base, with the tar archive files as a further layer, and with this environment. The
-// layer is not compressed, because it is only loaded on this machine.
-func WriteExtended(file, reference, base, files string, env []string) error {
+// WriteExtended writes to file the image of the tarball base, with the tar archive files as a further layer.
+// The layer is not compressed, because it is only loaded on this machine.
+func WriteExtended(file, reference, base, files string, defaults Defaults) error {
 	tag, ofName := name.NewTag(reference, name.StrictValidation)
 	img, ofBase := tarball.ImageFromPath(base, nil)
 	layer, ofLayer := tarball.LayerFromFile(files, tarball.WithMediaType(types.OCILayer), tarball.WithCompressionLevel(gzip.NoCompression))
@@ -78,7 +94,7 @@ func WriteExtended(file, reference, base, files string, env []string) error {
 		img, err = mutate.AppendLayers(img, layer)
 	}
 	if err == nil {
-		img, err = mutate.Config(img, v1.Config{Cmd: []string{"bash"}, Env: env})
+		img, err = mutate.Config(img, defaults.config())
 	}
 	if err == nil {
 		err = tarball.WriteToFile(file+".partial", tag, img)

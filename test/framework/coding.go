@@ -21,23 +21,32 @@ var debianSystem = image.System{
 	Setup: `useradd --uid 1000 --create-home app
 		git init --quiet /testbed
 		echo original >/testbed/file
-		rm -rf /etc/apt/sources.list.d/*
-		echo 'deb [trusted=yes] https://` + doubles.PackagesHost + `/debian ./' >/etc/apt/sources.list`,
+		` + useMockMirror,
 }
+
+const useMockMirror = `rm -rf /etc/apt/sources.list.d/*
+		echo 'deb [trusted=yes] ` + doubles.MirrorURL + ` ./' >/etc/apt/sources.list`
 
 // LoadDebianImage loads DebianImage on the real node. The first time it builds the image, which takes about two minutes.
 func (c *Cluster) LoadDebianImage(ctx context.Context) error {
-	file := c.debianFile()
-	if _, err := os.Stat(file); err != nil {
-		if err := image.WriteSystem(ctx, file, debianSystem); err != nil {
-			return err
-		}
+	file, err := c.buildSystem(ctx, debianSystem)
+	if err != nil {
+		return err
 	}
 	return c.launcher(ctx, "load", file)
 }
 
-func (c *Cluster) debianFile() string {
-	return c.Info.Bin(fmt.Sprintf("debian-%.4x.tar", sha256.Sum256(fmt.Append(nil, debianSystem))))
+// buildSystem returns the tarball of a system's image, which it builds unless it exists.
+func (c *Cluster) buildSystem(ctx context.Context, system image.System) (string, error) {
+	file := c.systemFile(system)
+	if _, err := os.Stat(file); err == nil {
+		return file, nil
+	}
+	return file, image.WriteSystem(ctx, file, system)
+}
+
+func (c *Cluster) systemFile(system image.System) string {
+	return c.Info.Bin(fmt.Sprintf("debian-%.4x.tar", sha256.Sum256(fmt.Append(nil, system))))
 }
 
 // CodingHosts are the git host and the package host that a coding agent uses.

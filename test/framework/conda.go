@@ -78,15 +78,15 @@ func (c *Cluster) LoadDataImage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	file := prefix + "-" + filepath.Base(c.debianFile())
+	file := prefix + "-" + filepath.Base(c.systemFile(debianSystem))
 	if _, err := os.Stat(file); err != nil {
 		files := prefix + ".tar"
 		defer func() { _ = os.Remove(files) }()
 		if err := runScript(ctx, packPython, prefix, files); err != nil {
 			return err
 		}
-		path := "PATH=/opt/python/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-		if err := image.WriteExtended(file, DataImage, c.debianFile(), files, []string{path}); err != nil {
+		defaults := image.Defaults{Programs: "/opt/python/bin"}
+		if err := image.WriteExtended(file, DataImage, c.systemFile(debianSystem), files, defaults); err != nil {
 			return err
 		}
 	}

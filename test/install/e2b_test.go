@@ -22,8 +22,8 @@ func (p person) needs(err error) {
 }
 
 // withKey returns the beginning of a script that has the three variables of E2B's SDKs, in the folder of their tests.
-func (c coder) withKey() string {
-	return c.does("kubectl sandbox key create -n $NS --gateway http://$1:8080 2>/dev/null", c.withToken().ip) +
+func (p person) withKey() string {
+	return p.does("kubectl sandbox key create -n $NS --gateway http://$1:8080 2>/dev/null", p.withToken().ip) +
 		"\nexport no_proxy='*' OPENAI_AGENTS_DISABLE_TRACING=1; cd \"$ROOT/test/e2b\"; "
 }
 

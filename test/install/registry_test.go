@@ -8,6 +8,8 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"runtime"
+	"strings"
+	"sync/atomic"
 
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
@@ -23,28 +25,37 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// privateRegistry is a registry on loopback that demands a password.
-type privateRegistry struct {
+// localRegistry is a registry on loopback.
+type localRegistry struct {
 	person
 	host, password string
+	// rateLimited makes it answer every request for a manifest with 429.
+	rateLimited *atomic.Bool
 }
 
-func (p person) runsRegistry() privateRegistry {
-	password, images := rand.Text(), registry.New(registry.Logger(log.New(io.Discard, "", 0)))
+// runsRegistry starts a registry that demands this password, or none if it is empty.
+func (p person) runsRegistry(password string) localRegistry {
+	images := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
+	rateLimited := &atomic.Bool{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, given, _ := r.BasicAuth(); given != password {
+		_, given, _ := r.BasicAuth()
+		switch {
+		case password != "" && given != password:
 			w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
 			w.WriteHeader(http.StatusUnauthorized)
-			return
+		case rateLimited.Load() && strings.Contains(r.URL.Path, "/manifests/"):
+			const body = `{"errors": [{"code": "TOOMANYREQUESTS", "message": "too many pulls from this address"}]}`
+			http.Error(w, body, http.StatusTooManyRequests)
+		default:
+			images.ServeHTTP(w, r)
 		}
-		images.ServeHTTP(w, r)
 	}))
 	p.t.Cleanup(server.Close)
-	return privateRegistry{p, server.Listener.Addr().String(), password}
+	return localRegistry{p, server.Listener.Addr().String(), password, rateLimited}
 }
 
 // push returns the image's new name. It gets another ID too, because the kubelet remembers by ID which images need a password.
-func (r privateRegistry) push(archive, repository string) string {
+func (r localRegistry) push(archive, repository string) string {
 	image, err := tarball.ImageFromPath(archive, nil)
 	require.NoError(r.t, err)
 	image, err = mutate.Append(image, mutate.Addendum{History: v1.History{Comment: rand.Text(), EmptyLayer: true}})
@@ -55,14 +66,14 @@ func (r privateRegistry) push(archive, repository string) string {
 	return tag.String()
 }
 
-func (r privateRegistry) createSecret(namespace, secret string) {
+func (r localRegistry) createSecret(namespace, secret string) {
 	r.does("kubectl create secret docker-registry -n $1 $2 --docker-server=$3 --docker-username=robot --docker-password=$4",
 		namespace, secret, r.host, r.password)
 }
 
 // usesAPrivateRegistry leaves the server with its private images, which the node has by then.
 func (p person) usesAPrivateRegistry() {
-	own, tenants := p.runsRegistry(), p.runsRegistry()
+	own, tenants := p.runsRegistry(rand.Text()), p.runsRegistry(rand.Text())
 	sets := p.Kube.AppsV1().StatefulSets(framework.SystemNamespace)
 	server, err := sets.Get(p.t.Context(), framework.ServerName, metav1.GetOptions{})
 	require.NoError(p.t, err)

@@ -1,0 +1,38 @@
+// Users, sudo and allowInternetAccess, against a class of `kubectl sandbox init --e2b --full-root` whose image has sudo.
+// SDK=e2b-older selects version 2.45.0.
+import assert from "node:assert/strict";
+import { webcrypto } from "node:crypto";
+import { after, test } from "node:test";
+
+globalThis.crypto ??= webcrypto; // for Debian 12's Node 18
+const sdk = process.env.SDK ? `${process.env.SDK}/dist/index.mjs` : "e2b";
+const { Sandbox, CommandExitError } = await import(sdk);
+
+const options = { timeoutMs: 900_000, requestTimeoutMs: 120_000 };
+const sandbox = await Sandbox.create(options);
+const prints = async (command, more) => (await sandbox.commands.run(command, more)).stdout.trim();
+after(() => sandbox.kill());
+
+test("the default user has sudo", async () => {
+  assert.equal(await prints("echo $(whoami) $HOME $PWD $(sudo whoami)"), "user /home/user /home/user root");
+  await prints("sudo apt-get update && sudo apt-get install --yes tmux", { timeoutMs: 300_000 });
+  assert.match(await prints("tmux -V"), /^tmux \d/);
+});
+
+test("commands and files take a user", async () => {
+  assert.equal(await prints("whoami", { user: "root" }), "root");
+  assert.equal(await prints("su agent -c whoami", { user: "root" }), "agent");
+  await assert.rejects(prints("sudo -n true", { user: "agent" }), CommandExitError);
+
+  await sandbox.files.write("/root/secret", "of root", { user: "root" });
+  assert.equal(await sandbox.files.read("/root/secret", { user: "root" }), "of root");
+  await assert.rejects(sandbox.files.read("/root/secret"), /permission denied/i);
+});
+
+test("allowInternetAccess: false closes the class's Connection", async (t) => {
+  const fetchIndex = `curl -fsS --max-time 10 -o /dev/null ${process.env.TEST_MIRROR_URL}/Packages`;
+  await prints(fetchIndex);
+  const offline = await Sandbox.create({ ...options, allowInternetAccess: false });
+  t.after(() => offline.kill());
+  await assert.rejects(offline.commands.run(fetchIndex), CommandExitError);
+});

@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# usage: install.sh HARNESS PYTHON
+# Creates bin/python-HARNESS from HARNESS/requirements.txt with that interpreter, unless it is up to date. Then it
+# installs this checkout's package with the extra HARNESS, which fails unless the pinned versions satisfy the extra.
+set -o errexit -o nounset -o pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+
+harness=$1
+python=$2
+requirements=test/evaluations/$harness/requirements.txt
+environment=bin/python-$harness
+install=("$environment/bin/pip" install --quiet --disable-pip-version-check)
+
+if ! cmp --quiet "$requirements" "$environment/installed"; then
+	"$python" -m venv --clear "$environment"
+	"${install[@]}" --no-deps --requirement "$requirements"
+	cp "$requirements" "$environment/installed"
+fi
+"${install[@]}" --no-index --no-build-isolation "./clients/python[$harness]"

@@ -1,0 +1,26 @@
+"""What the tests of full root share."""
+
+import os
+import subprocess
+from typing import Any
+
+from omnia_sandboxes import Sandbox
+
+RUNTIME = os.environ["OMNIA_SANDBOX_RUNTIME"]
+DEBIAN = os.environ["TEST_IMAGE_DEBIAN"]
+APP = os.environ["TEST_IMAGE_APP"]
+REPORTS = os.environ["TEST_IMAGE_REPORTS"]
+MISSING = os.environ["TEST_IMAGE_MISSING"]
+MIRROR = os.environ["TEST_MIRROR_URL"]
+
+
+def output_of(sandbox: Sandbox, command: str, **options: Any) -> str:
+    """Returns the output of a command that must succeed."""
+    result = sandbox.commands.run(command, **options)
+    assert result.exit_code == 0, f"{command}: exit code {result.exit_code}\n{result.stdout}\n{result.stderr}"
+    return result.stdout.strip()
+
+
+def kubectl(*arguments: str) -> str:
+    namespace = os.environ["OMNIA_SANDBOX_NAMESPACE"]
+    return subprocess.check_output(["kubectl", "--namespace", namespace, *arguments], text=True).strip()

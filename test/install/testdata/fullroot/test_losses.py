@@ -1,0 +1,45 @@
+"""With fail_on_loss, a lost container is an error, and never an exit code or an empty sandbox."""
+
+import time
+import unittest
+from typing import Callable
+
+from omnia_sandboxes import Interrupted, Lost, NotReady, Sandbox
+from support import APP, RUNTIME, kubectl, output_of
+
+
+class LossesTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.sandbox = Sandbox.create(RUNTIME, image=APP, fail_on_loss=True)
+        self.addCleanup(self.sandbox.kill, now=True)
+        self.pod = output_of(self.sandbox, "touch /before; hostname")
+
+    def assert_lost(self, lose: Callable[[], object]) -> None:
+        with self.assertRaises((Lost, Interrupted)):
+            self.sandbox.commands.run("echo begun; sleep 600", timeout=600, on_stdout=lambda _: lose())
+        with self.assertRaises(Lost):
+            self.when_reachable(lambda: self.sandbox.commands.run("true"))
+        with self.assertRaises(Lost):
+            self.sandbox.files.write("/after", "")
+
+        # A caller without the option goes on, in a new container of the same image.
+        unaware = Sandbox.connect(RUNTIME, self.sandbox.session)
+        found = self.when_reachable(lambda: output_of(unaware, "echo $APP_MODE $(ls / | grep -E 'before|after')"))
+        self.assertEqual(found, "test")
+
+    def when_reachable(self, call: Callable[[], object]) -> object:
+        deadline = time.monotonic() + 180
+        while True:
+            try:
+                return call()
+            except (Interrupted, NotReady):
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(0.1)
+
+    def test_a_deleted_pod(self) -> None:
+        self.assert_lost(lambda: kubectl("delete", "pod", self.pod, "--wait=false"))
+
+    def test_a_restarted_container(self) -> None:
+        self.assert_lost(lambda: kubectl("exec", self.pod, "--", "bash", "-c", "(sleep 1; kill 1) &>/dev/null &"))
+        self.assertEqual(kubectl("get", "pod", self.pod, "-o", "jsonpath={..containerStatuses[0].restartCount}"), "1")
