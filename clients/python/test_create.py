@@ -15,6 +15,7 @@ from omnia_sandboxes import (
     ImageNotFound,
     Interrupted,
     Limit,
+    Lost,
     NotReady,
     Sandbox,
     SandboxError,
@@ -137,6 +138,15 @@ class CreateTest(unittest.TestCase):
         with self.assertRaisesRegex(SandboxError, "did not confirm fail_on_loss"):
             self.create(ok(), ok(result={}), ok(token="t"), ok(), fail_on_loss=True)
         self.assertEqual(self.routes()[-2:], ["/health", "/api/end"])
+
+    def test_with_fail_on_loss_a_broken_command_is_never_the_tools_error(self):
+        gone = events(START, last={"error": {"code": "not_found", "message": "gone"}})
+        booted = 204, b"", {"Omnia-Boot-Id": "first"}
+        for kind, health in [(Lost, (410, b"", {})), (Ended, refusal(502, "SandboxEnded")), (Interrupted, HANG_UP)]:
+            sandbox = self.create(ok(), ok(result={}), ok(token="t"), booted, fail_on_loss=True)
+            self.script(gone, health)
+            self.assertRaises(kind, sandbox.commands.run, "true")
+            self.assertEqual([path for path, _ in self.server.requests][1:], ["/health?bootID=first"])
 
     def test_it_waits_through_a_full_queue_and_the_death_of_a_gateway(self):
         heard = []

@@ -99,6 +99,19 @@ test("failOnLoss needs a boot ID", async () => {
   assert.deepEqual(routes().slice(-2), ["/health", "/api/end"]);
 });
 
+test("with failOnLoss a broken command is never the tool's error", async () => {
+  const gone = events([start], { error: { code: "not_found", message: "gone" } });
+  const booted = (response) => response.writeHead(204, { "Omnia-Boot-Id": "first" }).end();
+  const restarted = (response) => response.writeHead(410).end();
+  const cases = { Lost: restarted, Ended: refusal(502, "SandboxEnded"), Interrupted: refusal(503, "NotReady") };
+  for (const [name, health] of Object.entries(cases)) {
+    const { commands } = await create({ failOnLoss: true }, ok(), ok({ result: {} }), ok({ token: "t" }), booted);
+    script(gone, health);
+    await assert.rejects(commands.run("true"), { name });
+    assert.equal(requests.at(-1).url, "/health?bootID=first");
+  }
+});
+
 test("it waits through a full queue and the death of a gateway", async () => {
   const heard = [];
   const breakOff = (response) => response.write("{", () => response.destroy());

@@ -272,7 +272,7 @@ export class Front {
   }
 
   /**
-   * Returns the error, or with failOnLoss the loss that has caused it. It resumes no sandbox.
+   * Returns the error, or with failOnLoss the loss that has or may have caused it. It resumes no sandbox.
    * @param {unknown} error @param {AbortSignal} [signal]
    */
   async #lossOr(error, signal) {
@@ -284,6 +284,7 @@ export class Front {
     } catch (found) {
       if (found instanceof Lost || found instanceof Ended) return found;
       if (found instanceof SandboxError && found.reason === "Suspended") return this.#lost();
+      return new Interrupted(error.message, "Interrupted", { cause: found });
     }
     return error;
   }

@@ -8,8 +8,9 @@ import { Output } from "./output.js";
 import * as processes from "./process.js";
 import { keptBytes } from "./tail.js";
 
-// The tool server can withhold all output but this much of its end.
-const maxTailBytes = 1 << 20;
+// The tool server can withhold all output but this much of its end. One without a boot ID is older.
+const maxTailBytes = 16 << 20;
+const olderMaxTailBytes = 1 << 20;
 
 /** @typedef {import("./front.js").Front} Front */
 /** @typedef {import("./index.js").RunOptions} RunOptions */
@@ -53,11 +54,12 @@ async function runAsProcess(front, cmd, options) {
  */
 async function runOnce(front, cmd, options) {
   const { stdin, timeout, onStdout, onStderr, maxOutputBytes = keptBytes, signal } = options;
+  const fitsTail = maxOutputBytes <= (front.bootId ? maxTailBytes : olderMaxTailBytes);
   const request = {
     process: processConfig(cmd, options),
     timeoutMs: timeout && milliseconds(timeout),
     // Without a callback, what the result cannot hold need not cross the network.
-    tailBytes: onStdout || onStderr || maxOutputBytes > maxTailBytes ? 0 : maxOutputBytes,
+    tailBytes: onStdout || onStderr || !fitsTail ? 0 : maxOutputBytes,
   };
   const input = stdin instanceof Uint8Array ? stdin : stdin && String(stdin);
   const messages = front.stream("/process.Process/Run", request, { input, signal, oneReason: true });

@@ -12,9 +12,10 @@ from typing import Any
 from . import _mcp, _settings
 from ._blocking import notify
 from ._errors import Interrupted, Limit, NotReady, SandboxError, wrong_option
-from ._front import Front, NoRoute
+from ._front import Front
 from ._http import after
 from ._output import OnText
+from ._refusals import NoRoute
 
 MAX_WAIT_SECONDS = 6 * 3600
 # How long the gateway holds a request before it says what the sandbox waits for: the first one, and each later one.

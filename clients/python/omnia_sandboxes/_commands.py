@@ -13,18 +13,20 @@ from typing import Any, Literal, overload
 from . import _fallback
 from ._blocking import clean_up
 from ._errors import Interrupted, SandboxError, ToolError, interrupted, wrong_option
-from ._front import Front, Stream, basic_error, retry
+from ._front import Front, Stream, retry
 from ._http import after
 from ._output import KEPT_BYTES, OnText, Transcript
 from ._process import SERVICE, AsyncCommandHandle, Follower, Process
+from ._refusals import basic_error
 from ._results import CommandResult, ProcessInfo
 
 # A call gets this long beyond its own work, for example to resume its sandbox.
 SLACK_SECONDS = 120
 # No class has a longer default timeout.
 MAX_COMMAND_SECONDS = 3600
-# The tool server can withhold all output but this much of its end.
-MAX_TAIL_BYTES = 1 << 20
+# The tool server can withhold all output but this much of its end. One without a boot ID is older.
+MAX_TAIL_BYTES = 16 << 20
+OLDER_MAX_TAIL_BYTES = 1 << 20
 
 
 class AsyncCommands:
@@ -163,7 +165,8 @@ async def _run(
         request = _request(cmd, cwd, envs, timeout)
     except SandboxError as error:  # Wrong arguments are a ToolError, whichever side finds them.
         raise ToolError(str(error), "ToolError") from None
-    if not on_stdout and not on_stderr and max_output_bytes <= MAX_TAIL_BYTES:
+    max_tail_bytes = MAX_TAIL_BYTES if front.boot_id else OLDER_MAX_TAIL_BYTES
+    if not on_stdout and not on_stderr and max_output_bytes <= max_tail_bytes:
         request["tailBytes"] = max_output_bytes
     deadline = after((timeout or MAX_COMMAND_SECONDS) + SLACK_SECONDS)
     stream = None

@@ -17,8 +17,9 @@ from typing import IO, Any, Literal, overload
 from . import _archive, _fallback
 from ._blocking import in_thread
 from ._errors import Interrupted, SandboxError, ToolError
-from ._front import Front, ReadError, Stream, basic_error, file_error, retry
+from ._front import Front, Stream, retry
 from ._http import PIECE_BYTES, Response, after
+from ._refusals import ReadError, basic_error, file_error
 from ._results import Entry, EntryType, FileEvent, parse_time
 
 SERVICE = "/filesystem.Filesystem/"

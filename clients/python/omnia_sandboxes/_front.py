@@ -9,16 +9,15 @@ import math
 import struct
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, TypeVar
 from urllib.parse import urlencode
 
 from . import _gateway, _http, _mcp, _settings
 from ._client import Client
-from ._errors import Ended, Interrupted, Lost, NotReady, SandboxError, ToolError, error_for, interrupted, wrong_option
-from ._file_errors import error_with_code
+from ._errors import Ended, Interrupted, Lost, NotReady, SandboxError, ToolError, wrong_option
 from ._http import Response
+from ._refusals import ReadError, checked, tool_error
 
 T = TypeVar("T")
 RETRY_DELAYS = (0.2, 1.0)
@@ -28,39 +27,6 @@ LOSS_CHECK_SECONDS = 30
 SMALL_BODY_BYTES = 128 << 10
 # The gateway gives these reasons before it has passed a request on. A new token may cure them.
 STALE_TOKEN = ("Unauthorized", "Suspended", "SandboxEnded")
-TOOL_REASONS: dict[object, str] = {
-    404: "NotFound", "not_found": "NotFound", 409: "Conflict", "already_exists": "AlreadyExists",
-}
-# Earlier tool servers send no errno.
-IMPLIED_ERRNO: dict[object, str] = {404: "ENOENT", "not_found": "ENOENT", 403: "EACCES", "permission_denied": "EACCES"}
-
-# It turns the body of a tool server's error into an exception.
-ReadError = Callable[[Mapping[str, Any]], SandboxError]
-
-
-class NoRoute(SandboxError):
-    """The gateway or the tool server is of a release that lacks a route."""
-
-
-def tool_error(error: Mapping[str, Any]) -> SandboxError:
-    if error["code"] in (429, "resource_exhausted"):
-        return error_for("TooManyRequests", error["message"])
-    if error["code"] in ("data_loss", "unavailable"):
-        return Interrupted(error["message"], "Interrupted")
-    if error.get("reason") == "UnknownUser":
-        return ToolError(error["message"], "UnknownUser")
-    return error_with_code(error["message"], TOOL_REASONS.get(error["code"], "ToolError"), error.get("errno"))
-
-
-def file_error(error: Mapping[str, Any]) -> SandboxError:
-    return tool_error({"errno": IMPLIED_ERRNO.get(error["code"]), **error})
-
-
-def basic_error(error: Mapping[str, Any]) -> SandboxError:
-    """For the calls that have an MCP tool too. Their reason is ToolError either way."""
-    if error["code"] == "unavailable" or error.get("reason") == "UnknownUser":  # MCP has neither.
-        return tool_error(error)
-    return error_with_code(error["message"], "ToolError", error.get("errno", IMPLIED_ERRNO.get(error["code"])))
 
 
 async def retry(action: Callable[[], Awaitable[T]], deadline: float = math.inf) -> T:
@@ -88,8 +54,8 @@ class Stream:
         """Returns None at the end."""
         try:
             return await self._next(read_error)
-        except (Interrupted, ToolError):
-            await self._front.raise_if_lost()
+        except (Interrupted, ToolError) as error:
+            await self._front.raise_if_lost(error)
             raise
 
     async def _next(self, read_error: ReadError) -> Any:
@@ -162,7 +128,7 @@ class Front:
         url = f"{self._gateway}/api/{action}/{_gateway.must_exist(route) if must_exist else route}"
         data = json.dumps({name: value for name, value in body.items() if value is not None}).encode()
         headers = {"Content-Type": "application/json", **(headers or {}), **await self.client._authorize()}
-        with await _checked(await _http.send(self.client, "POST", url, headers, data, deadline)) as response:
+        with await checked(await _http.send(self.client, "POST", url, headers, data, deadline)) as response:
             return await response.json()
 
     def forget_token(self) -> None:
@@ -176,16 +142,24 @@ class Front:
             raise _cannot_switch(self._user)
         if self.settings:
             await self._acquire({}, deadline)
-        async with self._in_same_boot(deadline):
-            return await _mcp.call(self.client, self.url, tool, arguments, deadline, on_progress)
+        if self.fail_on_loss:
+            await self.current_boot_id(deadline)
+        try:
+            result = await _mcp.call(self.client, self.url, tool, arguments, deadline, on_progress)
+        except (Interrupted, ToolError) as error:
+            await self.raise_if_lost(error)
+            raise
+        if self.fail_on_loss:
+            await self.current_boot_id(deadline)
+        return result
 
     async def current_boot_id(self, deadline: float = math.inf) -> str | None:
         """Returns None if the gateway or the tool server is too old to have one."""
         with await self.open("GET", "/health", deadline=deadline) as response:
             return response.headers.get("Omnia-Boot-Id")
 
-    async def raise_if_lost(self) -> None:
-        """With fail_on_loss, it finds out whether a loss has caused an error. It resumes no sandbox."""
+    async def raise_if_lost(self, error: SandboxError) -> None:
+        """With fail_on_loss, it returns only if no loss has caused the error. It resumes no sandbox."""
         grant = self._grants.current
         if not self.fail_on_loss or not grant:
             return
@@ -193,22 +167,10 @@ class Front:
             (await self._send(grant, "GET", "/health", deadline=_http.after(LOSS_CHECK_SECONDS))).close()
         except (Lost, Ended):
             raise
-        except SandboxError as error:
-            if error.reason == "Suspended":
+        except SandboxError as unanswered:
+            if unanswered.reason == "Suspended":
                 raise self._lost() from error
-
-    @asynccontextmanager
-    async def _in_same_boot(self, deadline: float) -> AsyncIterator[None]:
-        if not self.fail_on_loss:
-            yield
-            return
-        await self.current_boot_id(deadline)
-        try:
-            yield
-        except (Interrupted, ToolError):
-            await self.raise_if_lost()
-            raise
-        await self.current_boot_id(deadline)
+            raise Interrupted(str(error), "Interrupted") from unanswered
 
     async def open(
         self, method: str, path: str, query: Mapping[str, object] | None = None,
@@ -222,8 +184,8 @@ class Front:
                 raise _cannot_switch(self._user)
             try:
                 return await self._send(grant, method, path, query, body, content_type, deadline, read_error)
-            except Interrupted:
-                await self.raise_if_lost()
+            except Interrupted as error:
+                await self.raise_if_lost(error)
                 raise
 
         grant = self._grants.current
@@ -248,7 +210,7 @@ class Front:
         if response.status == 410 and self.boot_id and "Omnia-Reason" not in response.headers:
             response.close()
             raise self._lost()
-        return await _checked(response, read_error)
+        return await checked(response, read_error)
 
     def _lost(self) -> SandboxError:
         message = "the sandbox has restarted or got a new pod, so its processes"
@@ -308,24 +270,3 @@ class Front:
 def _cannot_switch(user: str) -> SandboxError:
     message = f"this sandbox cannot run anything as {user!r}: leave user out, or use a class with fullRoot"
     return SandboxError(message + " (kubectl sandbox init --full-root writes one)", "UserUnsupported")
-
-
-async def _checked(response: Response, read_error: ReadError = tool_error) -> Response:
-    if response.status < 300:
-        return response
-    with response:
-        raise _refusal(response, await response.error_text(), read_error)
-
-
-def _refusal(response: Response, text: str, read_error: ReadError) -> SandboxError:
-    """Only the gateway's own errors have the header Omnia-Reason."""
-    reason = response.headers.get("Omnia-Reason")
-    with suppress(ValueError, LookupError, TypeError):
-        body = json.loads(text)
-        return error_for(reason, body["message"], response.retry_after()) if reason else read_error(body)
-    if response.status == 404:
-        message = "the gateway or this sandbox's tool server is too old for this call"
-        return NoRoute(message + ": upgrade, and create a new sandbox", "Unsupported")
-    if response.headers.get("Content-Security-Policy") == "sandbox":  # The gateway has passed it on from the sandbox.
-        return interrupted(f"HTTP {response.status}: {text}")
-    return response.status_error(text)
