@@ -56,6 +56,11 @@ printf 'root:*:::::::\nalice:*:::::::\n' >etc/shadow
 printf 'root:*::\nalice:*::\nstaff:*::alice\n' >etc/gshadow
 install -d -m 700 -o 1001 -g 1001 home/alice
 chroot . sh -ec "$BUILD"
+if [ -n "$CGROUP" ]; then
+	mkdir -p ".$CGROUP_MOUNT"
+	echo 0 >"$CGROUP/cgroup.procs"
+	mount --bind "$CGROUP" ".$CGROUP_MOUNT"
+fi
 
 capabilities=-all,+audit_write,+chown,+dac_override,+fowner,+fsetid,+kill,+net_bind_service,+setfcap,+setgid,+setpcap
 exec chroot . setpriv --bounding-set=$capabilities,+setuid,+sys_chroot \
@@ -69,6 +74,8 @@ type image struct {
 	// workdir is empty for "/".
 	workdir string
 	env     []string
+	// memoryMiB is zero for no limit.
+	memoryMiB int
 }
 
 // fullRoot is a sandbox with full root.
@@ -97,6 +104,11 @@ func startFullRoot(t *testing.T, of image, flags ...string) *fullRoot {
 		"BUILD=" + of.build, "WORKDIR=/" + of.workdir, "ENV=" + strings.Join(of.env, " "),
 		"POD=" + podAddress, "GATEWAY=" + gatewayAddress, "NODE=" + nodeAddress,
 		"CALLERS=" + clientAddress + " " + gatewayAddress + " " + nodeAddress,
+	}
+	if of.memoryMiB > 0 {
+		cgroup, mount := newCgroup(t, "memory")
+		limitMemory(t, cgroup, of.memoryMiB)
+		cmd.Env = append(cmd.Env, "CGROUP="+cgroup, "CGROUP_MOUNT="+mount)
 	}
 	cmd.ExtraFiles = []*os.File{callers}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWNET}

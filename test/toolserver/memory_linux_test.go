@@ -95,7 +95,13 @@ func TestMemory_TheLargestCommandIsKilled_AndLearnsWhy(t *testing.T) {
 }
 
 func TestMemory_ForkedWorkers_DoNotMultiplyTheirParentsMemory(t *testing.T) {
-	s := startContainer(t, limits{memoryMiB: memoryLimit})
+	t.Run("one user", func(t *testing.T) { killsBesideWorkers(t, startContainer(t, limits{memoryMiB: memoryLimit})) })
+	t.Run("another user than the tool server's", func(t *testing.T) {
+		killsBesideWorkers(t, startFullRoot(t, image{memoryMiB: memoryLimit}, "--user=alice").sandbox)
+	})
+}
+
+func killsBesideWorkers(t *testing.T, s *sandbox) {
 	const pool = `import os, time
 x = b"x" * (40 << 20)
 for _ in range(8):
