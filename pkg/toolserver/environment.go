@@ -52,7 +52,10 @@ func addedVariables(env process.Environment, ofClaim, ofE2B *variables) func() (
 
 // commandEnvironment is the environment of this process, with what common programs need to work in a sandbox.
 func commandEnvironment(workdir string) process.Environment {
-	who := account{name: users.DefaultName, home: cmp.Or(homeFolder(), workdir), root: os.Getuid() == 0, aptSettings: aptSettingsFile()}
+	who := account{
+		name: users.DefaultName, home: cmp.Or(homeFolder(), workdir), root: os.Getuid() == 0,
+		aptSettings: aptSettingsFile(),
+	}
 	if entry, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil {
 		who.name = entry.Username
 	}

@@ -78,8 +78,8 @@ func ReadSettings(path string) []byte {
 	return data
 }
 
-// ReadOwn is ReadSettings for a file that the tool server has written to a folder where every user may write. It returns
-// nothing if another user has put a file or a link there.
+// ReadOwn is ReadSettings for a file that the tool server has written to a folder where every user may write. It
+// returns nothing if another user has put a file or a link there.
 func ReadOwn(path string) []byte {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 	if err != nil {
