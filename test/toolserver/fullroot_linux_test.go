@@ -42,6 +42,11 @@ func TestFullRoot_DefaultUser_IsAdded_AndStartsInItsHome(t *testing.T) {
 	assert.Equal(t, "user:user\nuser:user", root.sh("stat -c %U:%G by by/model"))
 	_, err := s.try("read_file", object{"path": "/etc/shadow"})
 	assert.ErrorContains(t, err, "permission denied")
+	sdk := s.as("alice")
+	assert.Equal(t, "/home/user", sdk.sh("pwd"))
+	sdk.header.Set("E2b-Sandbox-Id", "id")
+	assert.Equal(t, "/home/alice", sdk.sh("pwd"))
+	assert.Contains(t, sdk.mustRequest("POST /files?path=a", "text"), `"/home/alice/a"`)
 	root.sh("usermod -aG staff user")
 	assert.Equal(t, "1000 50\n", s.run("id -G").Stdout)
 }

@@ -32,7 +32,18 @@ func (f *Front) runnerFor(r *http.Request) (*process.Runner, error) {
 	if err != nil {
 		return nil, invalidError{err}
 	}
+	if fromE2B(r.Header) {
+		f.startAtHome(runner.Files)
+	}
 	return runner, nil
+}
+
+// startAtHome makes a user's home the working folder, as at E2B, unless the sandbox has another than the default
+// user's home.
+func (f *Front) startAtHome(files *filesystem.Files) {
+	if f.Runner.Files.Workdir == f.Runner.Files.Home && files.CheckFolder(files.Home) == nil {
+		files.Workdir = files.Home
+	}
 }
 
 // checkOnlyUser refuses any other user than that of a sandbox without full root.

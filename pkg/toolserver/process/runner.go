@@ -63,7 +63,7 @@ type Runner struct {
 // Users makes the Runners of a sandbox's users, with the groups that they have at that moment.
 type Users interface {
 	Default() *Runner
-	// Named takes USER or USER:GROUP, each a name or a number.
+	// Named takes USER or USER:GROUP, each a name or a number. The caller may change the Runner and its Files.
 	Named(user string) (*Runner, error)
 }
 
