@@ -63,7 +63,8 @@ func (d *doctor) fullRoot(ctx context.Context) (Check, error) {
 		}
 	}
 	if len(failures) == 0 {
-		return passed("classes that have it: %d; their namespaces, their nodes and the admission policy allow it", len(classes)), nil
+		return passed("classes that have it: %d; their namespaces, their nodes and the admission policy allow it",
+			len(classes)), nil
 	}
 	if len(failures) > 1 {
 		failures[0].Warning = fmt.Sprintf("Further classes that cannot have full root: %d.", len(failures)-1)
@@ -87,12 +88,14 @@ func (d *doctor) fullRootClasses(ctx context.Context) ([]fullRootClass, error) {
 	}
 	for i := range own.Items {
 		class := &own.Items[i]
-		add(fullRootClass{class.Namespace, v1alpha1.ClassReference{Kind: v1alpha1.SandboxClassKind, Name: class.Name}, &class.Spec})
+		ref := v1alpha1.ClassReference{Kind: v1alpha1.SandboxClassKind, Name: class.Name}
+		add(fullRootClass{class.Namespace, ref, &class.Spec})
 	}
 	sharedSpecs := map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec{}
 	for i := range shared.Items {
 		class := &shared.Items[i]
-		sharedSpecs[v1alpha1.ClassReference{Kind: v1alpha1.ClusterSandboxClassKind, Name: class.Name}] = &class.Spec.SandboxClassSpec
+		ref := v1alpha1.ClassReference{Kind: v1alpha1.ClusterSandboxClassKind, Name: class.Name}
+		sharedSpecs[ref] = &class.Spec.SandboxClassSpec
 	}
 	for _, registry := range registries.Items {
 		for _, declared := range registry.Spec.Sandboxes {
@@ -150,16 +153,17 @@ func (c fullRootClass) pod() *corev1.Pod {
 // namespaceFailure returns a failed check if the class's namespace forbids full root, and otherwise the zero value.
 func (d *doctor) namespaceFailure(ctx context.Context, class fullRootClass) (Check, error) {
 	namespace := &corev1.Namespace{}
-	if err := d.Objects.Get(ctx, client.ObjectKey{Name: class.namespace}, namespace); err != nil || namespace.DeletionTimestamp != nil {
+	err := d.Objects.Get(ctx, client.ObjectKey{Name: class.namespace}, namespace)
+	if err != nil || namespace.DeletionTimestamp != nil {
 		return Check{}, client.IgnoreNotFound(err)
 	}
 	if refusal := lifecycle.FullRootRefusal(namespace.Name, namespace.Labels); refusal != "" {
 		return failed(fmt.Sprintf("%s: %s", class, refusal),
-			"Run that command if the namespace's users may have full root. Otherwise remove the class from the namespace."), nil
+			"Run that command if the namespace's users may have full root. Otherwise remove the class from it."), nil
 	}
 	// No label shows the cluster's default level. Other refusals say nothing about full root: a quota may be used up,
 	// and this pod lacks what the server adds for the platform.
-	err := d.Objects.Create(ctx, class.pod(), client.DryRunAll)
+	err = d.Objects.Create(ctx, class.pod(), client.DryRunAll)
 	if apierrors.IsForbidden(err) && strings.Contains(err.Error(), "violates PodSecurity") {
 		return failed(fmt.Sprintf("%s: %v", class, err), "Full root needs the baseline Pod Security Standard: "+
 			explain.AllowFullRoot(namespace.Name)+" "+explain.EnforceBaseline), nil

@@ -79,7 +79,8 @@ func (f Facts) advice() string {
 	if f.reason() == v1alpha1.ReasonClassNotFound && f.Class != nil && claim.Spec.ClassRef.Kind == v1alpha1.SandboxClassKind {
 		advice = "{class} now exists."
 	}
-	if s := f.Sandbox; s != nil && s.Spec.ToolsImage != "" && strings.Contains(f.summary(), s.Spec.ToolsImage) && !f.isRateLimited() {
+	s := f.Sandbox
+	if s != nil && s.Spec.ToolsImage != "" && strings.Contains(f.summary(), s.Spec.ToolsImage) && !f.isRateLimited() {
 		advice = "The nodes lack the server's own image " + s.Spec.ToolsImage + ": load it on them, or install the server with images that they can pull. " +
 			"If the server uses a pull secret, it must exist in this namespace too."
 	}

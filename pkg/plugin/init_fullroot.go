@@ -52,7 +52,8 @@ func (p *plugin) prepareFullRoot(ctx context.Context, o *initOptions) error {
 		return p.createFullRootNamespace(ctx, steps)
 	case apierrors.IsForbidden(readErr):
 		fmt.Fprintf(p.ErrOut, "Warning: you may not read namespace %s. It must not enforce the restricted Pod Security "+
-			"Standard, and unless it allows full root already, an administrator must run:\n%s\n", p.namespace, indented(steps))
+			"Standard, and unless it allows full root already, an administrator must run:\n%s\n",
+			p.namespace, indented(steps))
 		return nil
 	case readErr != nil:
 		return fmt.Errorf("reading namespace %s: %w", p.namespace, readErr)

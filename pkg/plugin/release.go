@@ -37,7 +37,7 @@ func (p *plugin) releaseCommand() *cobra.Command {
 			return err
 		}),
 	}
-	metadataFlag(cmd, &metadata, "Release all sandboxes of the namespace, or of --runtime,")
+	metadataFlag(cmd, &metadata, "Release all sandboxes")
 	cmd.Flags().StringVar(&session.SessionID, "session", "", "Release all sandboxes of this session")
 	cmd.Flags().BoolVar(&session.Now, "now", false, "End the sandboxes without a grace period, once their work is promoted. "+
 		"Using them again does not cancel this")

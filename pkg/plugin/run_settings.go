@@ -23,14 +23,15 @@ type settingsFlags struct {
 }
 
 func (s *settingsFlags) addFlags(flags *pflag.FlagSet) {
-	const allowed = " instead of the class's. Its allowedSettings must cover it"
+	const allowed = ", if the class's allowedSettings cover it"
 	flags.StringArrayVarP(&s.env, "env", "e", nil, "Set the environment variable `NAME=VALUE` in the sandbox. "+
 		"NAME alone copies its local value. May be repeated")
 	flags.StringVar(&s.image, "image", "", "Use this image"+allowed)
-	flags.StringVar(&s.cpu, "cpu", "", "Use this CPU limit, such as 2 or 500m,"+allowed)
-	flags.StringVar(&s.memory, "memory", "", "Use this memory limit, such as 2Gi,"+allowed)
-	flags.StringVar(&s.disk, "disk", "", "Use this disk limit, such as 10Gi,"+allowed)
-	flags.BoolVar(&s.noNetwork, "no-network", false, "Give the sandbox none of the Connections, Services and DNS of its class")
+	flags.StringVar(&s.cpu, "cpu", "", "Use this CPU limit, such as 2 or 500m"+allowed)
+	flags.StringVar(&s.memory, "memory", "", "Use this memory limit, such as 2Gi"+allowed)
+	flags.StringVar(&s.disk, "disk", "", "Use this disk limit, such as 10Gi"+allowed)
+	flags.BoolVar(&s.noNetwork, "no-network", false,
+		"Give the sandbox none of the Connections, Services and DNS of its class")
 }
 
 // settings returns nil if no flag asks for any. A flag with an empty value is an error, because a script's unset
@@ -67,7 +68,8 @@ func variablesOf(flags []string) (map[string]string, error) {
 		name, value, given := strings.Cut(flag, "=")
 		if !given {
 			if value, given = os.LookupEnv(name); !given {
-				return nil, fmt.Errorf("--env names %.40q, which is not set in your environment: set it, or write NAME=VALUE", name)
+				return nil, fmt.Errorf("--env names %.40q, which is not set in your environment: set it, or write NAME=VALUE",
+					name)
 			}
 		}
 		variables[name] = value
