@@ -25,6 +25,7 @@ func giveFullRoot(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	pod.SecurityContext.FSGroupChangePolicy = nil
 
 	main := &pod.Containers[0]
+	main.WorkingDir = "" // the container runtime would create a missing one for root, and not for the class's user
 	main.SecurityContext.AllowPrivilegeEscalation = ptr.To(true)
 	main.SecurityContext.Capabilities.Add = slices.Clone(fullRootCapabilities)
 	main.Command = append(main.Command, "--full-root")

@@ -18,6 +18,7 @@ func fullRootSandbox() *v1alpha1.Sandbox {
 func TestGolden_FullRoot(t *testing.T) {
 	s := fullRootSandbox()
 	s.Spec.Class.User = &v1alpha1.ClassUser{Name: "user", UID: new(int64(1000)), Sudo: true}
+	s.Spec.Class.WorkingDir = "/app"
 	pod := newPod(s)
 	UseToolsImage(pod, s, "tools:2")
 	assertGolden(t, "fullroot", pod)

@@ -24,6 +24,7 @@ type AcquireFacts struct {
 	ByUID         bool // the call is only for the claim with a certain UID, so that is never replaced
 	OtherUID      bool // the claim has another UID than that
 	KeepSuspended bool // the call may not resume the sandbox
+	KeepsWaiting  bool // the caller will ask again until the claim is Bound
 	Retries       bool // the call asks for this very claim to be replaced if it has failed
 
 	Recorded  bool // this call has already recorded on the claim that it is in use
@@ -41,6 +42,7 @@ const (
 	StepRenew                              // record the earlier use, and answer with the claim
 	StepAnswer                             // answer with the claim
 	StepWait                               // record that somebody waits for the claim, which wakes it, and wait until it changes
+	StepNoteWait                           // record that somebody waits for the claim, and look again
 	StepWaitUntilGone                      // wait until the claim, which is being deleted, is gone
 	StepAwaitSuspension                    // wait until the claim, which is about to be suspended, is so
 	StepAwaitMigration                     // wait until the handle's claim of format 1 has today's name
@@ -102,6 +104,9 @@ func NextStep(in AcquireFacts) AcquireStep {
 	case in.Full != "":
 		return RefuseFull
 	case NeedsFixing(v1alpha1.ReadyCondition(claim.Status.Conditions).Reason):
+		if in.KeepsWaiting && !in.Recorded && !in.DryRun {
+			return StepNoteWait // a quota may admit the pod once another sandbox has ended
+		}
 		if claim.Status.ReleaseAt != nil && !in.Recorded && !in.DryRun {
 			return StepUse // which cancels the release
 		}

@@ -1,9 +1,11 @@
 package lifecycle
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
+	"path"
 	"slices"
 	"strings"
 
@@ -86,7 +88,7 @@ func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSet
 	for _, choice := range sizeChoices(class, settings) {
 		out.Resources = resized(out.Resources, choice.resource, choice.asked)
 		if choice.resource == corev1.ResourceEphemeralStorage {
-			out.Filesystem = withScratchLimit(out.Filesystem, choice.asked)
+			out.Filesystem = withScratchLimit(class, choice.asked)
 		}
 	}
 	return &out
@@ -121,12 +123,14 @@ func portion(of resource.Quantity, share float64, name corev1.ResourceName) reso
 	return *resource.NewQuantity(int64(math.Round(float64(of.Value())*share)), resource.BinarySI)
 }
 
-// withScratchLimit lets each scratch volume on disk take the whole disk. The pod's limit still bounds their sum.
-func withScratchLimit(filesystem *v1alpha1.Filesystem, limit resource.Quantity) *v1alpha1.Filesystem {
-	if filesystem == nil {
-		return nil
+// withScratchLimit lets each scratch volume on disk take the whole disk, also the one that a pod gets at /tmp by default.
+// The pod's limit still bounds their sum.
+func withScratchLimit(class *v1alpha1.SandboxClassSpec, limit resource.Quantity) *v1alpha1.Filesystem {
+	out := cmp.Or(class.Filesystem.DeepCopy(), &v1alpha1.Filesystem{})
+	isTmp := func(volume v1alpha1.ScratchVolume) bool { return path.Clean(volume.MountPath) == "/tmp" }
+	if !class.FullRoot && !slices.ContainsFunc(out.Scratch, isTmp) { // last, because the first is the working folder
+		out.Scratch = append(out.Scratch, v1alpha1.ScratchVolume{Name: v1alpha1.ReservedScratchName, MountPath: "/tmp"})
 	}
-	out := filesystem.DeepCopy()
 	for i := range out.Scratch {
 		if out.Scratch[i].Medium != v1alpha1.ScratchMediumMemory {
 			out.Scratch[i].SizeLimit = limit

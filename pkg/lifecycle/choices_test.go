@@ -59,7 +59,12 @@ func TestResolve_AppliesImageAndSize_AndLeavesTheClassAlone(t *testing.T) {
 	assert.Equal(t, amounts{"cpu": "200m", "memory": "256Mi", "ephemeral-storage": "0"}, texts(spec.Class.Resources.Requests))
 	assert.Equal(t, "10Gi", spec.Class.Filesystem.Scratch[0].SizeLimit.String())
 	assert.Equal(t, "64Mi", spec.Class.Filesystem.Scratch[1].SizeLimit.String())
+	assert.Equal(t, v1alpha1.ScratchVolume{Name: v1alpha1.ReservedScratchName, MountPath: "/tmp", SizeLimit: *quantity("10Gi")},
+		spec.Class.Filesystem.Scratch[2])
 	assert.Equal(t, permissiveClass(), class)
+
+	class.FullRoot = true
+	assert.Len(t, WithSettings(class, settings{Disk: quantity("10Gi")}).Filesystem.Scratch, 2, "no volume covers the image's /tmp")
 }
 
 func TestResized_Request(t *testing.T) {
@@ -169,4 +174,9 @@ func TestDecide_FullRoot_NeedsTheNamespacesPermission(t *testing.T) {
 
 	class.FullRoot = false
 	assert.NotNil(t, places.Decide().Placements[0].Create, "other classes need no permission")
+}
+
+func TestDifferingSetting_NoNetwork_MeetsRequireNoEgress(t *testing.T) {
+	assert.Empty(t, DifferingSetting(settings{RequireNoEgress: true}, settings{NoNetwork: true}))
+	assert.Equal(t, "requireNoEgress", DifferingSetting(settings{RequireNoEgress: true}, settings{}))
 }

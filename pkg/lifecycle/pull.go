@@ -17,7 +17,11 @@ var (
 		"manifest unknown", "name unknown", "no match for platform", "no image found in", "pull access denied",
 		"access to the resource is denied", "no basic auth credentials", "401 unauthorized", "403 forbidden",
 	}
-	pullLimits = []string{"too many requests", "rate limit", "quota exceeded", "rate exceeded"}
+	// These take precedence, because one message can have the errors of several mirrors or pull secrets.
+	pullDelays = []string{
+		"too many requests", "rate limit", "quota exceeded", "rate exceeded", "i/o timeout", "connection refused",
+		"service unavailable", "bad gateway", "failed to copy",
+	}
 )
 
 // FollowFor is Follow for a claim's own Sandbox. It fails a new claim at once if the image that it has asked for cannot
@@ -48,5 +52,5 @@ func pullRefused(image, message string) bool {
 	has := func(phrase string) bool { return strings.Contains(message, strings.ToLower(phrase)) }
 	isAboutImage := has(named.Name()+":") || has(named.Name()+"@")
 	unresolved := has("failed to resolve") && has(": not found") // a layer that is not found may be the node's fault
-	return isAboutImage && !slices.ContainsFunc(pullLimits, has) && (unresolved || slices.ContainsFunc(pullRefusals, has))
+	return isAboutImage && !slices.ContainsFunc(pullDelays, has) && (unresolved || slices.ContainsFunc(pullRefusals, has))
 }

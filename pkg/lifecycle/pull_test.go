@@ -45,6 +45,7 @@ func TestFollowFor_FailsFast_OnlyIfWaitingCannotHelp(t *testing.T) {
 		notResolved + "dial tcp: lookup registry.example.com: no such host":                false,
 		`failed to pull and unpack image "IMAGE": content digest sha256:1: not found`:      false,
 		`failed to resolve reference "registry.example.com/team/app-tools:1": : not found`: false,
+		"IMAGE: (Mirrors also failed: [manifest unknown]): dial tcp: i/o timeout":          false,
 		"pull QPS exceeded": false,
 	} {
 		verdict := FollowFor(pulling(message))

@@ -48,6 +48,7 @@ func SettingsOf(claim *v1alpha1.SandboxClaimSpec) v1alpha1.SandboxSettings {
 // DifferingSetting returns the API name of the first setting that is asked for with another value than it has, or "".
 // A setting that is empty or false is not asked for.
 func DifferingSetting(asked, has v1alpha1.SandboxSettings) string {
+	has.RequireNoEgress = has.RequireNoEgress || has.NoNetwork
 	for field, value := range reflect.ValueOf(asked).Fields() {
 		wanted := value.Interface()
 		unset := reflect.Zero(field.Type).Interface()

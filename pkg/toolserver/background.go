@@ -137,6 +137,12 @@ func (c call) isForeign(p *process.Job) bool {
 	return own != nil && own.UID != 0 && own.UID != p.User.Uid
 }
 
+// mayKill reports whether the model's user could kill a process by a command.
+func (c call) mayKill(pid int) bool {
+	own := c.runner.Files.User
+	return own == nil || own.UID == 0 || process.IsOwnedBy(pid, own.UID)
+}
+
 func listedCommand(p *process.Job) string {
 	command := strings.Join(append([]string{p.Asked.Program}, p.Asked.Args...), " ")
 	return clip.Prefix(command, maxListedCommand)
@@ -144,7 +150,7 @@ func listedCommand(p *process.Job) string {
 
 func (s *server) stopProcess(ctx context.Context, c call, in stopInput) (*processResult, error) {
 	p, err := s.findProcess(c, in.PID)
-	if err != nil && process.KillOffender(in.PID) {
+	if err != nil && c.mayKill(in.PID) && process.KillOffender(in.PID) {
 		return &processResult{PID: in.PID}, nil
 	}
 	if err != nil {

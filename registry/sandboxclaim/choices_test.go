@@ -72,13 +72,17 @@ func TestAcquire_FullRoot_NeedsTheNamespacesLabel(t *testing.T) {
 
 func TestKeepWaiting_PostponesTheExpiry_UpToItsLimit(t *testing.T) {
 	const interval = 9 * time.Minute
-	for _, phase := range []sandbox.Phase{sandbox.PhaseQueued, sandbox.PhasePending} {
+	for reason, phase := range map[string]sandbox.Phase{
+		v1alpha1.ReasonCeilingReached:   sandbox.PhaseQueued,
+		v1alpha1.ReasonImagePullBackOff: sandbox.PhasePending,
+		v1alpha1.ReasonPodRefused:       sandbox.PhasePending,
+	} {
 		for keepWaiting, limit := range map[bool]time.Duration{false: 0, true: v1alpha1.MaxKeepWaiting} {
 			w := newWorld(t, 10)
 			body := acquireOf("s", "shell/default", 0)
 			body.Spec.KeepWaiting = keepWaiting
 			w.hold("s", "shell/default")
-			w.becomes(shellClaim, phase, v1alpha1.ReasonCreating, "")
+			w.becomes(shellClaim, phase, reason, "")
 			created := w.clock.Now()
 			w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.LastUsedAt = &metav1.MicroTime{Time: created} })
 			for {
@@ -90,7 +94,7 @@ func TestKeepWaiting_PostponesTheExpiry_UpToItsLimit(t *testing.T) {
 				require.NoError(t, err)
 				w.clock.Step(interval)
 			}
-			assert.WithinRange(t, w.clock.Now(), created.Add(limit), created.Add(limit+time.Hour), "%s, %t", phase, keepWaiting)
+			assert.WithinRange(t, w.clock.Now(), created.Add(limit), created.Add(limit+time.Hour), "%s, %t", reason, keepWaiting)
 		}
 	}
 }

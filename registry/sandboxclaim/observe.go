@@ -95,7 +95,7 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 	facts := lifecycle.AcquireFacts{
 		Class: lifecycle.ClassOf(a.req.sandbox), Named: a.req.named, MustExist: a.req.mustExist, DryRun: a.req.dryRun, Renews: a.req.usedAt != nil,
 		Vanished: a.history.vanished(), Recreated: a.history.recreated, Replaced: a.history.replaces != "", KeepSuspended: a.req.keepSuspended,
-		ByUID: a.req.uid != "",
+		ByUID: a.req.uid != "", KeepsWaiting: a.req.keepWaiting,
 	}
 	if claim == nil {
 		facts.Unmigrated = a.awaitsMigration(ctx)

@@ -112,6 +112,9 @@ func (a *acquisition) take(ctx context.Context, step lifecycle.AcquireStep, clai
 		return progress{next: thenAnswer, claim: renewed}, err
 	case lifecycle.StepWait:
 		return a.await(ctx, claim)
+	case lifecycle.StepNoteWait:
+		_, err := a.record(ctx, claim)
+		return progress{next: thenStep}, err
 	case lifecycle.StepWaitUntilGone:
 		return progress{next: thenWait, blocked: stillBeingDeleted(a.req.name, claim)}, nil
 	case lifecycle.StepAwaitSuspension:

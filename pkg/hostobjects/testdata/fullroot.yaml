@@ -27,6 +27,7 @@ spec:
     - /.omnia/sandbox-tools
     - serve
     - --addr=:8080
+    - --workdir=/app
     - --max-saved-bytes=67108864
     - --full-root
     - --user=user

@@ -3,6 +3,7 @@ package front
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
@@ -79,10 +80,16 @@ func e2bCommand(runner *process.Runner, asked processConfig) (*exec.Cmd, error) 
 	return cmd, nil
 }
 
-// startError blames the request for all but the sandbox's limits.
+// ownFaults are the errors of a start that no request causes.
+var ownFaults = []unix.Errno{unix.EMFILE, unix.ENFILE, unix.ENOMEM, unix.EIO}
+
+// startError blames the request for all but the sandbox's limits and the tool server's own faults.
 func startError(cmd *exec.Cmd, err error) error {
 	if errors.Is(err, process.ErrTooMany) || errors.Is(err, process.ErrProcessLimit) {
 		return err
+	}
+	if errno, found := process.ErrnoOf(err); found && slices.Contains(ownFaults, errno) {
+		return fmt.Errorf("starting %.200q: %w", cmd.Path, err)
 	}
 	return invalid("starting %.200q: %w", cmd.Path, err)
 }

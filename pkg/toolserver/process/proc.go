@@ -37,6 +37,12 @@ func otherPIDs() (pids []int) {
 	return pids
 }
 
+// IsOwnedBy reports whether a process runs as this user.
+func IsOwnedBy(pid int, uid uint32) bool {
+	var info syscall.Stat_t
+	return syscall.Stat("/proc/"+strconv.Itoa(pid), &info) == nil && info.Uid == uid
+}
+
 // Alone reports whether there is no process but this one.
 func Alone() bool { return len(otherPIDs()) == 0 }
 
