@@ -98,7 +98,7 @@ class CreateTest(unittest.TestCase):
         wrong = {
             "image": ["", "a b", 1], "cpu": [0, -1, "two", "0.1m", True, math.nan, math.inf], "network": ["none", None],
             "memory": [0, "2GB", "512", "512m", " 1Gi", "1e999999999"], "disk": ["-1Gi", 0.5, b"1Gi"],
-            "timeout": [21601, math.inf, -1, None], "fail_on_loss": ["yes"], "on_progress": ["print"],
+            "fail_on_loss": ["yes"], "on_progress": ["print"],
         }
         for option, values in wrong.items():
             for value in values:
@@ -151,7 +151,7 @@ class CreateTest(unittest.TestCase):
     def test_it_waits_through_a_full_queue_and_the_death_of_a_gateway(self):
         heard = []
         answers = refusal(429, "MaxWaiting", "full"), HANG_UP, refusal(503, "NotReady", "pulling; call again"), ok()
-        self.create(*answers, metadata={"a": "b"}, timeout=21600, on_progress=heard.append)
+        self.create(*answers, metadata={"a": "b"}, timeout=math.inf, on_progress=heard.append)
         self.assertEqual([heard[0], heard[2]], ["full", "pulling"])
         self.assertEqual([self.body(i)["waitSeconds"] for i in range(4)], [2, 10, 10, 10])
         self.assertEqual(len({path for path, _ in self.server.requests}), 1)

@@ -5,9 +5,7 @@ import { unconfirmed } from "./choices.js";
 import { Interrupted, Limit, NotReady, SandboxError } from "./errors.js";
 import { lacksRoute } from "./front.js";
 import * as gateway from "./gateway.js";
-import { wrongOption } from "./options.js";
 
-const maxWaitSeconds = 6 * 3600;
 // How long the gateway holds a request before it says what the sandbox waits for: the first one, and each later one.
 const firstPollSeconds = 2;
 const pollSeconds = 10;
@@ -22,12 +20,6 @@ const endSeconds = 5;
 /** @typedef {import("./front.js").Front} Front */
 
 const now = () => performance.now() / 1000;
-
-/** @param {number | undefined} timeout */
-export function checkTimeout(timeout) {
-  if (timeout === undefined || (timeout >= 0 && timeout <= maxWaitSeconds)) return;
-  throw wrongOption("timeout", timeout, `a number of seconds up to ${maxWaitSeconds} (6 hours)`);
-}
 
 /** One caller's wait for a sandbox. */
 export class Acquisition {

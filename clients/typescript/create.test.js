@@ -54,7 +54,7 @@ test("a wrong option is named before any request", async () => {
   const wrong = {
     image: ["", "a b", 1], cpu: [0, -1, "two", "0.1m", true, NaN, Infinity], network: ["none", null],
     memory: [0, "2GB", "512", "512m", " 1Gi", "1e999999999"], disk: ["-1Gi", 0.5, null],
-    timeout: [21601, Infinity, -1, NaN], failOnLoss: ["yes"], onProgress: ["log"],
+    failOnLoss: ["yes"], onProgress: ["log"],
   };
   for (const [option, values] of Object.entries(wrong)) {
     for (const value of values) {
@@ -115,7 +115,7 @@ test("with failOnLoss a broken command is never the tool's error", async () => {
 test("it waits through a full queue and the death of a gateway", async () => {
   const heard = [];
   const breakOff = (response) => response.write("{", () => response.destroy());
-  const options = { metadata: { a: "b" }, timeout: 21600, onProgress: (text) => heard.push(text) };
+  const options = { metadata: { a: "b" }, timeout: Infinity, onProgress: (text) => heard.push(text) };
   await create(options, refusal(429, "MaxWaiting", "full"), breakOff, refusal(503, "NotReady", "pulling; call again"));
   assert.deepEqual([heard[0], heard[2]], ["full", "pulling"]);
   assert.deepEqual(bodies().map((body) => body.waitSeconds), [2, 10, 10, 10]);

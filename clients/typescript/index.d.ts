@@ -7,7 +7,7 @@ export { CodeContexts } from "./code.js";
  * @property {import("./client.js").Client} [client] The gateway and the credential. The default is the environment's.
  * @property {string} [sandbox] One of the runtime's sandboxes. The default is its only one.
  * @property {string} [namespace]
- * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180, and create's limit 6 hours.
+ * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180.
  * @property {string} [instance] Tells apart several sandboxes of one name in a session.
  * @property {string} [port] The name of the port of an image's own MCP server.
  * @property {string} [path] The path of that server.
@@ -333,7 +333,7 @@ export type ConnectOptions = {
     sandbox?: string | undefined;
     namespace?: string | undefined;
     /**
-     * How many seconds to wait for the sandbox. The default is 180, and create's limit 6 hours.
+     * How many seconds to wait for the sandbox. The default is 180.
      */
     timeout?: number | undefined;
     /**

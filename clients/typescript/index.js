@@ -2,7 +2,7 @@
 // Run commands and work with files in Omnia sandboxes. `npm run types` generates the .d.ts files from the comments.
 import { constants, isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
-import { Acquisition, checkTimeout, discard } from "./acquire.js";
+import { Acquisition, discard } from "./acquire.js";
 import { callSeconds, retry, slackSeconds, within } from "./attempts.js";
 import { amount, choicesOf, mib } from "./choices.js";
 import { CodeContexts, runCode } from "./code.js";
@@ -40,7 +40,7 @@ const killsAtOnce = 16;
  * @property {import("./client.js").Client} [client] The gateway and the credential. The default is the environment's.
  * @property {string} [sandbox] One of the runtime's sandboxes. The default is its only one.
  * @property {string} [namespace]
- * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180, and create's limit 6 hours.
+ * @property {number} [timeout] How many seconds to wait for the sandbox. The default is 180.
  * @property {string} [instance] Tells apart several sandboxes of one name in a session.
  * @property {string} [port] The name of the port of an image's own MCP server.
  * @property {string} [path] The path of that server.
@@ -178,7 +178,6 @@ export class Sandbox {
   static async create(runtime, options = {}) {
     const given = tolerated("Sandbox.create", options, `${connectOptions} ${createOptions} ${settingOptions}`);
     const { envs, metadata, keepFor, endAfter, suspendAtEnd, timeout, failOnLoss = false, onProgress, signal } = given;
-    checkTimeout(timeout);
     const choices = choicesOf(given);
     if (typeof failOnLoss !== "boolean") throw wrongOption("failOnLoss", failOnLoss, "true or false");
     if (onProgress && typeof onProgress !== "function") throw wrongOption("onProgress", onProgress, "a function");

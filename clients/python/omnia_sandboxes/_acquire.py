@@ -11,13 +11,12 @@ from typing import Any
 
 from . import _mcp, _settings
 from ._blocking import notify
-from ._errors import Interrupted, Limit, NotReady, SandboxError, wrong_option
+from ._errors import Interrupted, Limit, NotReady, SandboxError
 from ._front import Front
 from ._http import after
 from ._output import OnText
 from ._refusals import NoRoute
 
-MAX_WAIT_SECONDS = 6 * 3600
 # How long the gateway holds a request before it says what the sandbox waits for: the first one, and each later one.
 FIRST_POLL_SECONDS = 2
 POLL_SECONDS = 10
@@ -27,11 +26,6 @@ POLL_SLACK_SECONDS = 30
 PASSING_LIMITS = ("MaxWaiting", "TooManyRequests")
 # How long an acquire that was broken off may still be on its way to the server.
 IN_FLIGHT_SECONDS = 0.5
-
-
-def check_timeout(timeout: float) -> None:
-    if not _settings.is_number(timeout) or not 0 <= timeout <= MAX_WAIT_SECONDS:
-        raise wrong_option("timeout", timeout, f"a number of seconds up to {MAX_WAIT_SECONDS} (6 hours)")
 
 
 class Acquisition:
@@ -80,7 +74,7 @@ class Acquisition:
         self._front.fail_on_loss = True
 
     async def _poll(self, body: Mapping[str, object]) -> Any:
-        seconds = max(1, min(self._poll_seconds, math.floor(self._deadline - time.monotonic())))
+        seconds = max(1, math.floor(min(self._poll_seconds, self._deadline - time.monotonic())))
         self._poll_seconds = POLL_SECONDS
         deadline = min(self._deadline, after(seconds + POLL_SLACK_SECONDS))
         try:

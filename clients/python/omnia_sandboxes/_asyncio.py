@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import _code, _gateway, _info, _mcp, _settings
-from ._acquire import Acquisition, check_timeout, discard
+from ._acquire import Acquisition, discard
 from ._blocking import clean_up
 from ._client import Client
 from ._code import AsyncCodeContexts, Execution, Result
@@ -69,7 +69,6 @@ class AsyncSandbox:
         fail_on_loss: bool = False, on_progress: OnText | None = None,
     ) -> Self:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. See Sandbox.create."""
-        check_timeout(timeout)
         chosen = _settings.chosen(image, cpu, memory, disk, network)
         if not isinstance(fail_on_loss, bool):
             raise wrong_option("fail_on_loss", fail_on_loss, "True or False")

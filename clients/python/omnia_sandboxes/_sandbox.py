@@ -58,7 +58,7 @@ class Sandbox:
         image, cpu, memory and disk replace the class's, as far as it allows. cpu is a number of cores or a quantity.
         memory and disk are a number of MiB or a quantity such as "2Gi". network=False gives up the class's network.
         With fail_on_loss, calls raise Lost once the sandbox has restarted or got a new pod.
-        timeout may be up to 6 hours, and on_progress hears what the sandbox waits for.
+        on_progress hears what the sandbox waits for. The server keeps it waiting for at most 6 hours.
         """
         return cls._of(wait(AsyncSandbox.create(
             runtime, session, sandbox, namespace, timeout=timeout, instance=instance, port=port, path=path,

@@ -27,7 +27,7 @@ def amount(quantity: object) -> Fraction | None:
     return Fraction(number + exponent) * FACTORS[unit]
 
 
-def is_number(value: object) -> bool:
+def _is_number(value: object) -> bool:
     return isinstance(value, (int, float)) and not isinstance(value, bool) and math.isfinite(value)
 
 
@@ -68,7 +68,7 @@ def _canonical(name: str, value: object) -> object:
 
 
 def _cpu(cores: float | str) -> str:
-    quantity = f"{round(float(cores) * 1000)}m" if is_number(cores) else cores
+    quantity = f"{round(float(cores) * 1000)}m" if _is_number(cores) else cores
     if (amount(quantity) or 0) < FACTORS["m"]:
         raise wrong_option("cpu", cores, 'a number of cores from 0.001, or a quantity such as "500m"')
     return str(quantity)
@@ -76,7 +76,7 @@ def _cpu(cores: float | str) -> str:
 
 def _size(option: str, size: float | str) -> str:
     """Less than a MiB is a mistake: "512" means bytes, and "512m" thousandths of a byte."""
-    quantity = f"{math.floor(float(size))}Mi" if is_number(size) else size
+    quantity = f"{math.floor(float(size))}Mi" if _is_number(size) else size
     if (amount(quantity) or 0) < MIB:
         raise wrong_option(option, size, 'a number of MiB from 1, or a quantity of at least 1Mi such as "2Gi"')
     return str(quantity)

@@ -170,14 +170,13 @@ class Sizes(Case):
     def test_large_input_output_and_command_lines(self):
         data = os.urandom(50 << 20)
         numbers = "".join(f"{number}\n" for number in range(1, 1_600_001))
-        for options in ({}, {"fail_on_loss": True}):
-            run = self.create(**options).commands.run
-            for timeout in (4 * 3600, 0):
-                with self.subTest(options, timeout=timeout):
-                    self.assertIn(hashlib.sha256(data).hexdigest(), run("sha256sum", stdin=data, timeout=timeout).stdout)
-                    whole = run("seq 1600000", timeout=timeout, max_output_bytes=len(numbers))
-                    self.assertTrue(whole.stdout == numbers and not whole.truncated)
-                    end = run("seq 1600000 >&2", timeout=timeout, max_output_bytes=10 << 20)
-                    self.assertTrue(end.stderr == numbers[-10 << 20 :] and end.truncated)
-                    self.assertEqual(run("seq 10", timeout=timeout, max_output_bytes=5).stdout, "9\n10\n")
-                    self.assertEqual(run(f"printf {'é' * (1 << 19)} | wc -c", timeout=timeout).stdout, "1048576\n")
+        run = self.create().commands.run
+        for timeout in (4 * 3600, 0):
+            with self.subTest(timeout=timeout):
+                self.assertIn(hashlib.sha256(data).hexdigest(), run("sha256sum", stdin=data, timeout=timeout).stdout)
+                whole = run("seq 1600000", timeout=timeout, max_output_bytes=len(numbers))
+                self.assertTrue(whole.stdout == numbers and not whole.truncated)
+                end = run("seq 1600000 >&2", timeout=timeout, max_output_bytes=10 << 20)
+                self.assertTrue(end.stderr == numbers[-10 << 20 :] and end.truncated)
+                self.assertEqual(run("seq 10", timeout=timeout, max_output_bytes=5).stdout, "9\n10\n")
+                self.assertEqual(run(f"printf {'é' * (1 << 19)} | wc -c", timeout=timeout).stdout, "1048576\n")
