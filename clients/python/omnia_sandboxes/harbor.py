@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import functools
 import posixpath
+import shlex
+import stat
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
@@ -31,6 +33,8 @@ T = TypeVar("T")
 ROOT = "root"
 # How long a sandbox may take to show that it is still there.
 PROBE_SECONDS = 20
+# This many paths stay within the kernel's limit on a program's arguments.
+PATHS_PER_CHMOD = 400
 
 
 class OmniaOptions(EnvironmentOptions):
@@ -230,6 +234,10 @@ class OmniaEnvironment(BaseEnvironment):
 
     async def upload_dir(self, source_dir: Path | str, target_dir: str) -> None:
         await self._repeat(lambda sandbox: sandbox.files.upload(source_dir, target_dir, user=ROOT))
+        if script := await asyncio.to_thread(_chmod_script, Path(source_dir)):
+            result = await self.exec(script, cwd=target_dir, user=ROOT)
+            if result.return_code:
+                raise RuntimeError(f"could not set the modes of the folders in {target_dir}: {result.stderr}")
 
     async def download_file(self, source_path: str, target_path: Path | str) -> None:
         if Path(target_path).is_dir():
@@ -242,6 +250,20 @@ class OmniaEnvironment(BaseEnvironment):
     async def _download(self, source: str, target: Path | str) -> None:
         if skipped := await self._repeat(lambda sandbox: sandbox.files.download(source, target, user=ROOT)):
             self.logger.warning("Did not download %d entries of %s, such as %r", len(skipped), source, skipped[0])
+
+
+def _chmod_script(source: Path) -> str:
+    """Returns commands for the modes that an upload does not keep: it creates folders with the sandbox's umask."""
+    paths_by_mode: dict[int, list[str]] = {}
+    for path in source.rglob("*"):
+        mode = path.lstat().st_mode
+        if stat.S_ISDIR(mode) and stat.S_IMODE(mode) != mode & 0o755 | 0o700:
+            paths_by_mode.setdefault(stat.S_IMODE(mode), []).append(path.relative_to(source).as_posix())
+    return " && ".join(
+        f"chmod {mode:o} -- {shlex.join(paths[first : first + PATHS_PER_CHMOD])}"
+        for mode, paths in paths_by_mode.items()
+        for first in range(0, len(paths), PATHS_PER_CHMOD)
+    )
 
 
 async def _is_folder(sandbox: AsyncSandbox, path: str) -> bool:
