@@ -17,7 +17,7 @@ from contextlib import suppress
 from typing import Any
 
 from . import _lease
-from ._acquire import MAX_WAIT_SECONDS, discard
+from ._acquire import discard
 from ._asyncio import AsyncSandbox
 from ._blocking import in_thread
 from ._client import Client
@@ -30,6 +30,8 @@ RUN_KEY = "run"
 
 DEFAULT_LEASE_SECONDS = 300
 DEFAULT_START_SECONDS = 3600
+# The server keeps a claim waiting for this long.
+MAX_WAIT_SECONDS = 6 * 3600
 # How long a sandbox stays if the user has asked not to clean up. It is the server's default for --max-keep.
 KEPT_SECONDS = 24 * 3600
 # How long ending a sandbox is retried. After that, its lease ends it.
