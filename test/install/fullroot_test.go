@@ -23,11 +23,12 @@ const inFullRoot = `export PYTHONPATH="$ROOT/bin/python"; cd "$ROOT/test/install
 func TestFullRoot(t *testing.T) { newEvaluator(t).usesFullRoot() }
 
 func (e evaluator) usesFullRoot() {
+	// E2B's create gives up within a minute, so it must not compete with the other subtests for the node.
+	e.t.Run("E2B's SDK", func(t *testing.T) { e.in(t).usesE2B() })
 	for name, subtest := range map[string]func(evaluator){
 		"Debian's packages":     evaluator.installsPackages,
 		"images and users":      func(e evaluator) { e.inits(""); e.passesUnittest("test_images") },
 		"a lost sandbox":        func(e evaluator) { e.inits(""); e.passesUnittest("test_losses") },
-		"E2B's SDK":             evaluator.usesE2B,
 		"a size":                evaluator.choosesASize,
 		"a pool and no network": evaluator.givesUpTheNetwork,
 		"a rate limit":          evaluator.waitsOutARateLimit,
@@ -78,7 +79,7 @@ func (e evaluator) usesE2B() {
 }
 
 func (e evaluator) choosesASize() {
-	e.inits("")
+	e.inits("--memory 512Mi")
 	e.creates("large", `cpu=2, memory="2Gi", disk=3072`)
 
 	var resources corev1.ResourceRequirements
@@ -96,7 +97,7 @@ print(metrics.memory_limit >> 20, metrics.disk_limit >> 20)`))
 }
 
 func (e evaluator) givesUpTheNetwork() {
-	e.inits("--pool 1 --allow " + doubles.PackagesHost + " --ca-file " + e.caFile)
+	e.inits("--pool 1 --memory 512Mi --allow " + doubles.PackagesHost + " --ca-file " + e.caFile)
 	e.sees("1", "kubectl get sbp -n $NS -o jsonpath={..status.readyReplicas}")
 	e.passesUnittest("test_network")
 }
@@ -121,13 +122,14 @@ func (e evaluator) waitsOutARateLimit() {
 	output, err := io.ReadAll(lines)
 	require.NoError(e.t, err)
 	require.NoError(e.t, program.Wait(), "%s", output)
-	assert.Contains(e.t, string(output), "root in "+limited)
+	assert.Contains(e.t, string(output), "uid 0 in "+limited)
 }
 
 func (e evaluator) isRefusedSettings() {
 	e.inits("")
 	e.passesUnittest("test_refusals")
-	assert.Regexp(e.t, "tasks/missing:1.*not found", e.fails("kubectl sandbox run -n $NS --image $1 -- true", e.missingImage()))
+	refusal := e.fails("kubectl sandbox run -n $NS --image $1 -- true", e.missingImage())
+	assert.Regexp(e.t, "(?m)^error: .*tasks/missing:1: not found", refusal)
 	e.sees("No resources found", "kubectl get sbclaim,pods -n $NS")
 }
 
@@ -156,8 +158,8 @@ func (e evaluator) isRefusedFullRoot() {
 	assert.Contains(e.t, e.fails(e.exports()+inFullRoot+"python3 wait.py $1", framework.AppImage), label+"=allowed")
 
 	e.does("kubectl label --overwrite namespace $NS $1=allowed $2=restricted", label, level)
-	e.t.Log(e.sees("restricted", run+" || true"))
-	assert.Contains(e.t, e.prints("kubectl sandbox init -n $NS --apply --full-root --image $1 || true", framework.AppImage), "restricted")
+	e.t.Log(e.sees(level+"=baseline", run+" || true"))
+	assert.Contains(e.t, e.fails("kubectl sandbox init -n $NS --apply --full-root"), level+"=baseline")
 	assert.Equal(e.t, "restricted", e.does(labelOf, level), "init must not lower the level")
 }
 
@@ -180,7 +182,8 @@ func (e evaluator) usesThePlugin() {
 	first := e.runsPython(`print(Sandbox.connect("my-agent", "first").get_info().claim)`)
 	why := e.prints("kubectl sandbox why -n $NS $1", first)
 	assert.Contains(e.t, why, framework.AppImage)
-	assert.Contains(e.t, why, "1Gi")
+	assert.Contains(e.t, why, "memory 1Gi")
+	assert.Contains(e.t, why, "without network")
 
 	e.prints("kubectl sandbox release -n $NS --now --metadata run=one")
 	e.sees("No ", "kubectl sandbox ls -n $NS --metadata run=one")

@@ -6,6 +6,7 @@ from typing import Any
 
 from omnia_sandboxes import Sandbox
 
+NAMESPACE = os.environ["OMNIA_SANDBOX_NAMESPACE"]
 RUNTIME = os.environ["OMNIA_SANDBOX_RUNTIME"]
 DEBIAN = os.environ["TEST_IMAGE_DEBIAN"]
 APP = os.environ["TEST_IMAGE_APP"]
@@ -22,5 +23,4 @@ def output_of(sandbox: Sandbox, command: str, **options: Any) -> str:
 
 
 def kubectl(*arguments: str) -> str:
-    namespace = os.environ["OMNIA_SANDBOX_NAMESPACE"]
-    return subprocess.check_output(["kubectl", "--namespace", namespace, *arguments], text=True).strip()
+    return subprocess.check_output(["kubectl", "--namespace", NAMESPACE, *arguments], text=True).strip()

@@ -1,11 +1,12 @@
 """With fail_on_loss, a lost container is an error, and never an exit code or an empty sandbox."""
 
+import subprocess
 import time
 import unittest
 from typing import Callable
 
 from omnia_sandboxes import Interrupted, Lost, NotReady, Sandbox
-from support import APP, RUNTIME, kubectl, output_of
+from support import APP, NAMESPACE, RUNTIME, kubectl, output_of
 
 
 class LossesTest(unittest.TestCase):
@@ -41,5 +42,7 @@ class LossesTest(unittest.TestCase):
         self.assert_lost(lambda: kubectl("delete", "pod", self.pod, "--wait=false"))
 
     def test_a_restarted_container(self) -> None:
-        self.assert_lost(lambda: kubectl("exec", self.pod, "--", "bash", "-c", "(sleep 1; kill 1) &>/dev/null &"))
+        # The exec may end with the container, so its exit code says nothing.
+        kill = ["kubectl", "exec", "--namespace", NAMESPACE, self.pod, "--", "kill", "1"]
+        self.assert_lost(lambda: subprocess.run(kill, check=False))
         self.assertEqual(kubectl("get", "pod", self.pod, "-o", "jsonpath={..containerStatuses[0].restartCount}"), "1")
