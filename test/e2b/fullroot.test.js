@@ -14,7 +14,7 @@ const prints = async (command, more) => (await sandbox.commands.run(command, mor
 after(() => sandbox.kill());
 
 test("the default user has sudo", async () => {
-  assert.equal(await prints("echo $(whoami) $HOME $PWD $(sudo whoami)"), "user /home/user /home/user root");
+  assert.equal(await prints("echo $(whoami) $HOME $PWD $(sudo whoami)"), "user /home/user /app root");
   await prints("sudo apt-get update && sudo apt-get install --yes tmux", { timeoutMs: 300_000 });
   assert.match(await prints("tmux -V"), /^tmux \d/);
 });
