@@ -53,8 +53,9 @@ func (p *plugin) claimsWithMetadata(ctx context.Context, entries []string,
 
 // lsByMetadata finds the claims itself, and has kubectl print them, so that all of its formats work.
 func (p *plugin) lsByMetadata(cmd *cobra.Command, names, entries []string, everywhere bool) error {
-	if len(names) > 0 || cmd.Flags().Changed("sessions") || cmd.Flags().Changed("watch") {
-		return errors.New("--metadata cannot be combined with claim names, --sessions or --watch")
+	// kubectl can neither watch several named objects nor sort their table.
+	if len(names) > 0 || slices.ContainsFunc([]string{"sessions", "watch", "sort-by"}, cmd.Flags().Changed) {
+		return errors.New("--metadata cannot be combined with claim names, --sessions, --watch or --sort-by")
 	}
 	among := &client.ListOptions{Raw: &metav1.ListOptions{ // the server parses the selectors
 		LabelSelector: cmd.Flag("selector").Value.String(),

@@ -92,6 +92,7 @@ func TestMetadata_BadFlags_SelectNothing(t *testing.T) {
 		"ls --metadata run":                         "write it as KEY=VALUE",
 		"ls a --metadata run=1":                     "cannot be combined",
 		"ls -w --metadata run=1":                    "cannot be combined",
+		"ls --sort-by .spec --metadata run=1":       "cannot be combined",
 		"ls --sessions --metadata run=1":            "cannot be combined",
 	} {
 		w := withRuns(t)
