@@ -25,6 +25,12 @@ func TestE2B_NewestSDK(t *testing.T) {
 	runNodeTests(t, harness.NewNamespace(t, "--e2b"), newestNodeTest+"sdk.test.js")
 }
 
+func TestE2B_UsersAndNoNetwork(t *testing.T) {
+	t.Parallel()
+	ns := harness.NewNamespace(t, "--e2b", "--full-root", "--internet")
+	runNodeTests(t, ns, "cd test/e2b; SDK=e2b-older node --test --test-reporter=spec root.test.js")
+}
+
 func TestE2B_Frameworks(t *testing.T) {
 	t.Parallel()
 	harness.RequireConda(t)

@@ -54,3 +54,11 @@ func TestPython(t *testing.T) {
 		})
 	}
 }
+
+func TestPython_FullRoot(t *testing.T) {
+	t.Parallel()
+	ns := harness.NewNamespace(t, "--e2b", "--full-root", "--internet", "--images=sandbox.omnia/*")
+	output := ns.Run(pytest, "newest", "test_root.py")
+	t.Log(output)
+	assert.Regexp(t, `[1-9]\d* passed`, output)
+}
