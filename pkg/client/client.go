@@ -143,7 +143,7 @@ func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Durati
 // group that is not served. It retries a refusal by the cluster's authorizer for five seconds, because a kube-apiserver that has just started does
 // not know the cluster's roles yet.
 //
-// To wait longer than the server lets a claim be Queued or Pending, set spec.KeepWaiting and raise the client's Deadline.
+// To wait longer than the server lets a claim be Queued or Pending, set spec.KeepWaiting and raise Deadline.
 //
 // To declare a mount for a user, or to acquire a sandbox with a mount more than once, use a Handle.
 func (c *Client) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, opts ...AcquireOption) (*Sandbox, error) {

@@ -30,7 +30,8 @@ func TestAcquire_PassesSettingsOn_AndAnswersWithTheConfirmedOnes(t *testing.T) {
 		NoNetwork: true,
 	}
 
-	said := w.acquire(`{"settings": {"image": "example.com/a", "cpu": 1.5, "memory": "2Gi", "disk": null, "noNetwork": true}}`)
+	said := w.acquire(`{"settings": {"image": "example.com/a", "cpu": 1.5, "memory": "2Gi",
+		"disk": null, "noNetwork": true}}`)
 
 	const settings = `"settings":{"image":"example.com/a","cpu":"1500m","memory":"2Gi","noNetwork":true}`
 	assert.Regexp(t, "^200 .*"+settings, said)
@@ -86,12 +87,12 @@ func TestAcquire_WithWaitSeconds_LifetimeCountsFromReadiness(t *testing.T) {
 		// These count from the request. has is the claim's endAt after the acquire.
 		asked, takes, sent, has, touched time.Duration
 	}{
-		"ready at once":             {"", time.Hour, 0, time.Hour, time.Hour, none},
-		"ready later":               {"", time.Hour, 8 * time.Second, time.Hour, time.Hour, time.Hour + 8*time.Second},
-		"shorter than the wait":     {"", time.Second, 8 * time.Second, 70 * time.Second, 70 * time.Second, 9 * time.Second},
-		"short, and running":        {v1alpha1.StateRunning, time.Second, 0, time.Second, 30 * time.Second, none},
-		"it had a longer one":       {"", time.Second, 8 * time.Second, 70 * time.Second, time.Hour, none},
-		"it had none, and keeps so": {"", time.Hour, 8 * time.Second, time.Hour, none, none},
+		"ready at once":       {"", time.Hour, 0, time.Hour, time.Hour, none},
+		"ready later":         {"", time.Hour, 8 * time.Second, time.Hour, time.Hour, time.Hour + 8*time.Second},
+		"short, and late":     {"", time.Second, 8 * time.Second, 70 * time.Second, 70 * time.Second, 9 * time.Second},
+		"short, and running":  {v1alpha1.StateRunning, time.Second, 0, time.Second, 30 * time.Second, none},
+		"it had a longer one": {"", time.Second, 8 * time.Second, 70 * time.Second, time.Hour, none},
+		"it had none":         {"", time.Hour, 8 * time.Second, time.Hour, none, none},
 	} {
 		w := newWorld(t, stateful)
 		began := w.clock.Now()

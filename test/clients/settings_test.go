@@ -67,7 +67,8 @@ func TestAPI_ShortLifetimeBeginsAfterTheWaitInTheQueue(t *testing.T) {
 	answered := make(chan string, 1)
 	go func() { answered <- responseTo(next) }()
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
-		assert.NotContains(c, responseTo(apiRequest(t, ns, "info", "second", "")), queued.EndAt.UTC().Format(time.RFC3339))
+		info := responseTo(apiRequest(t, ns, "info", "second", ""))
+		assert.NotContains(c, info, queued.EndAt.UTC().Format(time.RFC3339))
 	}, harness.Patience, 10*time.Millisecond)
 	decode(t, apiRequest(t, ns, "end", "first", ""), &struct{}{})
 

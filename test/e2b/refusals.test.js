@@ -28,7 +28,8 @@ test("a wrong, expired or revoked key is 401", async () => {
 });
 
 test("a restriction is never ignored", async () => {
-  await assert.rejects(Sandbox.create({ ...stranger, network: { allowOut: ["example.com"], denyOut: ["0.0.0.0/0"] } }), /Connection/);
+  const onlyOneHost = { allowOut: ["example.com"], denyOut: ["0.0.0.0/0"] };
+  await assert.rejects(Sandbox.create({ ...stranger, network: onlyOneHost }), /Connection/);
   await assert.rejects(Sandbox.create({ ...stranger, network: { denyOut: ["192.0.2.0/24"] } }), /Connection/);
   await assert.rejects(Sandbox.create({ network: { maskRequestHost: "example.com" } }), /network.maskRequestHost is not supported/);
 });

@@ -18,7 +18,7 @@ await commands.run("useradd --create-home ann && mkdir -m 700 /secret && echo hi
 after(() => sandbox.kill());
 
 test("allowInternetAccess: false gives up the network of the class", () => {
-  const specOf = (kind) => JSON.parse(execSync(`kubectl get -n $NS ${kind} -o json`, { encoding: "utf8" })).items[0].spec;
+  const specOf = (kind) => JSON.parse(execSync(`kubectl get -n $NS ${kind} -o json`).toString()).items[0].spec;
   assert.equal(specOf("sandboxclasses").connections.length, 1);
   assert.equal(specOf("sandboxes").egress, undefined);
   assert.deepEqual(specOf("networkpolicies").egress ?? [], []);

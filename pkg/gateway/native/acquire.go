@@ -90,10 +90,11 @@ func acquire(ctx context.Context, runtime core.Runtime, request acquireRequest) 
 // then.
 func keepWaiting(ctx context.Context, runtime core.Runtime, spec v1alpha1.SandboxAcquireSpec,
 	request acquireRequest) (status v1alpha1.SandboxAcquireStatus, err error) {
-	if *request.WaitSeconds < 1 {
-		return status, apierrors.NewBadRequest(fmt.Sprintf("waitSeconds is %v, but must be at least 1", *request.WaitSeconds))
+	seconds := *request.WaitSeconds
+	if seconds < 1 {
+		return status, apierrors.NewBadRequest(fmt.Sprintf("waitSeconds is %v, but must be at least 1", seconds))
 	}
-	wait := time.Duration(min(*request.WaitSeconds, runtime.Wait.Seconds()) * float64(time.Second))
+	wait := time.Duration(min(seconds, runtime.Wait.Seconds()) * float64(time.Second))
 	began := runtime.Clock.Now()
 	// A sandbox with a short lifetime must not end while it starts.
 	nextCall := core.TimeAfter(began, wait+retryGap)
