@@ -58,6 +58,8 @@ const (
 	// fullRootDisk leaves room for compilers and databases. Only fullRootDiskRequest is reserved on the node.
 	fullRootDisk        = "10Gi"
 	fullRootDiskRequest = "256Mi"
+	// fullRootMemory is for the tasks that name no limit of their own, and would fail for lack of memory.
+	fullRootMemory = "2Gi"
 	// sandboxesInUse is how many sandboxes the runtime may use at once.
 	sandboxesInUse = 10
 	// maxPool is the most replicas that a SandboxPool may have.
@@ -125,7 +127,8 @@ func (p *plugin) initCommand() *cobra.Command {
 		"the user is named user, and a pause keeps its home directory /home/user. "+
 		"With --full-root the user may use sudo, and a sandbox cannot be paused")
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, instead of the empty volume /work")
-	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox")
+	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox. "+
+		"With --full-root it defaults to "+fullRootMemory)
 	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder. "+
 		"With --full-root it limits all that a sandbox writes, and defaults to "+fullRootDisk)
 	cmd.Flags().IntVar(&o.Pool, "pool", 0, "Keep a pool of this many sandboxes ready, so that a new conversation does not wait for a pod")
@@ -150,6 +153,9 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	}
 	if o.FullRoot && !flags.Changed("disk") {
 		o.Disk = fullRootDisk
+	}
+	if o.FullRoot && !flags.Changed("memory") {
+		o.Memory = fullRootMemory
 	}
 	if o.E2B && o.Root {
 		return errors.New("--e2b and --root cannot be combined, because a sandbox that runs as root has no workspace for a pause to keep: give one of them")

@@ -2,7 +2,6 @@ package plugin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -23,9 +22,12 @@ const fullRootLabel = v1alpha1.LabelFullRoot + "=" + v1alpha1.FullRootAllowed
 // --apply. Nor does init print a Namespace object: applied to an existing namespace, that could lower its Pod Security
 // level.
 func (p *plugin) prepareFullRoot(ctx context.Context, o *initOptions) error {
+	if err := p.checkNoConversion(ctx, o); err != nil { // also without --apply, because the output may be piped to kubectl
+		return err
+	}
 	namespace := &corev1.Namespace{}
 	readErr := p.objects.Get(ctx, client.ObjectKey{Name: p.namespace}, namespace)
-	conflict := errors.Join(checkPodSecurity(namespace), p.checkNoConversion(ctx, o))
+	conflict := checkPodSecurity(namespace)
 	if conflict != nil && o.apply {
 		return conflict
 	}

@@ -81,9 +81,10 @@ func TestInit_FullRoot_LeavesTheImageAsItIs(t *testing.T) {
 	assert.Nil(t, class.Spec.AllowedSettings)
 	assert.Empty(t, class.Spec.Env)
 	assertYAML(t, `{requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 256Mi}, `+
-		`limits: {cpu: "1", memory: 512Mi, ephemeral-storage: 10Gi}}`, class.Spec.Resources)
+		`limits: {cpu: "1", memory: 2Gi, ephemeral-storage: 10Gi}}`, class.Spec.Resources)
 
-	small := printedClass(t, "--full-root --disk 100Mi").Spec.Resources
+	small := printedClass(t, "--full-root --disk 100Mi --memory 512Mi").Spec.Resources
+	assert.Equal(t, "512Mi", small.Limits.Memory().String())
 	assert.Equal(t, "100Mi", small.Limits.StorageEphemeral().String())
 	assert.Equal(t, "100Mi", small.Requests.StorageEphemeral().String())
 }
@@ -111,7 +112,7 @@ func TestInit_AllowedSettings_FollowTheFlags(t *testing.T) {
 			`{images: [example.com/a/*], maxCPU: "8", maxMemory: 16Gi, maxDisk: 20Gi}`, `{cpu: "1", memory: 16Gi}`,
 		},
 		"--full-root --max-cpu 500m --max-disk 2Gi": {
-			`{maxCPU: 500m, maxDisk: 2Gi}`, `{cpu: 500m, memory: 512Mi, ephemeral-storage: 2Gi}`,
+			`{maxCPU: 500m, maxDisk: 2Gi}`, `{cpu: 500m, memory: 2Gi, ephemeral-storage: 2Gi}`,
 		},
 	} {
 		t.Run(flags, func(t *testing.T) {
@@ -210,6 +211,15 @@ func TestInit_FullRootWithoutApply_NamesTheLabel_AndChangesNothing(t *testing.T)
 		assert.Equal(t, warns, strings.Contains(said, "Warning: namespace agents enforces the restricted"))
 		assert.Equal(t, labelSet{enforce: level}, w.namespaceLabels())
 	}
+}
+
+func TestInit_FullRootWithoutApply_PrintsNothingThatWouldConvertAClass(t *testing.T) {
+	w := newWorld(t)
+	w.others = append(w.others, &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell")})
+	code, said := w.run("init --full-root")
+	assert.Equal(t, 1, code)
+	assert.Contains(t, said, "does not convert a class")
+	assert.NotContains(t, said, "fullRoot: true")
 }
 
 func TestInit_ImagesWithoutFullRoot_LeavesTheNamespaceAlone(t *testing.T) {
