@@ -90,6 +90,14 @@ type initOptions struct {
 // MaxConcurrent returns the runtime's limit, against which free sandboxes count too.
 func (o initOptions) MaxConcurrent() int { return sandboxesInUse + o.Pool }
 
+// RequestedMemory returns the memory that a sandbox with full root requests. Larger sandboxes keep this proportion.
+func (o initOptions) RequestedMemory() string {
+	const share = 8
+	limit := resource.MustParse(o.Memory) // it has been checked
+	mebibytes := max(limit.Value()/share, requestedMemory.Value()) >> 20
+	return fmt.Sprintf("%dMi", mebibytes)
+}
+
 // RequestedDisk returns the ephemeral storage that a sandbox with full root requests.
 func (o initOptions) RequestedDisk() string {
 	if exceeds(fullRootDiskRequest, o.Disk) {

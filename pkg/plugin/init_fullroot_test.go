@@ -80,7 +80,7 @@ func TestInit_FullRoot_LeavesTheImageAsItIs(t *testing.T) {
 	assert.Nil(t, class.Spec.Filesystem)
 	assert.Nil(t, class.Spec.AllowedSettings)
 	assert.Empty(t, class.Spec.Env)
-	assertYAML(t, `{requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 256Mi}, `+
+	assertYAML(t, `{requests: {cpu: 50m, memory: 256Mi, ephemeral-storage: 256Mi}, `+
 		`limits: {cpu: "1", memory: 2Gi, ephemeral-storage: 10Gi}}`, class.Spec.Resources)
 
 	small := printedClass(t, "--full-root --disk 100Mi --memory 512Mi").Spec.Resources
