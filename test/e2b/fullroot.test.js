@@ -1,5 +1,5 @@
-// Users, sudo and allowInternetAccess, against a class of `kubectl sandbox init --e2b --full-root` whose image has sudo.
-// SDK=e2b-older selects version 2.45.0.
+// Users, sudo and allowInternetAccess, against a class of `kubectl sandbox init --e2b --full-root` whose image has
+// sudo. SDK=e2b-older selects version 2.45.0.
 import assert from "node:assert/strict";
 import { webcrypto } from "node:crypto";
 import { after, test } from "node:test";

@@ -11,6 +11,10 @@ requirements=test/evaluations/$harness/requirements.txt
 environment=bin/python-$harness
 install=("$environment/bin/pip" install --quiet --disable-pip-version-check)
 
+mkdir -p bin
+exec 9>"$environment.lock"
+flock 9
+
 if ! cmp --quiet "$requirements" "$environment/installed"; then
 	"$python" -m venv --clear "$environment"
 	"${install[@]}" --no-deps --requirement "$requirements"

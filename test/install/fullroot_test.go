@@ -172,7 +172,8 @@ func (e evaluator) usesThePlugin() {
 	e.creates("second", `metadata={"run": "one"}`)
 	e.creates("other", `image="`+framework.ReportsImage+`", metadata={"run": "two"}`)
 	claimsOf := func(run string) []string {
-		return strings.Fields(e.does("kubectl sandbox ls -n $NS --metadata run=$1 -o jsonpath={.items[*].metadata.name}", run))
+		const names = "kubectl sandbox ls -n $NS --metadata run=$1 -o jsonpath={.items[*].metadata.name}"
+		return strings.Fields(e.does(names, run))
 	}
 	require.Len(e.t, claimsOf("one"), 2)
 	listing := e.prints("kubectl sandbox ls -n $NS --metadata run=one")
