@@ -33,6 +33,8 @@ T = TypeVar("T")
 
 # How long a call is repeated while the gateway or the sandbox cannot be reached.
 OUTAGE_SECONDS = 60
+# How long a sandbox may take to show that it is still there.
+PROBE_SECONDS = 30
 # The timeout of a command that has none. The class's default is meant for models, and is far too short.
 UNLIMITED_SECONDS = 365 * 24 * 3600
 # How long the service's command is watched for an early failure, and the pause between two health checks.
@@ -49,6 +51,7 @@ class Calls:
         self.sandbox = sandbox
         self.fault: SandboxError | None = None
         self._config = config
+        self._last_was_cancelled = False
         self._folder = config.working_dir or "."
 
     async def prepare(self) -> None:
@@ -90,6 +93,11 @@ class Calls:
                 raise _os_error(error, command[0]) from error
             # These are a shell's exit codes for a program that is missing, and for one that cannot start.
             return ExecResult(False, 127 if error.code == "ENOENT" else 126, "", f"{error}\n")
+        if result.out_of_memory and self._config.memory is None:  # With Docker, this task would have had no limit.
+            message = "a command was killed at the class's memory limit, and the task names no limit of its own"
+            remedy = "set mem_limit in its compose file, or memory in its OmniaConfig"
+            self.fault = SandboxError(f"{message}: {remedy}", "OutOfMemory")
+            raise self.fault
         if result.timed_out:
             message = f"the command was killed at its timeout of {timeout} seconds"
             raise SandboxTimeoutError(message, result.stdout + result.stderr or None, reason="command")
@@ -120,23 +128,47 @@ class Calls:
                 raise
             raise _os_error(error, file) from error
 
+    async def check_cancelled_call(self) -> None:
+        """Records a fault if a time limit has cancelled the last call while it waited for a sandbox that is gone."""
+        if self.fault or not self._last_was_cancelled:
+            return
+        try:
+            await asyncio.wait_for(self.sandbox.files.exists("/"), PROBE_SECONDS)
+        except SandboxError as error:
+            self.fault = error
+        except asyncio.TimeoutError:
+            self.fault = Interrupted(f"the sandbox has not answered for {PROBE_SECONDS} seconds", "Interrupted")
+
     async def _call(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
         """Repeats an action that has not reached the sandbox, or that may run twice. It records a fault."""
         temporary = (NotReady, Limit, Interrupted) if repeatable else (NotReady, Limit)
         deadline = time.monotonic() + OUTAGE_SECONDS
         while not self.fault:
             try:
-                return await action()
+                result = await action()
+            except asyncio.CancelledError:
+                self._last_was_cancelled = True
+                raise
             except SandboxError as error:
                 if error.reason in USER_REASONS:
                     raise SandboxUserUnsupportedError(str(error)) from error
                 if error.reason == "TooLarge" or (isinstance(error, ToolError) and error.code):
                     raise
                 if isinstance(error, temporary) and time.monotonic() < deadline:
-                    await asyncio.sleep(min(error.retry_after or 0.5, 5))
+                    await self._pause_after(error)
                 else:
                     self.fault = self.fault or error
+            else:
+                self._last_was_cancelled = False
+                return result
         raise self.fault
+
+    async def _pause_after(self, error: SandboxError) -> None:
+        try:
+            await asyncio.sleep(min(error.retry_after or 0.5, 5))
+        except asyncio.CancelledError:  # The outage has used up the sample's time.
+            self.fault = self.fault or error
+            raise
 
     def _path(self, path: str | None) -> str:
         _refuse_null_bytes(path or "")

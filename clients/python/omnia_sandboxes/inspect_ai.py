@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import getpass
 import logging
+import math
 import os
 import socket
+import sys
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Literal, overload
@@ -17,6 +19,7 @@ from typing import Any, Literal, overload
 import sniffio
 import yaml
 from inspect_ai._util.error import PrerequisiteError
+from inspect_ai.solver._task_state import sample_state
 from inspect_ai.util import (
     ComposeConfig,
     ExecResult,
@@ -116,9 +119,14 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
     ) -> None:
         [environment] = (each.as_type(cls) for each in environments.values())
         _remaining.discard(environment)
-        await environment._run.end(environment.sandbox)
+        try:
+            if not interrupted:
+                await environment._calls.check_cancelled_call()
+        finally:
+            await environment._run.end(environment.sandbox)
         # A tool, solver or scorer may have caught the fault, as Inspect's MCP client does. Its score must not count.
         if environment._calls.fault and not interrupted:
+            _void_scores()
             raise environment._calls.fault
 
     @classmethod
@@ -136,7 +144,8 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
                 print(
                     f"Sandboxes kept for up to {_harness.KEPT_SECONDS // 3600} hours: {len(kept)}\n"
                     f"  List them: kubectl sandbox ls --metadata {_harness.RUN_KEY}={run.id}\n"
-                    f"  End them:  OMNIA_SANDBOX_RUNTIME={run.runtime} inspect sandbox cleanup omnia {run.id}"
+                    f"  End them:  OMNIA_SANDBOX_RUNTIME={run.runtime} inspect sandbox cleanup omnia {run.id}",
+                    file=sys.stderr,
                 )
 
     @classmethod
@@ -175,7 +184,15 @@ def _run_in(runtime: str | None) -> _harness.Run:
     name = _harness.runtime_name(runtime)
     if name not in _runs:
         _runs[name] = _harness.Run(HARNESS, name, logger=logger)
+        print(f"The sandboxes in {name} have the run ID {_runs[name].id}.", file=sys.stderr)
     return _runs[name]
+
+
+def _void_scores() -> None:
+    """Inspect counts the scores of a sample that has failed for good, unless they are NaN."""
+    state = sample_state()
+    for score in (state and state.scores or {}).values():
+        score.value = math.nan
 
 
 def _owner() -> str:

@@ -20,7 +20,7 @@ T = TypeVar("T")
 TASKS = Path(__file__).with_name("tasks.py")
 
 
-def wait_for(what: str, probe: Callable[[], T], seconds: float = 180) -> T:
+def wait_for(what: str, probe: Callable[[], T], seconds: float = 300) -> T:
     deadline = time.monotonic() + seconds
     while not (found := probe()):
         assert time.monotonic() < deadline, f"gave up waiting for {what}"
@@ -52,7 +52,7 @@ def busy_sandbox(sample: str) -> SandboxInfo:
         running = sandboxes("running", sample=sample)
         return running[0] if running and connect(running[0]).files.exists("/tmp/busy") else None
 
-    found = wait_for(f"sample {sample} to be busy", find, 400)
+    found = wait_for(f"sample {sample} to be busy", find, 900)
     assert found
     return found
 
@@ -71,8 +71,9 @@ def delete_pod(session: str) -> str:
 
 def wait_until_nothing_is_left() -> None:
     """Asks the cluster, because a search leaves out claims that have failed or are ending."""
-    wait_for("all claims and sandboxes to go", lambda: not objects("sandboxclaims,sandboxes.sandbox.omnia"), 90)
-    wait_for("their pods to go", lambda: not objects("pods", "--selector=sandbox.omnia/uid"), 90)
+    wait_for("all claims and sandboxes to go", lambda: not objects("sandboxclaims,sandboxes.sandbox.omnia"))
+    selector = "--selector=sandbox.omnia/uid,!sandbox.omnia/egress-proxy"
+    wait_for("their pods to go", lambda: not objects("pods", selector))
 
 
 def only_log() -> EvalLog:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
+from collections.abc import Sequence
 from pathlib import Path
 
 import anyio
@@ -40,7 +41,7 @@ def answer_file() -> Scorer:
 
 
 @task
-def sums(count: int, held_in_command: list[int] | None = None, held_between_calls: int | None = None) -> Task:
+def sums(count: int, held_in_command: Sequence[str] = (), held_between_calls: int | None = None) -> Task:
     """Sample n must answer 3n, from files of two earlier calls.
 
     The model gets every fifth wrong, and skips every seventh. A held sample's first attempt stops in or after its
@@ -53,7 +54,7 @@ def sums(count: int, held_in_command: list[int] | None = None, held_between_call
         turn = sum(message.role == "assistant" for message in messages)
         attempts[n] += turn == 0
         first = f"echo {n} > first"
-        if attempts[n] == 1 and n in (held_in_command or []):
+        if attempts[n] == 1 and str(n) in held_in_command:
             first += f"; {BLOCK}"
         if attempts[n] == 1 and n == held_between_calls:
             first += "; touch /tmp/busy"

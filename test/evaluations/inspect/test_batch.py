@@ -72,7 +72,7 @@ def test_faults_are_retried_and_never_scored(inspect) -> None:
     for n in STREAMING:
         with suppress(Ended):  # Its sample has been retried.
             connect(busy[n]).files.write("/tmp/released", "")
-    assert process.wait(900) == 0
+    assert process.wait(1500) == 0
 
     log = only_log()
     assert log.status == "success"

@@ -8,22 +8,25 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any
 
+import anyio
 import pytest
 from inspect_ai import Task, eval
 from inspect_ai.dataset import Sample
 from inspect_ai.log import EvalLog
-from inspect_ai.scorer import CORRECT
+from inspect_ai.scorer import CORRECT, Scorer, includes
 from inspect_ai.solver import TaskState, solver
 from inspect_ai.tool import text_editor
-from inspect_ai.util import SandboxEnvironmentSpec, sandbox
+from inspect_ai.util import SandboxEnvironmentSpec, sandbox, time_limit
 from omnia_sandboxes import SandboxError
 from omnia_sandboxes.inspect_ai import OmniaConfig, OmniaSandboxEnvironment
 from support import delete_pod, wait_until_nothing_is_left
 from tasks import answer_file
 
 
-def evaluate(act: Callable[[], Awaitable[object]], sample: Sample | None = None, **options: Any) -> EvalLog:
-    """Runs one sample, which is right if the file answer holds 42."""
+def evaluate(
+    act: Callable[[], Awaitable[object]], sample: Sample | None = None, scorer: Scorer | None = None, **options: Any,
+) -> EvalLog:
+    """Runs one sample, which by default is right if the file answer holds 42."""
 
     @solver
     def acting():
@@ -33,7 +36,8 @@ def evaluate(act: Callable[[], Awaitable[object]], sample: Sample | None = None,
 
         return solve
 
-    task = Task([sample or Sample("input", target="42")], solver=acting(), scorer=answer_file(), sandbox="omnia")
+    samples = [sample or Sample("input", target="42")]
+    task = Task(samples, solver=acting(), scorer=scorer or answer_file(), sandbox="omnia")
     [log] = eval(task, model="mockllm/model", **options)
     return log
 
@@ -84,7 +88,25 @@ def test_a_fault_that_the_task_catches_is_still_retried(monkeypatch: pytest.Monk
     attempts.clear()
     log = evaluate(act, fail_on_error=False)
     assert log.samples[0].error
-    assert not log.results or [score.scored_samples for score in log.results.scores] in ([], [0])
+    assert [score.scored_samples for score in log.results.scores] == [0]
+
+
+def test_a_time_limit_does_not_hide_a_lost_sandbox(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A call to a node that has died hangs, which a deleted pod does not reproduce. The scorer reads no file."""
+    attempts = []
+
+    async def act() -> None:
+        package = sandbox().as_type(OmniaSandboxEnvironment).sandbox
+        attempts.append(package.session)
+        if len(attempts) == 1:
+            await package.kill(now=True)
+            monkeypatch.setattr(package.commands, "run", lambda *_, **__: anyio.sleep_forever())
+            with time_limit(1):
+                await sandbox().exec(["true"])
+
+    log = evaluate(act, scorer=includes(), retry_on_error=1)
+    assert [error.message.split("(")[0] for error in log.samples[0].error_retries] == ["Ended"]
+    assert len(attempts) == 2
 
 
 def test_a_missing_image_is_an_error_and_not_a_score() -> None:

@@ -14,6 +14,9 @@ from support import reaches_mirror, sandboxes, started
 
 pytestmark = pytest.mark.anyio
 
+# It grows slowly enough for the tool server to kill it before the kernel kills the container.
+EXHAUST_MEMORY = ["python3", "-c", "import time\nheld = []\nwhile True: held.append(b'x' * 2**22); time.sleep(0.01)"]
+
 
 async def test_a_compose_file_is_honoured() -> None:
     Path("compose.yaml").write_text("""
@@ -37,6 +40,13 @@ async def test_a_compose_file_is_honoured() -> None:
         result = await environment.exec(["sh", "-c", "whoami; pwd; echo $GREETING; curl -s localhost:8000/page"])
         assert result.stdout == "app\n/made/for/the/task\nhello\nhello app\n"
         assert not await reaches_mirror(environment)
+        assert (await environment.exec(EXHAUST_MEMORY)).returncode == 137, "the task's own limit gives a result"
+
+
+async def test_a_kill_at_a_memory_limit_that_the_task_did_not_name_is_a_fault() -> None:
+    async with started(None) as environment:
+        with pytest.raises(SandboxError, match="set mem_limit"):
+            await environment.exec(EXHAUST_MEMORY)
 
 
 @pytest.mark.parametrize(("config", "named"), [
