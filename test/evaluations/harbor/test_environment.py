@@ -1,4 +1,4 @@
-"""The calls that Harbor's agents and verifiers make, in one sandbox."""
+"""The calls that Harbor's agents and verifiers make."""
 
 import asyncio
 import stat
@@ -6,8 +6,9 @@ import stat
 import pytest
 from harbor.models.task.config import EnvironmentConfig
 from harbor.models.trial.paths import TrialPaths
-from omnia_sandboxes.harbor import OmniaEnvironment
-from support import IMAGE, PATIENCE_SECONDS, sandboxes
+from omnia_sandboxes import Sandbox
+from omnia_sandboxes.harbor import OmniaEnvironment, RuntimeRequestError
+from support import IMAGE, PATIENCE_SECONDS, RUNTIME, sandboxes
 
 
 @pytest.fixture(scope="module")
@@ -138,3 +139,15 @@ def test_a_download_can_be_filtered(wait, environment, sh, tmp_path):
     sh("mkdir /filtered && touch /filtered/{a.txt,b.log}")
     wait(environment.download_dir_filtered(source_dir="/filtered", target_dir=tmp_path, exclude=["*.log"]))
     assert [path.name for path in tmp_path.iterdir()] == ["a.txt"]
+
+
+def test_stop_reports_a_loss_that_a_cancelled_call_has_hidden(wait, tmp_path):
+    lost = OmniaEnvironment(tmp_path, "lost", "lost__env", TrialPaths(tmp_path), EnvironmentConfig(docker_image=IMAGE))
+    wait(lost.start(force_build=False))
+    with pytest.raises(TimeoutError):
+        wait(asyncio.wait_for(lost.exec("sleep infinity"), 0.1))
+    (info,) = sandboxes(task="lost")
+    Sandbox.connect(RUNTIME, info.session).kill(now=True)
+
+    with pytest.raises(RuntimeRequestError):
+        wait(lost.stop(delete=True))
