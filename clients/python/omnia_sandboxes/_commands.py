@@ -17,7 +17,7 @@ from ._front import Front, Stream, retry
 from ._http import after
 from ._output import KEPT_BYTES, OnText, Transcript
 from ._process import SERVICE, AsyncCommandHandle, Follower, Process
-from ._refusals import basic_error
+from ._refusals import ReadError, basic_error, tool_error
 from ._results import CommandResult, ProcessInfo
 
 # A call gets this long beyond its own work, for example to resume its sandbox.
@@ -188,11 +188,11 @@ async def _run(
 
 async def _start(
     front: Front, request: Mapping[str, Any], user: str | None, on_stdout: OnText | None = None,
-    on_stderr: OnText | None = None, kept_bytes: int = KEPT_BYTES,
+    on_stderr: OnText | None = None, kept_bytes: int = KEPT_BYTES, read_error: ReadError = tool_error,
 ) -> tuple[Process, Stream]:
     tag = str(uuid.uuid4())
     stream = await front.as_user(user).stream(SERVICE + "Start", {**request, "tag": tag})
-    first = await stream.next()
+    first = await stream.next(read_error)
     if first is None:
         raise interrupted("the stream ended early")
     process = Process(front, first["event"]["start"]["pid"], tag, on_stdout, on_stderr, kept_bytes)

@@ -8,15 +8,22 @@ from typing import Any, Literal
 
 from . import _commands
 from ._asyncio import AsyncSandbox
-from ._errors import Limit, NotReady, ToolError, interrupted
-from ._front import Stream
+from ._errors import Limit, NotReady, SandboxError, ToolError, interrupted
+from ._front import Front, Stream
 from ._process import REATTACH_DELAYS, Follower, Process
+from ._refusals import tool_error
 from ._results import CommandResult
 
-# How much of each stream's end is kept. A sandbox is not trusted with the memory of Harbor's process.
+# How much of the output's end is kept. A sandbox is not trusted with the memory of Harbor's process.
 MAX_OUTPUT_BYTES = 64 << 20
+# Docker's exit code for a command that it cannot start.
+CANNOT_START_CODE = 126
 
 OnOutput = Callable[[str, Literal["stdout", "stderr"]], Awaitable[None]]
+
+
+class _CannotStart(ToolError):
+    """The task has kept a command from starting, for example by removing its working folder."""
 
 
 async def run(
@@ -27,12 +34,16 @@ async def run(
 
     Harbor cancels an agent at its time limit and then grades its work, which may be a server that it has started.
     """
-    request = {**_commands._request(["bash", "-c", command], cwd, envs, timeout), "stdin": False}
-    process, stream = await _start(sandbox, request, user)
-    on_stdout = (lambda text: on_output(text, "stdout")) if on_output else None
-    on_stderr = (lambda text: on_output(text, "stderr")) if on_output else None
+    # The redirection is on the command's first line, so that the line numbers in bash's errors stay right.
+    arguments = ["bash", "-c", f"exec 2>&1; {command}"]
+    request = {**_commands._request(arguments, cwd, envs, timeout), "stdin": False}
     try:
-        result = await Follower(process, stream=stream).drain(on_stdout, on_stderr)
+        process, stream = await _start(sandbox._front, request, user)
+    except _CannotStart as error:
+        return CommandResult(f"{error}\n", "", CANNOT_START_CODE, timed_out=False, truncated=False)
+    on_text = (lambda text: on_output(text, "stdout")) if on_output else None
+    try:
+        result = await Follower(process, stream=stream).drain(on_text, on_text)
     except ToolError as error:  # Once the command has started, the task cannot be the cause.
         raise interrupted(error) from error
     if missed := process.transcript.missed_bytes:
@@ -40,11 +51,25 @@ async def run(
     return result
 
 
-async def _start(sandbox: AsyncSandbox, request: Mapping[str, Any], user: str | None) -> tuple[Process, Stream]:
+async def _start(front: Front, request: Mapping[str, Any], user: str | None) -> tuple[Process, Stream]:
     """Tries again only after the errors that show that the command has not started."""
     for delay in REATTACH_DELAYS:
         try:
-            return await _commands._start(sandbox._front, request, user, kept_bytes=MAX_OUTPUT_BYTES)
+            return await _start_once(front, request, user)
         except (NotReady, Limit) as error:
             await asyncio.sleep(error.retry_after or delay)
-    return await _commands._start(sandbox._front, request, user, kept_bytes=MAX_OUTPUT_BYTES)
+    return await _start_once(front, request, user)
+
+
+async def _start_once(front: Front, request: Mapping[str, Any], user: str | None) -> tuple[Process, Stream]:
+    return await _commands._start(front, request, user, kept_bytes=MAX_OUTPUT_BYTES, read_error=_start_error)
+
+
+def _start_error(body: Mapping[str, Any]) -> SandboxError:
+    """Blames the task for an invalid request or an unknown user, and the sandbox for everything else."""
+    error = tool_error(body)
+    if not isinstance(error, ToolError) or error.reason == "UnknownUser":
+        return error
+    if body["code"] == "invalid_argument":
+        return _CannotStart(str(error), error.reason)
+    return interrupted(error)

@@ -16,6 +16,9 @@ from harbor.models.trial.result import ExceptionInfo, TrialResult
 
 from ._errors import SandboxError, ToolError
 
+# The tool server's own shortages, which no path of a task causes.
+TOOL_SERVER_ERRNOS = ("EMFILE", "ENFILE", "ENOMEM", "EIO")
+
 
 class RuntimeRequestError(SandboxError):
     """The sandbox, or the way to it, has failed.
@@ -38,14 +41,9 @@ class Faults:
 
     def check(self) -> None:
         """Raises the fault, if there was one."""
-        if self._first is None:
-            return
-        try:
+        if self._first:
             message = f"the sandbox has failed ({self._first.reason}), so this trial has no score: {self._first}"
             raise RuntimeRequestError(message, self._first.reason) from self._first
-        except RuntimeRequestError as error:
-            self._replace_recorded_errors(error)
-            raise
 
     @contextmanager
     def watching(self) -> Iterator[None]:
@@ -53,20 +51,39 @@ class Faults:
         self.check()
         try:
             yield
-        except ToolError:
-            raise
         except SandboxError as error:
+            if _is_caused_by_task(error):
+                raise
             self.record(error)
             self.check()
 
-    def _replace_recorded_errors(self, error: RuntimeRequestError) -> None:
-        """Harbor keeps only a trial's first error. If that is a timeout, it would never retry the trial."""
-        if self.result is None:
-            return
-        for part in (self.result, *(self.result.step_results or ())):
-            recorded = part.exception_info
-            if recorded and recorded.exception_type not in (asyncio.CancelledError.__name__, type(error).__name__):
-                part.exception_info = ExceptionInfo.from_exception(error)
+    def report(self) -> None:
+        """Raises the fault, and makes it the result's error.
+
+        Harbor keeps only a trial's first error, and ignores one from the end of a verifier's sandbox. Either way, it
+        could record a timeout instead, which it never retries.
+        """
+        try:
+            self.check()
+        except RuntimeRequestError as error:
+            if self.result:
+                _replace_errors(self.result, ExceptionInfo.from_exception(error))
+            raise
+
+
+def _is_caused_by_task(error: SandboxError) -> bool:
+    if isinstance(error, ToolError):
+        return error.code not in TOOL_SERVER_ERRNOS
+    return error.reason == "TooLarge"  # Every attempt would exceed the limits of a download again.
+
+
+def _replace_errors(result: TrialResult, fault: ExceptionInfo) -> None:
+    steps = result.step_results or []
+    earlier_failed = [step for step in steps[:-1] if step.exception_info]
+    for part in (result, *earlier_failed, *steps[-1:]):
+        recorded = part.exception_info and part.exception_info.exception_type
+        if recorded not in (asyncio.CancelledError.__name__, fault.exception_type):
+            part.exception_info = fault
 
 
 _by_trial: weakref.WeakValueDictionary[UUID, Faults] = weakref.WeakValueDictionary()

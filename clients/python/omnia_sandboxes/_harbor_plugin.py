@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 from uuid import UUID
 
 from harbor.environments.factory import EnvironmentFactory
@@ -16,6 +16,7 @@ from harbor.models.trial.config import TrialConfig
 from harbor.models.trial.paths import TrialPaths
 from harbor.trial.hooks import TrialHookEvent
 from harbor.trial.network_policy import resolve_trial_network_plan
+from harbor.utils.logger import logger
 
 from . import _harbor_faults, _harbor_task
 
@@ -79,7 +80,17 @@ def _check(trial: TrialConfig, paths: TaskPaths) -> None:
                 mounts=trial.environment.mounts, network_policy=plan.agent_env_baseline, phase_network_policies=phases,
             )
         if is_verified and separate:
+            if steps and step is not steps[-1] and not trial.is_regrade:
+                _warn_of_two_sandboxes()
             construct(
                 environment_dir=separate.directory, task_env_config=separate.config,
                 network_policy=plan.verifier_env_baseline, phase_network_policies=[plan.verifier_phase],
             )
+
+
+@cache  # Once is enough.
+def _warn_of_two_sandboxes() -> None:
+    logger.warning(
+        "A task with steps and a separate verifier needs two sandboxes at once. Keep --n-concurrent below the "
+        "runtime's maxConcurrent, or its trials may wait for each other.",
+    )

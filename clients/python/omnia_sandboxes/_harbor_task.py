@@ -26,8 +26,7 @@ class ImageDefaults:
 def image_defaults(folder: Path) -> ImageDefaults:
     """Reads USER and ENTRYPOINT from the last stage of the Dockerfile."""
     instructions = _last_stage(folder / DOCKERFILE)
-    user = instructions.get("USER", "").partition(":")[0]
-    return ImageDefaults(user or None, _arguments(instructions.get("ENTRYPOINT", "[]")))
+    return ImageDefaults(instructions.get("USER"), _arguments(instructions.get("ENTRYPOINT", "[]")))
 
 
 def _last_stage(dockerfile: Path) -> dict[str, str]:

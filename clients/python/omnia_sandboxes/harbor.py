@@ -151,7 +151,7 @@ class OmniaEnvironment(BaseEnvironment):
         await self._upload_environment_dir_after_start()
         result = await self.ensure_dirs(self._mount_targets(writable_only=True))
         if result and result.return_code:
-            raise RuntimeError(f"could not create the folders for the logs: {result.stderr}")
+            raise RuntimeError(f"could not create the folders for the logs: {result.stdout}")
 
     async def run_healthcheck(self, healthcheck: HealthcheckConfig | None = None) -> None:
         await self._started()
@@ -173,7 +173,7 @@ class OmniaEnvironment(BaseEnvironment):
             self._sandbox = None
             if sandbox:
                 await self._run.end(sandbox)
-        self._faults.check()
+        self._faults.report()
 
     async def _probe(self, sandbox: AsyncSandbox) -> None:
         """Finds out whether a call that Harbor has timed out was waiting for a sandbox that is gone."""
@@ -213,7 +213,10 @@ class OmniaEnvironment(BaseEnvironment):
         self, command: str, cwd: str | None = None, env: dict[str, str] | None = None, timeout_sec: int | None = None,
         user: str | int | None = None,
     ) -> ExecResult:
-        """Runs a command with bash. As in Docker, a timeout is a RuntimeError, and a cancelled command runs on."""
+        """Runs a command with bash.
+
+        As in Docker, stdout has both streams, a timeout is a RuntimeError, and a cancelled command runs on.
+        """
         user = self._resolve_user(user)
         name = self._image_defaults.user if user is None else str(user)
         async with self._call() as sandbox:
@@ -221,11 +224,14 @@ class OmniaEnvironment(BaseEnvironment):
                 sandbox, command, cwd=cwd or self.task_env_config.workdir, envs=self._merge_env(env),
                 timeout=timeout_sec, user=name, on_output=self._output_callback(),
             )
+            if result.out_of_memory and self._effective_memory_mb is None:
+                message = "a command was killed at the class's memory limit, which the task has not asked for"
+                raise SandboxError(message + ": set memory_mb, or pass --override-memory-mb", "OutOfMemory")
         if result.truncated:
             self.logger.warning("Kept only the last %d bytes of a command's output", _harbor_commands.MAX_OUTPUT_BYTES)
         if result.timed_out:
             raise RuntimeError(f"Command timed out after {timeout_sec} seconds")
-        return ExecResult(stdout=result.stdout, stderr=result.stderr, return_code=result.exit_code)
+        return ExecResult(stdout=result.stdout + result.stderr, return_code=result.exit_code)
 
     async def upload_file(self, source_path: Path | str, target_path: str) -> None:
         if target_path.endswith("/") or await self._repeat(lambda sandbox: _is_folder(sandbox, target_path)):
@@ -237,7 +243,7 @@ class OmniaEnvironment(BaseEnvironment):
         if script := await asyncio.to_thread(_chmod_script, Path(source_dir)):
             result = await self.exec(script, cwd=target_dir, user=ROOT)
             if result.return_code:
-                raise RuntimeError(f"could not set the modes of the folders in {target_dir}: {result.stderr}")
+                raise RuntimeError(f"could not set the modes of the folders in {target_dir}: {result.stdout}")
 
     async def download_file(self, source_path: str, target_path: Path | str) -> None:
         if Path(target_path).is_dir():

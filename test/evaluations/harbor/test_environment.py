@@ -2,11 +2,16 @@
 
 import asyncio
 import stat
+import uuid
 
 import pytest
 from harbor.models.task.config import EnvironmentConfig
 from harbor.models.trial.paths import TrialPaths
-from omnia_sandboxes import Sandbox
+from harbor.models.trial.result import ExceptionInfo, StepResult, TrialResult
+from harbor.trial.errors import AgentTimeoutError
+from omnia_sandboxes import Sandbox, SandboxError
+from omnia_sandboxes._harbor_commands import _start_error
+from omnia_sandboxes._harbor_faults import Faults, of_trial
 from omnia_sandboxes.harbor import OmniaEnvironment, RuntimeRequestError
 from support import IMAGE, PATIENCE_SECONDS, RUNTIME, sandboxes
 
@@ -33,7 +38,7 @@ def environment(wait, tmp_path_factory):
 def sh(wait, environment):
     def run(command, **options):
         result = wait(environment.exec(command, **options))
-        assert result.return_code == 0, result.stderr
+        assert result.return_code == 0, result.stdout
         return result.stdout.strip()
 
     return run
@@ -48,9 +53,25 @@ def test_the_entrypoint_runs_with_the_variables_of_the_task(sh):
     assert sh("until [ -s /tmp/entered ]; do sleep 0.1; done; cat /tmp/entered") == "task sh -c sleep infinity"
 
 
-def test_a_command_gives_both_streams_and_its_exit_code(wait, environment):
-    result = wait(environment.exec("cat; hello >/dev/null && echo $PWD; echo no >&2; exit 3"))
-    assert (result.stdout, result.stderr, result.return_code) == ("/app\n", "no\n", 3)
+def test_a_command_gives_both_streams_in_order_and_its_exit_code(wait, environment):
+    result = wait(environment.exec("cat; echo no >&2; hello >/dev/null && echo $PWD; exit 3"))
+    assert (result.stdout, result.return_code) == ("no\n/app\n", 3)
+    assert "syntax error" in wait(environment.exec("fi")).stdout
+
+
+def test_a_missing_working_folder_is_an_exit_code(wait, environment):
+    result = wait(environment.exec("true", cwd="/removed"))
+    assert result.return_code == 126
+    assert "/removed" in result.stdout
+
+
+def test_a_start_that_the_tool_server_fails_by_itself_is_a_fault():
+    with pytest.raises(RuntimeRequestError, match="too many open files"), Faults().watching():
+        raise _start_error({"code": "internal", "message": "too many open files"})
+
+
+def test_exceeding_the_memory_limit_of_the_task_is_an_exit_code(wait, environment):
+    assert wait(environment.exec("tail /dev/zero")).return_code == 137
 
 
 def test_a_call_overrides_folder_variables_and_user(sh, environment):
@@ -58,6 +79,7 @@ def test_a_call_overrides_folder_variables_and_user(sh, environment):
         printed = sh("echo $PWD $LEVEL $(whoami) $HOME", cwd="/etc", env={"LEVEL": "call"})
         assert printed == "/etc call agent /home/agent"
         assert sh("whoami", user=0) == "root"
+        assert sh("id --group --name", user="agent:staff") == "staff"
 
 
 def test_long_commands_and_output_arrive_whole(sh):
@@ -76,7 +98,7 @@ def test_output_is_streamed_to_a_callback(wait, environment):
             await environment.exec("echo out; echo err >&2")
 
     wait(run())
-    assert heard == {"stdout": "out\n", "stderr": "err\n"}
+    assert heard == {"stdout": "out\nerr\n", "stderr": ""}
 
 
 def test_errors_of_the_task_leave_the_sandbox_usable(wait, environment, sh, tmp_path):
@@ -86,6 +108,9 @@ def test_errors_of_the_task_leave_the_sandbox_usable(wait, environment, sh, tmp_
         wait(environment.download_file("/missing", tmp_path / "missing"))
     with pytest.raises(Exception, match="nobody-here"):
         sh("true", user="nobody-here")
+    sh("mkdir /huge && truncate --size=5G /huge/sparse")
+    with pytest.raises(SandboxError, match="the folder has more than"):
+        wait(environment.download_dir("/huge", tmp_path))
     assert sh("echo usable") == "usable"
 
 
@@ -141,8 +166,13 @@ def test_a_download_can_be_filtered(wait, environment, sh, tmp_path):
     assert [path.name for path in tmp_path.iterdir()] == ["a.txt"]
 
 
-def test_stop_reports_a_loss_that_a_cancelled_call_has_hidden(wait, tmp_path):
+def test_stop_makes_a_loss_that_a_timeout_has_hidden_the_error_of_the_trial(wait, tmp_path):
     lost = OmniaEnvironment(tmp_path, "lost", "lost__env", TrialPaths(tmp_path), EnvironmentConfig(docker_image=IMAGE))
+    lost.context_id = uuid.uuid4()
+    faults = of_trial(lost.context_id)
+    timeout = ExceptionInfo.from_exception(AgentTimeoutError())
+    steps = [StepResult(step_name="one", exception_info=timeout), StepResult(step_name="two")]
+    faults.result = TrialResult.model_construct(step_results=steps)  # The plugin gives it the real one.
     wait(lost.start(force_build=False))
     with pytest.raises(TimeoutError):
         wait(asyncio.wait_for(lost.exec("sleep infinity"), 0.1))
@@ -151,3 +181,5 @@ def test_stop_reports_a_loss_that_a_cancelled_call_has_hidden(wait, tmp_path):
 
     with pytest.raises(RuntimeRequestError):
         wait(lost.stop(delete=True))
+
+    assert [error.exception_type for error in faults.result.recorded_exceptions()] == ["RuntimeRequestError"] * 3

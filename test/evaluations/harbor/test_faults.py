@@ -31,15 +31,17 @@ def write_gated_tasks(tasks):
     return ["in-agent", "in-verifier", "in-collection"]
 
 
-def test_a_deleted_pod_and_a_missing_image_give_errors_and_no_rewards(start_job, tasks):
+def test_a_deleted_pod_a_missing_image_and_a_small_class_give_errors_and_no_rewards(start_job, tasks):
     gated = write_gated_tasks(tasks)
     write_task(tasks / "missing-image", image=os.environ["TEST_IMAGE_MISSING"])
+    write_task(tasks / "no-memory-limit", solution="tail /dev/zero")
     job = start_job(tasks)
     for task in gated:
         delete_pod(job.at_gate(task))
 
-    assert job.outcomes() == dict.fromkeys([*gated, "missing-image"], FAULT)
+    assert job.outcomes() == dict.fromkeys([*gated, "missing-image", "no-memory-limit"], FAULT)
     assert "ImageNotFound" in job.results()["missing-image"]["exception_info"]["exception_message"]
+    assert "set memory_mb" in job.results()["no-memory-limit"]["exception_info"]["exception_message"]
 
 
 def test_a_retry_after_a_deleted_pod_gives_the_right_reward(start_job, tasks):

@@ -23,6 +23,11 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
     (tasks / "unbuilt-verifier/tests/Dockerfile").write_text("FROM scratch")
     write_task(tasks / "windows", 'os = "windows"')
     (tasks / "windows/tests/test.bat").write_text("")
+    steps = '[verifier]\nenvironment_mode = "separate"\n[[steps]]\nname = "one"\n[[steps]]\nname = "two"'
+    write_task(tasks / "steps", steps)
+    for step in ("one", "two"):
+        (tasks / "steps/steps" / step).mkdir(parents=True)
+        (tasks / "steps/steps" / step / "instruction.md").write_text("Do nothing.")
     expected = {
         "database": "several services (run postgres", "privileged": "a privileged container",
         "capable": "cap_add in docker-compose.yaml", "malformed": "without a valid mapping of services",
@@ -40,6 +45,7 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
     for task, words in expected.items():
         assert words in refusals[task]
     assert not list(job.folder.glob("*/config.json"))
+    assert "needs two sandboxes at once" in job.output
 
 
 def test_without_the_plugin_an_unsupported_task_stops_the_job_and_gets_no_score(start_job, tasks):
@@ -67,7 +73,7 @@ def test_a_wrong_setup_starts_no_job(start_job, tasks, variables, words):
 
 
 @pytest.mark.parametrize(("dockerfile", "expected"), [
-    ("FROM a\nUSER app\nuser 1000:1000\n# USER other", ImageDefaults("1000")),
+    ("FROM a\nUSER app\nuser 1000:1000\n# USER other", ImageDefaults("1000:1000")),
     ("FROM a AS build\nUSER app\nFROM b", ImageDefaults()),
     ("FROM --platform=linux/amd64 a AS base\nUSER app\nFROM base", ImageDefaults("app")),
     ("FROM a\nRUN echo \\\n# a comment\n  USER app", ImageDefaults()),
