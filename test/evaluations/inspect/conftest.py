@@ -36,7 +36,9 @@ def inspect(tmp_path: Path) -> Iterator[Callable[..., subprocess.Popen[bytes]]]:
     def start(*arguments: str) -> subprocess.Popen[bytes]:
         with open(tmp_path / "output", "ab") as output:
             program = Path(sys.executable).with_name("inspect")
-            started.append(subprocess.Popen([program, *arguments], stdout=output, stderr=output))
+            # A shell starts its background jobs with SIGINT ignored, which the program would inherit.
+            command = ["env", "--default-signal=INT", program, *arguments]
+            started.append(subprocess.Popen(command, stdout=output, stderr=output))
         return started[-1]
 
     yield start

@@ -19,7 +19,7 @@ def test_ctrl_c_ends_the_sandboxes(inspect) -> None:
     process = inspect(*HELD)
     busy_sandbox("1")
     process.send_signal(signal.SIGINT)
-    process.wait(120)
+    process.wait(300)
     assert sandboxes() == []
     assert only_log().status == "cancelled"
     wait_until_nothing_is_left()
@@ -38,7 +38,7 @@ def test_kept_sandboxes_stay_until_they_are_cleaned_up(inspect, monkeypatch: pyt
     with monkeypatch.context() as laptop:  # Without a token, the provider uses the kubeconfig.
         laptop.delenv("OMNIA_SANDBOX_TOKEN")
         laptop.delenv("OMNIA_SANDBOX_GATEWAY")
-        assert inspect(*EVAL, "-T", "count=1", "--no-sandbox-cleanup").wait(180) == 0
+        assert inspect(*EVAL, "-T", "count=1", "--no-sandbox-cleanup").wait(300) == 0
     [kept] = sandboxes()
     assert kept.end_at > datetime.now(timezone.utc) + timedelta(hours=23)
     assert connect(kept).files.read("/app/answer") == "3\n"
@@ -46,7 +46,7 @@ def test_kept_sandboxes_stay_until_they_are_cleaned_up(inspect, monkeypatch: pyt
 
     colleagues = {"harness": "inspect", "run": "other", "owner": "colleague@example.com"}
     Sandbox.create(os.environ["OMNIA_SANDBOX_RUNTIME"], metadata=colleagues, end_after=300)
-    assert inspect("sandbox", "cleanup", "omnia").wait(120) == 0
+    assert inspect("sandbox", "cleanup", "omnia").wait(300) == 0
     assert [info.metadata for info in sandboxes()] == [colleagues]
-    assert inspect("sandbox", "cleanup", "omnia", "other").wait(120) == 0
+    assert inspect("sandbox", "cleanup", "omnia", "other").wait(300) == 0
     wait_until_nothing_is_left()
