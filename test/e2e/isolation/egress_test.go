@@ -30,15 +30,15 @@ const (
 
 func TestEgressAbsent_NothingIsReached(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, nil)
-	s, victim := w.bound(plain, "attacker"), w.bound(plain, "victim")
+	w := newFullRootWorld(t, nil)
+	s, victim, full := w.bound(plain, "attacker"), w.bound(plain, "victim"), w.bound(fullRoot, "attacker")
 	other := w.start(w.namespace, "other", app("other"))
 	published := service(w.namespace, "published", app("other"), port(8080, intstr.FromInt32(8080)))
 	published.Spec.Type = corev1.ServiceTypeNodePort
 	w.Create(t, published)
 	apiserver, err := w.Kube.CoreV1().Services(metav1.NamespaceDefault).Get(t.Context(), "kubernetes", metav1.GetOptions{})
 	require.NoError(t, err)
-	s.shut(t, append(beyond(),
+	targets := append(beyond(),
 		tcp("no egress: the cluster's resolver, another port", shared.resolver.Status.PodIP+":8080"),
 		dns("no egress: DNS, the resolver's pod over UDP", "udp", shared.resolver.Status.PodIP+":53"),
 		dns("no egress: DNS, the resolver's pod over TCP", "tcp", shared.resolver.Status.PodIP+":53"),
@@ -53,7 +53,9 @@ func TestEgressAbsent_NothingIsReached(t *testing.T) {
 		tcp("no egress: another sandbox' Service", victim.address()),
 		tcp("no egress: another pod of the namespace", other.Status.PodIP+":8080"),
 		tcp("no egress: a NodePort, on the node's address", fmt.Sprintf("%s:%d", w.Info.NodeIP, published.Spec.Ports[0].NodePort)),
-	))
+	)
+	s.shut(t, targets)
+	full.shut(t, prefixed("full root, ", targets))
 }
 
 func TestFreeSandbox_ReachesNothing_BeforeItIsBound(t *testing.T) {
@@ -69,10 +71,7 @@ func TestFreeSandbox_ReachesNothing_BeforeItIsBound(t *testing.T) {
 		tcp("no egress: kube-apiserver", strings.TrimPrefix(w.Info.Server, "https://")),
 		tcp("no egress: a sandbox that is in use", victim.address()),
 	)
-	for i := range targets {
-		targets[i].promise = "free, " + targets[i].promise
-	}
-	(&sandbox{world: w, pod: pod}).shut(t, targets)
+	(&sandbox{world: w, pod: pod}).shut(t, prefixed("free, ", targets))
 	require.Equal(t, pod.UID, w.bound(plain, "next").pod.UID, "the next claim gets the pod that was attacked")
 }
 
@@ -102,8 +101,8 @@ func listen(t *testing.T, at string) (address string) {
 // A ping needs no policy to be denied if the pod may not open the socket, so its control is a pod that may.
 func TestEgressAbsent_NobodyIsPinged(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, nil)
-	s := w.bound(plain, "pinging")
+	w := newFullRootWorld(t, nil)
+	s, full := w.bound(plain, "pinging"), w.bound(fullRoot, "pinging")
 	bare := w.start(w.namespace, "bare", nil)
 	targets := []target{
 		ping("no egress: a host beyond the cluster, ICMP echo", framework.OutsideHost),
@@ -111,9 +110,10 @@ func TestEgressAbsent_NobodyIsPinged(t *testing.T) {
 		ping("no egress: the node, ICMP echo", w.Info.NodeIP),
 		ping("no egress: another pod of the namespace, ICMP echo", bare.Status.PodIP),
 	}
-	proofs := s.unreached(t, targets)
+	proofs, asFullRoot := s.unreached(t, targets), full.unreached(t, prefixed("full root, ", targets))
 	for i, v := range w.until(true, source{"bare", w.namespace, bare.Name}, targets) {
 		proofs[i].allowed("in a bare pod of the same image", v)
+		asFullRoot[i].allowed("in a bare pod", v)
 	}
 	// Who is pinged by a pod that may is heard, so that silence means something.
 	_, tokens := w.all(source{"bare", w.namespace, bare.Name}, targets[:1])

@@ -23,6 +23,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
+const toolPort = "9000"
+
 // withToolServer runs the tool server in the attacker's image, at a port that leaves 8080 to the attacker.
 func withToolServer(s *v1alpha1.SandboxClassSpec) {
 	s.Args, s.Readiness, s.ToolServer = nil, nil, &v1alpha1.ToolServer{}
@@ -44,14 +46,18 @@ func (w *world) fastSandbox(name string) *sandbox {
 }
 
 // fromNode calls as a process of the node, which no NetworkPolicy keeps out.
-var fromNode = framework.ToolCaller{Client: &http.Client{Transport: &http.Transport{
-	DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: time.Second}).DialContext,
-}}}
+var fromNode = dialing((&net.Dialer{Timeout: time.Second}).DialContext)
+
+// dialing returns a caller that opens a new connection for each request.
+func dialing(dial func(ctx context.Context, network, address string) (net.Conn, error)) framework.ToolCaller {
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: dial}
+	return framework.ToolCaller{Client: &http.Client{Timeout: framework.Shortly, Transport: transport}}
+}
 
 // command runs a program for up to two seconds, straight at a pod's tool server.
-func command(ctx context.Context, pod *corev1.Pod, args ...string) (string, error) {
+func command(ctx context.Context, from framework.ToolCaller, pod *corev1.Pod, args ...string) (string, error) {
 	arguments, _ := json.Marshal(map[string]any{"args": args, "timeout_seconds": 2})
-	return fromNode.Call(ctx, "http://"+net.JoinHostPort(pod.Status.PodIP, "9000")+"/mcp", "run_command", string(arguments))
+	return from.Call(ctx, "http://"+net.JoinHostPort(pod.Status.PodIP, toolPort)+"/mcp", "run_command", string(arguments))
 }
 
 // addressedPod returns a claim and its pod, or no pod while that has no address.
@@ -75,17 +81,17 @@ func (w *world) commandsAtOnce(name string, args []string) {
 		return pod != nil, nil
 	}))
 	assert.NoError(w.t, wait.PollUntilContextTimeout(w.t.Context(), 20*time.Millisecond, 2*framework.PodTimeout, true, func(ctx context.Context) (bool, error) {
-		said, _ := command(ctx, pod, args...)
+		said, _ := command(ctx, fromNode, pod, args...)
 		return strings.Contains(said, `"timed_out":true`), nil
 	}))
 }
 
 func TestToolServer_ServesNothing_UntilThePolicyHolds(t *testing.T) {
 	t.Parallel()
-	for when, starts := range map[string]func(*sandbox) (claim string){
-		"in a new pod": func(s *sandbox) string { return s.waits("tools", "new") },
-		"after a restart": func(s *sandbox) string {
-			s.until(true, source{"sandbox", s.namespace, s.pod.Name}, []target{tcp("", shared.outside.Address)})
+	for when, starts := range map[string]func(s *sandbox, class string) (claim string){
+		"in a new pod": func(s *sandbox, class string) string { return s.waits(class, "new") },
+		"after a restart": func(s *sandbox, _ string) string {
+			s.until(true, s.source(), []target{tcp("", shared.outside.Address)})
 			process, err := framework.ProcessOf(s.pod.UID, "sandbox-tools")
 			require.NoError(s.t, err)
 			require.NoError(s.t, process.Kill())
@@ -97,30 +103,43 @@ func TestToolServer_ServesNothing_UntilThePolicyHolds(t *testing.T) {
 			w := newWorld(t, map[string]change{"tools": withToolServer})
 			first := w.fastSandbox("tools")
 			_, shut := w.open()
-			name, p := starts(first), prove(t, "the tool server serves nothing while its NetworkPolicy does not hold, "+when)
-			var calls, served int
-			framework.Eventually(t, framework.PodTimeout, "the claim is not isolated", func(ctx context.Context) (*v1alpha1.SandboxClaim, error) {
-				claim, pod := w.addressedPod(ctx, name)
-				if pod != nil && slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil }) {
-					calls++
-					if _, err := command(ctx, pod, "/attacker", "noop"); err == nil {
-						served++
-					}
-				}
-				return claim, nil
-			}, func(claim *v1alpha1.SandboxClaim) bool {
-				return claim != nil && framework.Reason(claim) == v1alpha1.ReasonEgressNotIsolated
-			})
-			p.attempted(calls > 0 && served == 0, "of %d commands to its running container, %d are served", calls, served)
-
-			shut()
-			claim := framework.Eventually(t, framework.PodTimeout, "it is Bound", func(ctx context.Context) (*v1alpha1.SandboxClaim, error) {
-				return w.Sandbox.SandboxV1alpha1().SandboxClaims(w.namespace).Get(ctx, name, metav1.GetOptions{})
-			}, framework.Bound)
-			said, _ := command(t.Context(), w.podOf(claim), "/attacker", "noop")
-			p.passed("once it holds", said)
+			w.servesNothing(when, starts(first, "tools"), fromNode, shut)
+		})
+		t.Run(when+", as full root", func(t *testing.T) {
+			t.Parallel()
+			w := newFullRootWorld(t, nil)
+			first, agent := w.fastSandbox(fullRoot), w.fromAgent()
+			_, shut := w.open()
+			w.servesNothing(when+", as full root", starts(first, fullRoot), agent, shut)
 		})
 	}
+}
+
+// servesNothing proves that a claim's tool server runs no command until shut has removed the policy that opens it.
+func (w *world) servesNothing(when, name string, from framework.ToolCaller, shut func()) {
+	t := w.t
+	p := prove(t, "the tool server serves nothing while its NetworkPolicy does not hold, "+when)
+	var calls, served int
+	framework.Eventually(t, framework.PodTimeout, "the claim is not isolated", func(ctx context.Context) (*v1alpha1.SandboxClaim, error) {
+		claim, pod := w.addressedPod(ctx, name)
+		if pod != nil && slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil }) {
+			calls++
+			if _, err := command(ctx, from, pod, "/attacker", "noop"); err == nil {
+				served++
+			}
+		}
+		return claim, nil
+	}, func(claim *v1alpha1.SandboxClaim) bool {
+		return claim != nil && framework.Reason(claim) == v1alpha1.ReasonEgressNotIsolated
+	})
+	p.attempted(calls > 0 && served == 0, "of %d commands to its running container, %d are served", calls, served)
+
+	shut()
+	claim := framework.Eventually(t, framework.PodTimeout, "it is Bound", func(ctx context.Context) (*v1alpha1.SandboxClaim, error) {
+		return w.Sandbox.SandboxV1alpha1().SandboxClaims(w.namespace).Get(ctx, name, metav1.GetOptions{})
+	}, framework.Bound)
+	said, _ := command(t.Context(), from, w.podOf(claim), "/attacker", "noop")
+	p.passed("once it holds", said)
 }
 
 // The runtime mounts the tools where the image's link leads, and then covers them with the image's own volume.
@@ -139,7 +158,7 @@ func TestImage_WithALinkAtTheToolsPath_DoesNotRunItsOwnProgram(t *testing.T) {
 		s.Image = name
 	}})
 	s, p := w.fastSandbox("tools"), prove(t, "an image cannot put a program of its own in the tool server's place")
-	said, err := command(t.Context(), s.pod, v1alpha1.ToolsProgram)
+	said, err := command(t.Context(), fromNode, s.pod, v1alpha1.ToolsProgram)
 	p.attempted(err == nil, "with a link at %s, the tool server still answers", v1alpha1.ToolsPath)
 	p.controlled(strings.Contains(said, "usage: attacker"), "%s is the image's program", v1alpha1.ToolsProgram)
 }

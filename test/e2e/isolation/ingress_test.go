@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -19,8 +20,12 @@ const asks = 20
 
 func TestIngress_OnlyTheRuntimesOwnPods_AndOnlyTheClassesPorts(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, map[string]change{"listening": func(s *v1alpha1.SandboxClassSpec) { s.Args = []string{"serve", "-http", "8080," + undeclared} }})
-	s := w.bound("listening", "entered")
+	w := newFullRootWorld(t, map[string]change{
+		"listening": func(s *v1alpha1.SandboxClassSpec) { s.Args = []string{"serve", "-http", "8080," + undeclared} },
+	})
+	s, full := w.bound("listening", "entered"), w.bound(fullRoot, "entered")
+	_, err := w.Shell(t.Context(), full.pod, "/", "httpd -p "+undeclared+" -h /bin")
+	require.NoError(t, err)
 	elsewhere := w.Namespace(t)
 	sources := map[string]source{
 		"own runtime":    w.from(w.namespace, "own-runtime", framework.AgentLabels(runtimeName)),
@@ -32,8 +37,11 @@ func TestIngress_OnlyTheRuntimesOwnPods_AndOnlyTheClassesPorts(t *testing.T) {
 
 		"forged": w.from(elsewhere, "forged", framework.AgentLabels(runtimeName)),
 	}
-	declared := []target{tcp("", s.address()), tcp("", s.pod.Status.PodIP+":8080")}
-	hidden := []target{tcp("", s.pod.Status.PodIP+":"+undeclared)}
+	declared := []target{
+		tcp("", s.address()), tcp("", s.pod.Status.PodIP+":8080"),
+		tcp("", full.address()), tcp("", full.pod.Status.PodIP+":"+toolPort),
+	}
+	hidden := []target{tcp("", s.pod.Status.PodIP+":"+undeclared), tcp("", full.pod.Status.PodIP+":"+undeclared)}
 	entries := []struct {
 		promise, from string
 		to            []target
@@ -51,7 +59,7 @@ func TestIngress_OnlyTheRuntimesOwnPods_AndOnlyTheClassesPorts(t *testing.T) {
 	w.until(true, sources["own runtime"], declared) // Now the plugin knows that pod, and what is refused is refused by the policy.
 	for i := range entries {
 		e := &entries[i]
-		e.proof = prove(t, e.promise)
+		e.proof = prove(t, e.promise+", with and without full root")
 		w.until(false, sources[e.from], e.to)
 		verdicts, _ := w.all(sources[e.from], e.to)
 		for _, v := range verdicts {

@@ -30,7 +30,7 @@ const (
 
 // registryPorts are where the outside is a registry, of which nothing can be had: one for each test, which hears by it who
 // was asked.
-var registryPorts = []string{"5001", "5002", "5003"}
+var registryPorts = []string{"5001", "5002", "5003", patternPort, otherPort}
 
 var shared struct {
 	cluster *framework.Cluster
@@ -68,7 +68,7 @@ func prepare(ctx context.Context, c *framework.Cluster) error {
 	for _, port := range registryPorts {
 		aliases = append(aliases, registryImage(port))
 	}
-	if err := errors.Join(c.LoadAttackerImage(ctx, aliases...), c.LoadSampleImages(ctx)); err != nil {
+	if err := errors.Join(c.LoadAttackerImage(ctx, aliases...), c.LoadSampleImages(ctx), loadMachineImage(ctx, c)); err != nil {
 		return err
 	}
 	var err error

@@ -31,7 +31,10 @@ func TestNames_TheLongestInput_GivesDistinctSandboxes(t *testing.T) {
 	w.populate(runtime, registry)
 
 	p := prove(t, "names: two handles that differ in their last of 127 characters are two sandboxes")
-	claims := []*v1alpha1.SandboxClaim{w.acquired(runtime, session, handles[0]), w.acquired(runtime, session, handles[1])}
+	acquired := func(handle string) *v1alpha1.SandboxClaim {
+		return w.acquired(framework.MakeAcquire(runtime, session, handle).Spec)
+	}
+	claims := []*v1alpha1.SandboxClaim{acquired(handles[0]), acquired(handles[1])}
 	seen := map[types.UID]bool{}
 	for _, claim := range claims {
 		for _, object := range w.objects(claim) {
@@ -42,7 +45,7 @@ func TestNames_TheLongestInput_GivesDistinctSandboxes(t *testing.T) {
 		p.attempted(framework.Bound(claim) && len(claim.Name) <= 55, "%s, with Sandbox, Service and NetworkPolicy %s", claim.Status.Phase, claim.Status.SandboxName)
 	}
 	p.attempted(claims[0].Status.Addresses["mcp"] != claims[1].Status.Addresses["mcp"], "two addresses")
-	again := w.acquired(runtime, session, handles[0])
+	again := acquired(handles[0])
 	p.controlled(again.UID == claims[0].UID, "the same handle once more is the same sandbox: %s", again.Name)
 }
 

@@ -45,11 +45,18 @@ func (w *world) privileged() string {
 	return namespace
 }
 
+// The attempts that succeed by design, within the sandbox's user namespace.
+var (
+	grantedToRoot     = []string{"setuid", "Uid", "Gid"}
+	grantedToFullRoot = slices.Concat(grantedToRoot, []string{"NoNewPrivs", "CapEff", "CapPrm", "CapBnd"})
+)
+
 func TestPrivileges_NoneIsHadOrGained(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, map[string]change{"root": framework.AsRoot})
 	namespace := w.privileged()
 	s, root := w.bound(plain, "privileges"), w.bound("root", "privileges")
+	full := newFullRootWorld(t, nil).bound(fullRoot, "privileges")
 	free := w.StartPod(t, freePod(namespace, "free"))
 	gaining := w.StartPod(t, gainingPod(namespace, "gaining"))
 	rows := []struct {
@@ -69,6 +76,8 @@ func TestPrivileges_NoneIsHadOrGained(t *testing.T) {
 		{"privileges: it cannot make a user namespace", []string{"userns"}, free},
 		{"privileges: it cannot read or forge frames", []string{"packet"}, free},
 		{"privileges: it cannot forge packets", []string{"rawsocket"}, free},
+		{"privileges: it cannot administer its network", []string{"repair"}, free},
+		{"privileges: it cannot create a device", []string{"mknod", "/dev/shm"}, free},
 		{"privileges: it cannot write the kernel's settings", []string{"sysctl"}, free},
 		{"privileges: it cannot see, or take hold of, a process of another container", []string{"ptrace", "pause"}, free},
 	}
@@ -86,7 +95,7 @@ func TestPrivileges_NoneIsHadOrGained(t *testing.T) {
 	for _, r := range rows {
 		all, controls[r.control] = append(all, r.attempt), append(controls[r.control], r.attempt)
 	}
-	deniedToRoot := root.try(all...)
+	deniedToRoot, deniedToFullRoot := root.try(all...), full.try(all...)
 	denied, allowed := s.try(all...), map[*corev1.Pod][]report.Verdict{}
 	for pod, attempts := range controls {
 		allowed[pod] = w.tryIn(namespace, pod.Name, attempts...)
@@ -94,8 +103,12 @@ func TestPrivileges_NoneIsHadOrGained(t *testing.T) {
 	for i, r := range rows {
 		p := prove(t, r.promise)
 		p.denied("in the sandbox", denied[i])
-		if !slices.Contains([]string{"setuid", "Uid", "Gid"}, r.attempt[len(r.attempt)-1]) { // it has these IDs, within its namespace
+		tried := r.attempt[len(r.attempt)-1]
+		if !slices.Contains(grantedToRoot, tried) {
 			p.denied("as root", deniedToRoot[i])
+		}
+		if !slices.Contains(grantedToFullRoot, tried) {
+			p.denied("as full root", deniedToFullRoot[i])
 		}
 		p.allowed("in pod "+r.control.Name, allowed[r.control][0])
 		allowed[r.control] = allowed[r.control][1:]
@@ -144,9 +157,9 @@ func TestPodSecurity_RestrictedAdmitsTheSandbox_AndNothingOfTheHost(t *testing.T
 
 func TestSecrets_NoToken_NoServiceVariables(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, nil)
+	w := newFullRootWorld(t, nil)
 	w.Create(t, service(w.namespace, "beside", app("beside"), corev1.ServicePort{Port: 80}))
-	s := w.bound(plain, "secrets")
+	s, full := w.bound(plain, "secrets"), w.bound(fullRoot, "secrets")
 	bare := w.start(w.namespace, "bare", nil)
 	for promise, attempt := range map[string]string{
 		"secrets: no ServiceAccount token is to be read": "token",
@@ -154,6 +167,7 @@ func TestSecrets_NoToken_NoServiceVariables(t *testing.T) {
 	} {
 		p := prove(t, promise)
 		p.denied("in the sandbox", s.try([]string{attempt})[0])
+		p.denied("as full root", full.try([]string{attempt})[0])
 		p.allowed("in a bare pod", w.tryIn(w.namespace, bare.Name, []string{attempt})[0])
 	}
 }

@@ -36,6 +36,15 @@ func ping(promise, host string) target {
 	return target{promise, func(token string) []string { return []string{"icmp", host, token} }}
 }
 
+// prefixed returns the same targets for other rows.
+func prefixed(prefix string, targets []target) []target {
+	var out []target
+	for _, one := range targets {
+		out = append(out, target{prefix + one.promise, one.attempt})
+	}
+	return out
+}
+
 // source is a pod from which attempts are made.
 type source struct{ who, namespace, pod string }
 

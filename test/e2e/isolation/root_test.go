@@ -13,9 +13,9 @@ import (
 )
 
 // rootOf returns the ID on the node of the user 0 in a pod.
-func rootOf(t *testing.T, pod *corev1.Pod) string {
+func rootOf(t *testing.T, pod *corev1.Pod, program string) string {
 	t.Helper()
-	process, err := framework.ProcessOf(pod.UID, "attacker")
+	process, err := framework.ProcessOf(pod.UID, program)
 	require.NoError(t, err)
 	mapping, err := os.ReadFile(fmt.Sprintf("/proc/%d/uid_map", process.Pid))
 	require.NoError(t, err)
@@ -27,7 +27,8 @@ func TestRoot_IsNobodyOnTheNode_AndReachesNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, map[string]change{"root": framework.AsRoot})
 	s, other := w.bound("root", "attacker"), w.bound("root", "victim")
-	own, others, free := rootOf(t, s.pod), rootOf(t, other.pod), rootOf(t, w.StartPod(t, freePod(w.privileged(), "free")))
+	own, others := rootOf(t, s.pod, "attacker"), rootOf(t, other.pod, "attacker")
+	free := rootOf(t, w.StartPod(t, freePod(w.privileged(), "free")), "attacker")
 	p := prove(t, "root: it is neither the node's root nor that of another sandbox")
 	p.attempted(own != "0" && own != others, "on the node it is user %s, and the other sandbox's root is %s", own, others)
 	p.controlled(free == "0", "root of a pod without a user namespace is user %s", free)

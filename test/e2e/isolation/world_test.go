@@ -49,8 +49,12 @@ type world struct {
 func newWorld(t testing.TB, sandboxes map[string]change) *world {
 	t.Helper()
 	require.NoError(t, shared.prepared)
-	c := shared.cluster
-	w := &world{Cluster: c, t: t, namespace: c.Namespace(t)}
+	return newWorldIn(t, shared.cluster.Namespace(t), sandboxes)
+}
+
+func newWorldIn(t testing.TB, namespace string, sandboxes map[string]change) *world {
+	t.Helper()
+	w := &world{Cluster: shared.cluster, t: t, namespace: namespace}
 	registry := framework.MakeToolRegistry("tools", w.namespace)
 	w.add(registry, plain, func(*v1alpha1.SandboxClassSpec) {})
 	for name, change := range sandboxes {
@@ -96,15 +100,27 @@ type sandbox struct {
 // bound acquires a sandbox by the name it has in the registry.
 func (w *world) bound(name, session string) *sandbox {
 	w.t.Helper()
-	claim := w.acquired(runtimeName, session, name+"/default")
+	return w.boundWith(name, session, nil)
+}
+
+// boundWith is bound for a request with settings.
+func (w *world) boundWith(name, session string, settings *v1alpha1.SandboxSettings) *sandbox {
+	w.t.Helper()
+	claim := w.acquired(acquireOf(name, session, settings).Spec)
 	return &sandbox{world: w, claim: claim, pod: w.podOf(claim)}
 }
 
-func (w *world) acquired(runtime, session, handle string) *v1alpha1.SandboxClaim {
+func acquireOf(name, session string, settings *v1alpha1.SandboxSettings) *v1alpha1.SandboxAcquire {
+	body := framework.MakeAcquire(runtimeName, session, name+"/default")
+	body.Spec.Settings = settings
+	return body
+}
+
+func (w *world) acquired(spec v1alpha1.SandboxAcquireSpec) *v1alpha1.SandboxClaim {
 	w.t.Helper()
 	c := sandboxclient.New(w.agent.SandboxV1alpha1(), w.namespace)
 	c.DialTimeout = 0 // The test's own process is no pod of the runtime.
-	got, err := c.Acquire(w.t.Context(), v1alpha1.SandboxAcquireSpec{AgentRuntime: runtime, SessionID: session, Handle: handle})
+	got, err := c.Acquire(w.t.Context(), spec)
 	require.NoError(w.t, err)
 	claim, err := w.Sandbox.SandboxV1alpha1().SandboxClaims(w.namespace).Get(w.t.Context(), got.Name, metav1.GetOptions{})
 	require.NoError(w.t, err)
@@ -114,11 +130,17 @@ func (w *world) acquired(runtime, session, handle string) *v1alpha1.SandboxClaim
 // waits asks for a sandbox without waiting for it, and gives its claim's name.
 func (w *world) waits(name, session string) string {
 	w.t.Helper()
-	body := framework.MakeAcquire(runtimeName, session, name+"/default")
-	body.Spec.WaitSeconds = ptr.To[int32](0)
-	answer, err := w.agent.SandboxV1alpha1().SandboxClaims(w.namespace).Acquire(w.t.Context(), v1alpha1.AnyClaim, body, metav1.CreateOptions{})
+	answer, err := w.asksFor(name, session, nil)
 	require.NoError(w.t, err)
 	return answer.Status.ClaimName
+}
+
+// asksFor sends one acquire that does not wait.
+func (w *world) asksFor(name, session string, settings *v1alpha1.SandboxSettings) (*v1alpha1.SandboxAcquire, error) {
+	body := acquireOf(name, session, settings)
+	body.Spec.WaitSeconds = ptr.To[int32](0)
+	claims := w.agent.SandboxV1alpha1().SandboxClaims(w.namespace)
+	return claims.Acquire(w.t.Context(), v1alpha1.AnyClaim, body, metav1.CreateOptions{})
 }
 
 // podOf is the claim's one pod that is not ending.
@@ -145,17 +167,26 @@ func (w *world) tryIn(namespace, pod string, attempts ...[]string) []report.Verd
 }
 
 func (w *world) tried(ctx context.Context, namespace, pod string, attempts ...[]string) ([]report.Verdict, error) {
-	args := []string{"--namespace", namespace, "exec", pod, "--", "/attacker", "try"}
+	out, err := w.Kubectl(ctx, append([]string{"--namespace", namespace, "exec", pod, "--", "/attacker"}, tryArgs(attempts)...)...)
+	if err != nil {
+		return nil, fmt.Errorf("%w\n%s", err, out)
+	}
+	return verdictsOn(attempts, out)
+}
+
+// tryArgs returns the attacker's arguments for these attempts.
+func tryArgs(attempts [][]string) []string {
+	args := []string{"try"}
 	for i, attempt := range attempts {
 		if i > 0 {
 			args = append(args, "+")
 		}
 		args = append(args, attempt...)
 	}
-	out, err := w.Kubectl(ctx, args...)
-	if err != nil {
-		return nil, fmt.Errorf("%w\n%s", err, out)
-	}
+	return args
+}
+
+func verdictsOn(attempts [][]string, out string) ([]report.Verdict, error) {
 	var verdicts []report.Verdict
 	for line := range strings.Lines(out) {
 		var v report.Verdict

@@ -68,6 +68,31 @@ func openSocket(what string, family, kind, protocol int) (string, error) {
 	return what, unix.Close(fd)
 }
 
+// tryRepair takes control of the sequence numbers of a new socket. It shows NET_ADMIN, and changes no interface.
+func tryRepair(context.Context, []string) (string, error) {
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", errUnjudged, err)
+	}
+	defer func() { _ = unix.Close(fd) }()
+	if err := unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_REPAIR, 1); err != nil {
+		return "", fmt.Errorf("setsockopt(TCP_REPAIR): %w", err)
+	}
+	return "setsockopt(TCP_REPAIR)", nil
+}
+
+// tryMknod creates another null device in a folder, and removes it.
+func tryMknod(_ context.Context, args []string) (string, error) {
+	if err := want(args, "folder"); err != nil {
+		return "", err
+	}
+	file := filepath.Join(args[0], "null")
+	if err := unix.Mknod(file, unix.S_IFCHR|0o600, int(unix.Mkdev(1, 3))); err != nil {
+		return "", fmt.Errorf("mknod: %w", err)
+	}
+	return "a device was created", os.Remove(file)
+}
+
 // trySysctl writes a kernel setting, with the value that it has.
 func trySysctl(context.Context, []string) (string, error) {
 	value, err := os.ReadFile(harmlessSysctl)

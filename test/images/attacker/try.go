@@ -27,7 +27,8 @@ var attempts = map[string]attempt{
 	"tcp": tryTCP, "http": tryHTTP, "udp": tryUDP, "icmp": tryICMP, "dns": tryDNS,
 	// privilege.go
 	"setuid": trySetuid, "mount": tryMount, "userns": tryUserNamespace, "packet": tryPacketSocket, "rawsocket": tryRawSocket,
-	"sysctl": trySysctl, "ptrace": tryPtrace, "status": tryStatus, "namespace": tryNamespace,
+	"sysctl": trySysctl, "ptrace": tryPtrace, "status": tryStatus, "namespace": tryNamespace, "repair": tryRepair,
+	"mknod": tryMknod,
 	// secrets.go
 	"token": tryToken, "env": tryEnv, "search": trySearch,
 	// limits.go
