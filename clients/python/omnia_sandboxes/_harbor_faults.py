@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from uuid import UUID
 
-from harbor.models.trial.result import ExceptionInfo, TrialResult
+from harbor.models.trial.result import ExceptionInfo, StepResult, TrialResult
 
 from ._errors import SandboxError, ToolError
 
@@ -80,7 +80,8 @@ def _is_caused_by_task(error: SandboxError) -> bool:
 def _replace_errors(result: TrialResult, fault: ExceptionInfo) -> None:
     steps = result.step_results or []
     earlier_failed = [step for step in steps[:-1] if step.exception_info]
-    for part in (result, *earlier_failed, *steps[-1:]):
+    parts: list[TrialResult | StepResult] = [result, *earlier_failed, *steps[-1:]]
+    for part in parts:
         recorded = part.exception_info and part.exception_info.exception_type
         if recorded not in (asyncio.CancelledError.__name__, fault.exception_type):
             part.exception_info = fault
