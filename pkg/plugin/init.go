@@ -174,7 +174,8 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if errs := sandboxvalidation.ValidateWorkingDir(o.Workdir, field.NewPath("--workdir")); len(errs) > 0 {
 		return errs[0]
 	}
-	if err := cmp.Or(checkSize("--memory", o.Memory, requestedMemory), checkSize("--disk", o.Disk, smallestSize), o.access.check()); err != nil {
+	memoryErr := checkSize("--memory", o.Memory, requestedMemory)
+	if err := cmp.Or(memoryErr, checkSize("--disk", o.Disk, smallestSize), o.access.check()); err != nil {
 		return err
 	}
 	if err := o.completeAllowed(flags); err != nil {

@@ -24,7 +24,8 @@ func TestKubectl_Columns(t *testing.T) {
 	w.bound("another")
 	lines := strings.Split(strings.TrimSpace(w.kubectl(t, "get", "sbclaim", "--output", "wide", "--selector", v1alpha1.LabelSession+"=session-7")), "\n")
 	require.Len(t, lines, 2)
-	assert.Equal(t, []string{"NAME", "RUNTIME", "SESSION", "HANDLE", "PHASE", "REASON", "WARNINGS", "AGE", "CLASS", "ADDRESSES", "IDLE", "RELEASE", "DISRUPTION",
+	assert.Equal(t, []string{"NAME", "RUNTIME", "SESSION", "HANDLE", "PHASE", "REASON", "WARNINGS", "AGE", "CLASS",
+		"ADDRESSES", "IDLE", "RELEASE", "DISRUPTION",
 		"SETTINGS"},
 		strings.Fields(lines[0]))
 	for _, want := range []string{claim.Name, runtimeName, "session-7", handle, "Bound", v1alpha1.ReasonSandboxReady, "csbc/" + w.class, "mcp=" + claim.Status.Addresses["mcp"]} {

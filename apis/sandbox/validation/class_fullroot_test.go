@@ -57,11 +57,12 @@ func TestSettings_ImageAndSize(t *testing.T) {
 		settings sandbox.SandboxSettings
 		want     []string
 	}{
-		"valid":           {sandbox.SandboxSettings{Image: "python", CPU: quantity("500m"), Memory: quantity("1Gi")}, nil},
-		"no reference":    {sandbox.SandboxSettings{Image: "Python 3"}, []string{"settings.image"}},
-		"too long":        {sandbox.SandboxSettings{Image: strings.Repeat("a", 1025)}, []string{"settings.image"}},
-		"0 is no limit":   {sandbox.SandboxSettings{CPU: quantity("0"), Disk: quantity("0")}, []string{"settings.cpu", "settings.disk"}},
-		"a mistaken unit": {sandbox.SandboxSettings{CPU: quantity("500M"), Memory: quantity("2048")}, []string{"settings.cpu", "settings.memory"}},
+		"valid":            {sandbox.SandboxSettings{Image: "python", CPU: quantity("500m"), Memory: quantity("1Gi")}, nil},
+		"no reference":     {sandbox.SandboxSettings{Image: "Python 3"}, []string{"settings.image"}},
+		"too long":         {sandbox.SandboxSettings{Image: strings.Repeat("a", 1025)}, []string{"settings.image"}},
+		"0 is no limit":    {sandbox.SandboxSettings{CPU: quantity("0"), Disk: quantity("0")}, []string{"settings.cpu", "settings.disk"}},
+		"millions of CPUs": {sandbox.SandboxSettings{CPU: quantity("500M")}, []string{"settings.cpu"}},
+		"bytes":            {sandbox.SandboxSettings{Memory: quantity("2048")}, []string{"settings.memory"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			requireRefused(t, validateSettings(&tt.settings, field.NewPath("settings")), tt.want...)

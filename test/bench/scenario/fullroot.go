@@ -56,7 +56,8 @@ func (n installed) withFullRoot(ctx context.Context) (runtimeCaller, error) {
 	if err != nil {
 		return runtimeCaller{}, err
 	}
-	if err := errors.Join(n.loadTaskImages(ctx), n.init(ctx, fullRootRuntime, append([]string{"--full-root"}, imageFlags...)...)); err != nil {
+	flags := append([]string{"--full-root"}, imageFlags...)
+	if err := errors.Join(n.loadTaskImages(ctx), n.init(ctx, fullRootRuntime, flags...)); err != nil {
 		return runtimeCaller{}, err
 	}
 	caller, err := n.callerOf(ctx, fullRootRuntime)

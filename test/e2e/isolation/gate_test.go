@@ -122,7 +122,8 @@ func (w *world) servesNothing(when, name string, from framework.ToolCaller, shut
 	var calls, served int
 	framework.Eventually(t, framework.PodTimeout, "the claim is not isolated", func(ctx context.Context) (*v1alpha1.SandboxClaim, error) {
 		claim, pod := w.addressedPod(ctx, name)
-		if pod != nil && slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil }) {
+		runs := func(c corev1.ContainerStatus) bool { return c.State.Running != nil }
+		if pod != nil && slices.ContainsFunc(pod.Status.ContainerStatuses, runs) {
 			calls++
 			if _, err := command(ctx, from, pod, "/attacker", "noop"); err == nil {
 				served++
