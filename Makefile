@@ -151,8 +151,15 @@ test-full-root: test-cluster ## Install Debian's packages as full root, and choo
 	$(SUITE) -parallel=4 ./test/install -run='^TestFullRoot$$'
 
 .PHONY: test-evaluations
-test-evaluations: test-cluster ## Run Inspect AI and Harbor on sandboxes
-	$(SUITE) ./test/install -run='^TestEvaluations$$'
+test-evaluations: test-inspect test-harbor ## Test the providers for both evaluation harnesses
+
+.PHONY: test-inspect
+test-inspect: test-cluster ## Run Inspect AI's own checks and its evaluations on sandboxes
+	$(SUITE) ./test/install -run='^TestEvaluations_Inspect$$'
+
+.PHONY: test-harbor
+test-harbor: test-cluster ## Run Harbor's trials on sandboxes, and follow the page "Run evaluations"
+	$(SUITE) ./test/install -run='^TestEvaluations_Harbor$$'
 
 .PHONY: test-manual
 test-manual: test-cluster ## Follow the pages of the manual
@@ -172,7 +179,7 @@ test-ha: test-cluster ## Roll three replicas out and back, and stop their leader
 
 .PHONY: test-install
 test-install: test-cluster ## Run the tests of test/install that have no target of their own, and test the monitoring
-	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Evaluations|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
+	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
 
 .PHONY: test-upgrade
 test-upgrade: $(addprefix test-upgrade-format-,1 2 3) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)

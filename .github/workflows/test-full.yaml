@@ -31,10 +31,11 @@ jobs:
           - test-coding-agent
           - test-doctor
           - test-e2b-python
-          - test-evaluations
           - test-full-root
           - test-gvisor
           - test-ha
+          - test-harbor
+          - test-inspect
           - test-install
           - test-isolation
           - test-manual

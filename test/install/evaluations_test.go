@@ -10,27 +10,26 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-// TestEvaluations runs unmodified harnesses with our providers. The subtests take turns, because they kill replicas of
-// the gateway.
-func TestEvaluations(t *testing.T) { newEvaluator(t).runsHarnesses() }
+func TestEvaluations_Inspect(t *testing.T) {
+	e := newEvaluator(t).in(t)
+	inspect, err := e.InstallInspect(t.Context())
+	require.NoError(t, err)
+	e.testsProvider("inspect", inspect)
+}
 
-func (e evaluator) runsHarnesses() {
-	inspect, err := e.InstallInspect(e.t.Context())
-	require.NoError(e.t, err)
-	harbor, harborErr := e.InstallHarbor(e.t.Context())
+// TestEvaluations_Harbor also follows the task page, which needs both harnesses.
+func TestEvaluations_Harbor(t *testing.T) {
+	e := newEvaluator(t)
+	harbor, err := e.InstallHarbor(t.Context())
+	e.needs(err)
+	inspect, err := e.InstallInspect(t.Context())
+	require.NoError(t, err)
 
-	e.t.Run("evaluations.md", func(t *testing.T) {
-		reader := e.in(t)
-		reader.needs(harborErr)
-		reader.follows("evaluations.md", fmt.Sprintf("export PATH=%q:%q:$PATH", inspect, harbor),
+	t.Run("evaluations.md", func(t *testing.T) {
+		e.in(t).follows("evaluations.md", fmt.Sprintf("export PATH=%q:%q:$PATH", inspect, harbor),
 			"registry.example.com/tasks/app:1", framework.AppImage, "registry.example.com/", "sandbox.omnia/")
 	})
-	e.t.Run("Harbor", func(t *testing.T) {
-		e := e.in(t)
-		e.needs(harborErr)
-		e.testsProvider("harbor", harbor)
-	})
-	e.t.Run("Inspect", func(t *testing.T) { e.in(t).testsProvider("inspect", inspect) })
+	t.Run("provider", func(t *testing.T) { e.in(t).testsProvider("harbor", harbor) })
 }
 
 // testsProvider checks a provider's types against its harness, and runs its folder of test/evaluations.
