@@ -135,10 +135,11 @@ func Eventually[T any](t testing.TB, timeout time.Duration, what string, read fu
 	lastErr := errors.New("nothing read yet")
 	err := wait.PollUntilContextTimeout(t.Context(), pollInterval, timeout, true, func(ctx context.Context) (bool, error) {
 		got, err := read(ctx)
-		if ctx.Err() == nil { // What was read before it was cut off says more.
+		done := err == nil && wanted(got)
+		if done || ctx.Err() == nil { // What was read before it was cut off says more.
 			last, lastErr = got, err
 		}
-		return err == nil && wanted(got), nil
+		return done, nil
 	})
 	if err != nil {
 		t.Fatalf("%s: not within %s (reading: %v); last read:\n%s", what, timeout, lastErr, Show(last))

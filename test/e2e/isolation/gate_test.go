@@ -35,16 +35,14 @@ func withToolServer(s *v1alpha1.SandboxClassSpec) {
 func (w *world) fastSandbox(name string) *sandbox {
 	w.t.Helper()
 	turn := 0
-	var s *sandbox // Eventually does not return a value that was read after its deadline.
-	framework.Eventually(w.t, framework.PodTimeout, "a pod has no init container", func(ctx context.Context) (*sandbox, error) {
+	return framework.Eventually(w.t, framework.PodTimeout, "a pod has no init container", func(ctx context.Context) (*sandbox, error) {
 		turn++
-		s = w.bound(name, fmt.Sprint("fast-", turn))
+		s := w.bound(name, fmt.Sprint("fast-", turn))
 		if len(s.pod.Spec.InitContainers) > 0 {
 			return nil, w.Client.Delete(ctx, s.claim)
 		}
 		return s, nil
 	}, func(s *sandbox) bool { return s != nil })
-	return s
 }
 
 // fromNode calls as a process of the node, which no NetworkPolicy keeps out.
