@@ -86,15 +86,19 @@ func (f *Front) Register(mux *http.ServeMux) {
 		})
 	}
 	for procedure, handler := range f.procedures() {
-		serve := func(w http.ResponseWriter, r *http.Request) error {
-			handler.ServeHTTP(w, r)
-			return nil
-		}
 		route("POST "+procedure, func(w http.ResponseWriter, r *http.Request) {
-			if err := f.admit(w, r, serve); err != nil {
+			if err := f.admit(w, r, answeringItself(handler)); err != nil {
 				refuseProcedure(w, r, err)
 			}
 		})
+	}
+}
+
+// answeringItself adapts a handler that writes its own errors.
+func answeringItself(h http.Handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		h.ServeHTTP(w, r)
+		return nil
 	}
 }
 

@@ -138,10 +138,10 @@ func TestFullRoot_WithoutTheNamespacesLabel_GetsNoPod(t *testing.T) {
 		"with a pool too, the namespace has %d pod, of an ordinary class", len(pods.Items))
 
 	label(t, w.namespace, allowLabel)
-	framework.Eventually(t, framework.NoticeTimeout, "the server sees the label", func(context.Context) (error, error) {
+	framework.Eventually(t, framework.NoticeTimeout, "the server sees the label", func(context.Context) (bool, error) {
 		_, err := w.asksFor(fullRoot, "labelled", nil)
-		return err, nil
-	}, func(refusal error) bool { return refusal == nil })
+		return err == nil, err
+	}, func(accepted bool) bool { return accepted })
 	p.controlled(framework.Bound(w.bound(fullRoot, "labelled").claim), "with the label: Bound")
 }
 

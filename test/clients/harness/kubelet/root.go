@@ -41,13 +41,13 @@ func enterUserNamespace(attributes *syscall.SysProcAttr) {
 
 // withCapabilities returns the beginning of a command that has only the capabilities that a container adds.
 func withCapabilities(container corev1.Container) []string {
-	bounding := "--bounding-set=-all"
+	bounding := []string{"--bounding-set=-all"}
 	if security := container.SecurityContext; security != nil && security.Capabilities != nil {
 		for _, name := range security.Capabilities.Add {
-			bounding += ",+" + strings.ToLower(string(name))
+			bounding = append(bounding, "+"+strings.ToLower(string(name)))
 		}
 	}
-	return []string{"/usr/bin/setpriv", bounding, "--"}
+	return []string{"/usr/bin/setpriv", strings.Join(bounding, ","), "--"}
 }
 
 // makeOwnFiles creates the part of a container's root folder that belongs to the root of its user namespace.
