@@ -102,7 +102,7 @@ func TestNginx_ASandboxsFile_IsNotCached(t *testing.T) {
 from omnia_sandboxes import Sandbox
 sandbox = Sandbox.create("my-agent")
 sandbox.files.write("file", "secret")
-print(sandbox._front._token)`)
+print(sandbox._front._grants.current.token)`)
 	file := "https://" + nginx.Address + "/files?path=file"
 	assert.Equal(t, "200 secret", get(t, nginx, file, http.Header{"X-Access-Token": {token}}))
 	assert.Regexp(t, "^401 ", get(t, nginx, file, nil))
