@@ -166,7 +166,7 @@ func (d *doctor) namespaceFailure(ctx context.Context, class fullRootClass) (Che
 	err = d.Objects.Create(ctx, class.pod(), client.DryRunAll)
 	if apierrors.IsForbidden(err) && strings.Contains(err.Error(), "violates PodSecurity") {
 		return failed(fmt.Sprintf("%s: %v", class, err), "Full root needs the baseline Pod Security Standard: "+
-			explain.AllowFullRoot(namespace.Name)+" "+explain.EnforceBaseline), nil
+			lifecycle.LabelCommand(namespace.Name, lifecycle.AllowFullRoot, lifecycle.EnforceBaseline)), nil
 	}
 	return Check{}, ctx.Err()
 }

@@ -91,7 +91,7 @@ func TestFullRoot_NamesWhatIsMissing(t *testing.T) {
 		}, "^Passed no class asks for it"},
 		"the label": {
 			func(c *rootCluster) { c.namespace.Labels = nil },
-			"^Failed SandboxClass shell in namespace evals: .*kubectl label namespace evals sandbox.omnia/full-root=allowed",
+			"^Failed SandboxClass shell in namespace evals: .*kubectl label --overwrite namespace evals sandbox.omnia/full-root=allowed",
 		},
 		"the restricted standard": {
 			func(c *rootCluster) { c.namespace.Labels["pod-security.kubernetes.io/enforce"] = "restricted" },

@@ -4,10 +4,8 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
-
-// EnforceBaseline is the label of the strictest Pod Security level that admits full root, as kubectl label takes it.
-const EnforceBaseline = "pod-security.kubernetes.io/enforce=baseline"
 
 // The remedies for full root that doctor gives too.
 const (
@@ -17,11 +15,6 @@ const (
 		"runtimeClassName that isolates it from the node, such as that of Kata or gVisor, and list that in the server's " +
 		"--full-root-runtime-classes and in the admission policy. The chart's fullRootRuntimeClasses sets both."
 )
-
-// AllowFullRoot returns the command with which an administrator allows full root in a namespace.
-func AllowFullRoot(namespace string) string {
-	return "kubectl label --overwrite namespace " + namespace + " " + v1alpha1.LabelFullRoot + "=" + v1alpha1.FullRootAllowed
-}
 
 // fullRootRemedy is for the causes that have another remedy if the class has full root.
 func (f Facts) fullRootRemedy() string {
@@ -33,7 +26,8 @@ func (f Facts) fullRootRemedy() string {
 		return ProvideUserNamespace
 	case refused && strings.Contains(f.summary(), `violates PodSecurity "restricted`):
 		return "The restricted Pod Security Standard forbids full root, and may be the cluster's default. " +
-			"An administrator can lower the level: " + AllowFullRoot(f.Claim.Namespace) + " " + EnforceBaseline
+			"An administrator can lower the level: " +
+			lifecycle.LabelCommand(f.Claim.Namespace, lifecycle.AllowFullRoot, lifecycle.EnforceBaseline)
 	case refused && strings.Contains(f.summary(), "ValidatingAdmissionPolicy 'omnia-sandboxes'"):
 		return "The admission policy may be older than the server, and not know full root: kubectl sandbox doctor " +
 			"checks that. " + UpgradeAdmissionPolicy

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -75,14 +74,10 @@ func (f Facts) pullRemedy() string {
 	return ""
 }
 
-// rateLimitPhrases are the words of registries. None of them can be part of an image's name.
-var rateLimitPhrases = []string{"toomanyrequests: ", "too many requests", "rate limit", "rate exceeded", "quota exceeded"}
-
 // isRateLimited also reads the pod's Events, because during a back-off the kubelet may leave out the registry's words.
 func (f Facts) isRateLimited() bool {
 	if f.reason() != v1alpha1.ReasonImagePullBackOff {
 		return false
 	}
-	said := strings.ToLower(f.summary() + " " + lifecycle.LastWarning(f.Events))
-	return slices.ContainsFunc(rateLimitPhrases, func(phrase string) bool { return strings.Contains(said, phrase) })
+	return lifecycle.PullIsRateLimited(f.summary() + " " + lifecycle.LastWarning(f.Events))
 }

@@ -49,19 +49,16 @@ type Places struct {
 type Classes map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec
 
 // AnyHasWorkspace reports whether one of the classes needs the workspace volume.
-func (c Classes) AnyHasWorkspace() bool {
-	for _, class := range c {
-		if class != nil && hasWorkspace(class) {
-			return true
-		}
-	}
-	return false
-}
+func (c Classes) AnyHasWorkspace() bool { return c.anyHas(hasWorkspace) }
 
 // AnyHasFullRoot reports whether one of the classes needs the namespace's permission for full root.
 func (c Classes) AnyHasFullRoot() bool {
+	return c.anyHas(func(class *v1alpha1.SandboxClassSpec) bool { return class.FullRoot })
+}
+
+func (c Classes) anyHas(feature func(*v1alpha1.SandboxClassSpec) bool) bool {
 	for _, class := range c {
-		if class != nil && class.FullRoot {
+		if class != nil && feature(class) {
 			return true
 		}
 	}

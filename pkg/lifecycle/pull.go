@@ -17,12 +17,13 @@ var (
 		"manifest unknown", "name unknown", "no match for platform", "no image found in", "pull access denied",
 		"access to the resource is denied", "no basic auth credentials", "401 unauthorized", "403 forbidden",
 	}
-	// These take precedence, because one message can have the errors of several mirrors or pull secrets.
-	pullDelays = []string{
-		"too many requests", "rate limit", "quota exceeded", "rate exceeded", "i/o timeout", "connection refused",
-		"service unavailable", "bad gateway", "failed to copy",
-	}
+	// These two take precedence, because one message can have the errors of several mirrors or pull secrets.
+	pullRateLimits = []string{"toomanyrequests: ", "too many requests", "rate limit", "rate exceeded", "quota exceeded"}
+	pullOutages    = []string{"i/o timeout", "connection refused", "service unavailable", "bad gateway", "failed to copy"}
 )
+
+// PullIsRateLimited reports whether the kubelet's message says that a registry limits the rate of pulls.
+func PullIsRateLimited(message string) bool { return mentions(message, pullRateLimits...) }
 
 // FollowFor is Follow for a claim's own Sandbox. It fails a new claim at once if the image that it has asked for cannot
 // be had. A claim that has run before, or replaces another, waits for its image as any other does.
@@ -48,9 +49,17 @@ func pullRefused(image, message string) bool {
 	if err != nil {
 		return false
 	}
+	isAboutImage := mentions(message, named.Name()+":", named.Name()+"@")
+	isTemporary := PullIsRateLimited(message) || mentions(message, pullOutages...)
+	// A layer that is not found may be the node's fault.
+	unresolved := mentions(message, "failed to resolve") && mentions(message, ": not found")
+	return isAboutImage && !isTemporary && (unresolved || mentions(message, pullRefusals...))
+}
+
+// mentions reports whether a message contains one of the phrases, in any case.
+func mentions(message string, phrases ...string) bool {
 	message = strings.ToLower(message)
-	has := func(phrase string) bool { return strings.Contains(message, strings.ToLower(phrase)) }
-	isAboutImage := has(named.Name()+":") || has(named.Name()+"@")
-	unresolved := has("failed to resolve") && has(": not found") // a layer that is not found may be the node's fault
-	return isAboutImage && !slices.ContainsFunc(pullDelays, has) && (unresolved || slices.ContainsFunc(pullRefusals, has))
+	return slices.ContainsFunc(phrases, func(phrase string) bool {
+		return strings.Contains(message, strings.ToLower(phrase))
+	})
 }

@@ -40,6 +40,7 @@ func TestFollowFor_FailsFast_OnlyIfWaitingCannotHelp(t *testing.T) {
 		"initializing source docker://IMAGE: reading manifest 1: manifest unknown":         true,
 		`failed to pull and unpack image "IMAGE": no match for platform in manifest`:       true,
 		notResolved + "unexpected status from HEAD request: 429 Too Many Requests":         false,
+		notResolved + "401 Unauthorized; the mirror: toomanyrequests: wait":                false,
 		notResolved + "403 Forbidden: Quota exceeded":                                      false,
 		notResolved + "unexpected status from HEAD request: 503 Service Unavailable":       false,
 		notResolved + "dial tcp: lookup registry.example.com: no such host":                false,

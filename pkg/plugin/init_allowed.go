@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 )
 
 // The maximums that --images brings with it. They fit the tasks of common evaluations.
@@ -20,9 +21,6 @@ const (
 
 // maxPatterns is the most that a class may list.
 const maxPatterns = 64
-
-// smallestMaxDisk is the least that a class may state.
-var smallestMaxDisk = resource.MustParse("32Mi")
 
 // requestedCPU is what a sandbox requests, and so the least that its limit may be.
 var requestedCPU = resource.MustParse("50m")
@@ -63,7 +61,7 @@ func (a *allowedSettings) check(flags *pflag.FlagSet) error {
 		memoryErr = checkSize("--max-memory", a.MaxMemory, requestedMemory)
 	}
 	if flags.Changed("max-disk") {
-		diskErr = checkSize("--max-disk", a.MaxDisk, smallestMaxDisk)
+		diskErr = checkSize("--max-disk", a.MaxDisk, validation.MinSize)
 	}
 	return cmp.Or(cpuErr, memoryErr, diskErr)
 }

@@ -12,11 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
-
-const fullRootLabel = v1alpha1.LabelFullRoot + "=" + v1alpha1.FullRootAllowed
 
 // prepareFullRoot makes the namespace allow full root, or says how an administrator does. It changes nothing without
 // --apply. Nor does init print a Namespace object: applied to an existing namespace, that could lower its Pod Security
@@ -37,9 +34,9 @@ func (p *plugin) prepareFullRoot(ctx context.Context, o *initOptions) error {
 	if o.E2B {
 		fmt.Fprintln(p.ErrOut, "Warning: a sandbox with full root has no workspace, so it cannot be paused.")
 	}
-	steps := []string{explain.AllowFullRoot(p.namespace)}
+	steps := []string{lifecycle.LabelCommand(p.namespace, lifecycle.AllowFullRoot)}
 	if apierrors.IsNotFound(readErr) {
-		steps = []string{"kubectl create namespace " + p.namespace, steps[0] + " " + explain.EnforceBaseline}
+		steps = []string{"kubectl create namespace " + p.namespace, steps[0] + " " + lifecycle.EnforceBaseline}
 	}
 	isAllowed := lifecycle.FullRootRefusal(p.namespace, namespace.Labels) == ""
 	switch {
@@ -77,8 +74,8 @@ func checkPodSecurity(namespace *corev1.Namespace) error {
 		return nil
 	}
 	return fmt.Errorf("namespace %s enforces the restricted Pod Security Standard, which forbids full root, and init "+
-		"never lowers a namespace's level. Choose a new namespace with -n, or ask an administrator to run:\n  %s %s",
-		namespace.Name, explain.AllowFullRoot(namespace.Name), explain.EnforceBaseline)
+		"never lowers a namespace's level. Choose a new namespace with -n, or ask an administrator to run:\n  %s",
+		namespace.Name, lifecycle.LabelCommand(namespace.Name, lifecycle.AllowFullRoot, lifecycle.EnforceBaseline))
 }
 
 // checkNoConversion refuses to give full root to an existing class, whose users rely on its restrictions and its files.
@@ -96,7 +93,7 @@ func (p *plugin) checkNoConversion(ctx context.Context, o *initOptions) error {
 }
 
 func (p *plugin) createFullRootNamespace(ctx context.Context, adminSteps []string) error {
-	level, baseline, _ := strings.Cut(explain.EnforceBaseline, "=")
+	level, baseline, _ := strings.Cut(lifecycle.EnforceBaseline, "=")
 	labels := map[string]string{v1alpha1.LabelFullRoot: v1alpha1.FullRootAllowed, level: baseline}
 	err := p.objects.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: p.namespace, Labels: labels}})
 	if apierrors.IsForbidden(err) {
@@ -107,7 +104,7 @@ func (p *plugin) createFullRootNamespace(ctx context.Context, adminSteps []strin
 		return fmt.Errorf("creating namespace %s: %w", p.namespace, err)
 	}
 	fmt.Fprintf(p.Out, "namespace/%s created: it allows full root (%s), and enforces the baseline Pod Security Standard\n",
-		p.namespace, fullRootLabel)
+		p.namespace, lifecycle.AllowFullRoot)
 	return nil
 }
 
@@ -124,7 +121,7 @@ func (p *plugin) labelNamespace(ctx context.Context, namespace *corev1.Namespace
 		return fmt.Errorf("labelling namespace %s: %w", p.namespace, err)
 	default:
 		fmt.Fprintf(p.Out, "namespace/%s labelled %s: whoever may write classes in it can now use full root\n",
-			p.namespace, fullRootLabel)
+			p.namespace, lifecycle.AllowFullRoot)
 	}
 	return nil
 }

@@ -7,13 +7,10 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
-	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 )
-
-// smallestCPU is the precision of a CPU limit.
-var smallestCPU = resource.MustParse("1m")
 
 // settingsFlags are the flags of run that become the settings of its acquire.
 type settingsFlags struct {
@@ -44,13 +41,13 @@ func (s *settingsFlags) settings(flags *pflag.FlagSet) (*v1alpha1.SandboxSetting
 		imageErr = checkImage(s.image)
 	}
 	if flags.Changed("cpu") {
-		out.CPU, cpuErr = parseCPU("--cpu", s.cpu, smallestCPU)
+		out.CPU, cpuErr = parseCPU("--cpu", s.cpu, validation.MinCPU)
 	}
 	if flags.Changed("memory") {
-		out.Memory, memoryErr = parseSize("--memory", s.memory, smallestSize)
+		out.Memory, memoryErr = parseSize("--memory", s.memory, validation.MinSize)
 	}
 	if flags.Changed("disk") {
-		out.Disk, diskErr = parseSize("--disk", s.disk, smallestSize)
+		out.Disk, diskErr = parseSize("--disk", s.disk, validation.MinSize)
 	}
 	if err := cmp.Or(envErr, imageErr, cpuErr, memoryErr, diskErr); err != nil {
 		return nil, err

@@ -26,10 +26,10 @@ const (
 	maxLinkSeconds = 24 * 60 * 60
 )
 
-// The tool server does not start with less than these.
+// MinCPU and MinSize are the least CPU, and the least memory or disk, that a caller may ask for.
 var (
-	minCPU  = resource.MustParse("10m")
-	minSize = resource.MustParse("32Mi")
+	MinCPU  = resource.MustParse("10m")
+	MinSize = resource.MustParse("32Mi")
 )
 
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
@@ -79,7 +79,7 @@ func validateCPU(cpu *resource.Quantity, at *field.Path) field.ErrorList {
 	if cpu == nil {
 		return nil
 	}
-	if cpu.Cmp(minCPU) < 0 {
+	if cpu.Cmp(MinCPU) < 0 {
 		return field.ErrorList{field.Invalid(at, cpu.String(), "must be at least 10m, such as 2 or 500m")}
 	}
 	if err := units.CheckCPU(*cpu); err != nil {
@@ -92,7 +92,7 @@ func validateSize(size *resource.Quantity, at *field.Path) field.ErrorList {
 	if size == nil {
 		return nil
 	}
-	if err := units.CheckSize(*size, minSize); err != nil {
+	if err := units.CheckSize(*size, MinSize); err != nil {
 		return field.ErrorList{field.Invalid(at, size.String(), err.Error())}
 	}
 	return nil
