@@ -41,6 +41,9 @@ func (e evaluator) testsProvider(harness, programs string) {
 	e.allowsMirror()
 	e.does(`kubectl patch agentruntime -n $NS my-agent --type=merge -p '{"spec": {"sandbox": {"maxConcurrent": 20}}}'`)
 	const pytest = `cd "$ROOT/test/evaluations/$1"; unset PYTHONPATH
-		PATH=$2:$PATH python -m pytest --verbose -ra --durations=5 -p no:cacheprovider`
-	assert.Regexp(e.t, `[1-9]\d* passed`, e.prints(e.exports()+pytest, harness, programs))
+		PATH=$2:$PATH python -m pytest --verbose -ra --durations=10 -p no:cacheprovider`
+	tests := e.command(e.t.Context(), e.exports()+pytest, harness, programs)
+	tests.Stdout = e.t.Output() // line by line, so that a run that hangs shows where
+	tests.Stderr = tests.Stdout
+	assert.NoError(e.t, tests.Run())
 }
