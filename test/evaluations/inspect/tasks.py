@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Sequence
-from pathlib import Path
 
 import anyio
 from inspect_ai import Task, task
@@ -41,7 +40,9 @@ def answer_file() -> Scorer:
 
 
 @task
-def sums(count: int, held_in_command: Sequence[str] = (), held_between_calls: int | None = None) -> Task:
+def sums(
+    count: int, held_in_command: Sequence[str] = (), held_between_calls: int | None = None, compose: str | None = None,
+) -> Task:
     """Sample n must answer 3n, from files of two earlier calls.
 
     The model gets every fifth wrong, and skips every seventh. A held sample's first attempt stops in or after its
@@ -69,5 +70,5 @@ def sums(count: int, held_in_command: Sequence[str] = (), held_between_calls: in
         solver=[use_tools(bash()), generate()],
         scorer=answer_file(),
         model=get_model("mockllm/model", custom_outputs=script),
-        sandbox=("docker", str(Path.cwd() / "compose.yaml")) if os.path.exists("compose.yaml") else "docker",
+        sandbox=("docker", compose) if compose else "docker",
     )

@@ -34,11 +34,12 @@ def test_after_a_kill_the_sandboxes_expire(inspect, monkeypatch: pytest.MonkeyPa
 
 
 def test_kept_sandboxes_stay_until_they_are_cleaned_up(inspect, monkeypatch: pytest.MonkeyPatch) -> None:
-    Path("compose.yaml").write_text(f"services: {{default: {{image: '{os.environ['TEST_IMAGE_APP']}'}}}}")
+    compose = Path("compose.yaml").resolve()
+    compose.write_text(f"services: {{default: {{image: '{os.environ['TEST_IMAGE_APP']}'}}}}")
     with monkeypatch.context() as laptop:  # Without a token, the provider uses the kubeconfig.
         laptop.delenv("OMNIA_SANDBOX_TOKEN")
         laptop.delenv("OMNIA_SANDBOX_GATEWAY")
-        assert inspect(*EVAL, "-T", "count=1", "--no-sandbox-cleanup").wait(300) == 0
+        assert inspect(*EVAL, "-T", "count=1", "-T", f"compose={compose}", "--no-sandbox-cleanup").wait(300) == 0
     [kept] = sandboxes()
     assert kept.end_at > datetime.now(timezone.utc) + timedelta(hours=23)
     assert connect(kept).files.read("/app/answer") == "3\n"
