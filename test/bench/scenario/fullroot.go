@@ -16,9 +16,9 @@ import (
 
 const (
 	// The first turn has the pods that start while the node is probed, and the first pod of each image.
-	imageWarmUp                     = 1
-	fullRootTurns, withoutRootTurns = 9, 3
-	userTurns, userWarmUp           = 500, 20
+	imageWarmUp           = 1
+	imageTurns            = 9
+	userTurns, userWarmUp = 500, 20
 
 	fullRootRuntime = "full-root"
 	// taskImages is the repository of one small image with many tags.
@@ -44,7 +44,7 @@ func (n installed) loadTaskImages(ctx context.Context) error {
 		Reference: ownImage, Aliases: []string{requestedImage}, Binary: busybox,
 		Env: []string{"PATH=/bin"}, Links: map[string]string{"/bin/sh": "/busybox"},
 	}
-	for turn := range imageWarmUp + n.turns(withoutRootTurns) {
+	for turn := range imageWarmUp + n.turns(imageTurns) {
 		spec.Aliases = append(spec.Aliases, newImage(turn))
 	}
 	return n.LoadImage(ctx, filepath.Join(n.Info.Dir, "images", "task.tar"), spec)
@@ -116,7 +116,7 @@ func (n installed) requestedImages(ctx context.Context) (report.Section, error) 
 		return section, err
 	}
 	const requested, again, first = "full root, a requested image", "without root, a requested image", "without root, its first pod"
-	times, err := measure.InTurns(ctx, imageWarmUp, n.turns(fullRootTurns), desynchronized([]measure.Path{
+	times, err := measure.InTurns(ctx, imageWarmUp, n.turns(imageTurns), desynchronized([]measure.Path{
 		fullRoot.firstCommand(theOwnImage, always("")), fullRoot.firstCommand(requested, always(requestedImage)),
 	})...)
 	if err != nil {
@@ -125,7 +125,7 @@ func (n installed) requestedImages(ctx context.Context) (report.Section, error) 
 	section.Rows = beside(requested, times[1], theOwnImage, times[0], targets{p50: report.AtMost(1.2)})
 
 	ordinary := runtimeCaller{n, n.runtime, n.caller}
-	times, err = measure.InTurns(ctx, imageWarmUp, n.turns(withoutRootTurns), desynchronized([]measure.Path{
+	times, err = measure.InTurns(ctx, imageWarmUp, n.turns(imageTurns), desynchronized([]measure.Path{
 		ordinary.firstCommand(theOwnImage, always("")), ordinary.firstCommand(again, always(requestedImage)),
 		ordinary.firstCommand(first, newImage),
 	})...)
