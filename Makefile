@@ -151,11 +151,15 @@ test-full-root: test-cluster ## Install Debian's packages as full root, and choo
 	$(SUITE) -parallel=4 ./test/install -run='^TestFullRoot$$'
 
 .PHONY: test-evaluations
-test-evaluations: test-inspect test-harbor ## Test the providers for both evaluation harnesses
+test-evaluations: test-inspect test-inspect-batch test-harbor ## Test the providers for both evaluation harnesses
 
 .PHONY: test-inspect
 test-inspect: test-cluster ## Run Inspect AI's own checks and its evaluations on sandboxes
 	$(SUITE) ./test/install -run='^TestEvaluations_Inspect$$'
+
+.PHONY: test-inspect-batch
+test-inspect-batch: test-cluster ## Run 200 samples of Inspect AI while a gateway replica and two pods are lost
+	$(SUITE) ./test/install -run='^TestEvaluations_InspectBatch$$'
 
 .PHONY: test-harbor
 test-harbor: test-cluster ## Run Harbor's trials on sandboxes, and follow the page "Run evaluations"

@@ -36,6 +36,7 @@ jobs:
           - test-ha
           - test-harbor
           - test-inspect
+          - test-inspect-batch
           - test-install
           - test-isolation
           - test-manual

@@ -14,7 +14,15 @@ func TestEvaluations_Inspect(t *testing.T) {
 	e := newEvaluator(t).in(t)
 	inspect, err := e.InstallInspect(t.Context())
 	require.NoError(t, err)
-	e.testsProvider("inspect", inspect)
+	e.checksTypes("inspect")
+	e.testsProvider("inspect", inspect, "--ignore=test_batch.py")
+}
+
+func TestEvaluations_InspectBatch(t *testing.T) {
+	e := newEvaluator(t).in(t)
+	inspect, err := e.InstallInspect(t.Context())
+	require.NoError(t, err)
+	e.testsProvider("inspect", inspect, "test_batch.py")
 }
 
 // TestEvaluations_Harbor also follows the task page, which needs both harnesses.
@@ -29,20 +37,24 @@ func TestEvaluations_Harbor(t *testing.T) {
 		e.in(t).follows("evaluations.md", fmt.Sprintf("export PATH=%q:%q:$PATH", inspect, harbor),
 			"registry.example.com/tasks/app:1", framework.AppImage, "registry.example.com/", "sandbox.omnia/")
 	})
-	t.Run("provider", func(t *testing.T) { e.in(t).testsProvider("harbor", harbor) })
+	e.checksTypes("harbor")
+	t.Run("provider", func(t *testing.T) { e.in(t).testsProvider("harbor", harbor, ".") })
 }
 
-// testsProvider checks a provider's types against its harness, and runs its folder of test/evaluations.
-func (e evaluator) testsProvider(harness, programs string) {
+// checksTypes checks a provider's types against its harness, which must be installed.
+func (e evaluator) checksTypes(harness string) {
 	findings, err := e.tries(e.t.Context(), `"$ROOT/hack/verify-scripts.sh" --provider $1`, harness)
 	assert.NoError(e.t, err, findings)
+}
 
+// testsProvider runs pytest in a harness's folder of test/evaluations. selection is its last argument.
+func (e evaluator) testsProvider(harness, programs, selection string) {
 	e.inits("")
 	e.allowsMirror()
 	e.does(`kubectl patch agentruntime -n $NS my-agent --type=merge -p '{"spec": {"sandbox": {"maxConcurrent": 20}}}'`)
 	const pytest = `cd "$ROOT/test/evaluations/$1"; unset PYTHONPATH
-		PATH=$2:$PATH python -m pytest --verbose -ra --durations=10 -p no:cacheprovider`
-	tests := e.command(e.t.Context(), e.exports()+pytest, harness, programs)
+		PATH=$2:$PATH python -m pytest --verbose -ra --durations=10 -p no:cacheprovider "$3"`
+	tests := e.command(e.t.Context(), e.exports()+pytest, harness, programs, selection)
 	tests.Stdout = e.t.Output() // line by line, so that a run that hangs shows where
 	tests.Stderr = tests.Stdout
 	assert.NoError(e.t, tests.Run())
