@@ -2,6 +2,8 @@ package install
 
 import (
 	"fmt"
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -55,7 +57,9 @@ func (e evaluator) testsProvider(harness, programs, selection string) {
 	const pytest = `cd "$ROOT/test/evaluations/$1"; unset PYTHONPATH
 		PATH=$2:$PATH python -m pytest --verbose -ra --durations=10 -p no:cacheprovider "$3"`
 	tests := e.command(e.t.Context(), e.exports()+pytest, harness, programs, selection)
-	tests.Stdout = e.t.Output() // line by line, so that a run that hangs shows where
+	var output strings.Builder
+	tests.Stdout = io.MultiWriter(&output, e.t.Output()) // line by line, so that a run that hangs shows where
 	tests.Stderr = tests.Stdout
-	assert.NoError(e.t, tests.Run())
+	require.NoError(e.t, tests.Run())
+	assert.Regexp(e.t, `[1-9]\d* passed`, output.String())
 }
