@@ -1,0 +1,124 @@
+// Package snapshotapi has the two protocols of the snapshot store: the orders that the server gives it, and the routes
+// of the tool server that it calls. It imports nothing of Kubernetes, because the tool server uses it.
+package snapshotapi
+
+import "fmt"
+
+const (
+	// StoreName is the name of the store's Service, in the server's namespace, and the app.kubernetes.io/name of its pods.
+	StoreName = "sandbox-snapshot-store"
+	// Audience is the audience of the ServiceAccount token that the server shows to the store.
+	Audience = StoreName
+)
+
+// The store's routes. Each takes a POST with an order as JSON, and answers with Reports, one on each line. Closing the
+// connection cancels the order.
+const (
+	TakePath    = "/take"
+	RestorePath = "/restore"
+	DeletePath  = "/delete"
+)
+
+// Key identifies an archive by its SandboxSnapshot. It is the order for DeletePath, which succeeds if there is none.
+type Key struct {
+	Namespace string `json:"namespace"`
+	UID       string `json:"uid"`
+}
+
+// Pod is a sandbox's tool server.
+type Pod struct {
+	// Address is its host:port.
+	Address string `json:"address"`
+	// Sandbox is the UID of its Sandbox. Another pod that has got the same address refuses the call.
+	Sandbox string `json:"sandbox"`
+}
+
+// Archive is what the store knows about an archive's content.
+type Archive struct {
+	Bytes  int64  `json:"bytes"`
+	SHA256 string `json:"sha256"`
+}
+
+// Take orders the store to fetch an archive from a pod. It stores all of it or nothing.
+type Take struct {
+	Key      Key   `json:"key"`
+	Pod      Pod   `json:"pod"`
+	MaxBytes int64 `json:"maxBytes"`
+	// TimeoutSeconds ends the order even if the store does not notice that the server has gone.
+	TimeoutSeconds int64 `json:"timeoutSeconds"`
+}
+
+// Restore orders the store to send an archive to a pod. The pod gets the last byte only if the hash is right.
+type Restore struct {
+	Key     Key     `json:"key"`
+	Pod     Pod     `json:"pod"`
+	Archive Archive `json:"archive"`
+	// KeepVolumes leaves the pod's volumes as they are, because they have survived a restart of its container.
+	KeepVolumes    bool  `json:"keepVolumes,omitempty"`
+	TimeoutSeconds int64 `json:"timeoutSeconds"`
+}
+
+// Report is one line of the store's answer. The last has Done or Error, and the others report progress.
+type Report struct {
+	Bytes int64  `json:"bytes,omitempty"`
+	Done  bool   `json:"done,omitempty"`
+	Error *Error `json:"error,omitempty"`
+	// SHA256 is set when a Take is done.
+	SHA256 string `json:"sha256,omitempty"`
+}
+
+// Cause is why an order has failed.
+type Cause string
+
+const (
+	// Busy means that the order was not started, because the store has too many transfers or cannot be reached.
+	Busy Cause = "Busy"
+	// Interrupted means that a connection broke, or that the pod is not the one that the order is for. The store may
+	// still be carrying out the order.
+	Interrupted Cause = "Interrupted"
+	// TimedOut means that the order took longer than its TimeoutSeconds.
+	TimedOut Cause = "TimedOut"
+	// TooLarge means that the archive has more than MaxBytes.
+	TooLarge Cause = "TooLarge"
+	// Full means that the store has no space left.
+	Full Cause = "Full"
+	// Damaged means that the archive is missing, or has another size or hash than the order says.
+	Damaged Cause = "Damaged"
+	// RefusedByPod means that the tool server could not write or unpack the archive. The message quotes it.
+	RefusedByPod Cause = "RefusedByPod"
+	// StoreFailed is any other failure of the store or its storage, such as wrong credentials.
+	StoreFailed Cause = "StoreFailed"
+)
+
+// Error is the failure of an order.
+type Error struct {
+	Cause   Cause  `json:"cause"`
+	Message string `json:"message"`
+}
+
+// Errorf returns an Error.
+func Errorf(cause Cause, format string, args ...any) *Error {
+	return &Error{Cause: cause, Message: fmt.Sprintf(format, args...)}
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// ArchivePath is the tool server's route.
+//
+// A GET answers with an archive of the sandbox's changes, and then with ResultTrailer. A PUT unpacks its body and answers
+// 204, at once if this run of the tool server has already restored the same snapshot. It answers 422, with a line of text,
+// if trying again cannot help. Both answer 421 if SandboxParameter names another sandbox.
+const ArchivePath = "/snapshot"
+
+// The query parameters of ArchivePath.
+const (
+	SandboxParameter     = "sandbox"     // Pod.Sandbox
+	SnapshotParameter    = "snapshot"    // Key.UID, for a PUT
+	KeepVolumesParameter = "keepVolumes" // Restore.KeepVolumes, for a PUT
+)
+
+const (
+	// ResultTrailer is ResultComplete, or says in at most 1 KiB of printable ASCII why the archive is incomplete.
+	ResultTrailer  = "Omnia-Snapshot-Result"
+	ResultComplete = "complete"
+)
