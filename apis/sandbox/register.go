@@ -40,6 +40,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SandboxAcquire{}, &SandboxTouch{}, &SandboxRelease{}, &SandboxSync{}, &SandboxEnrol{}, &SandboxProxyOptions{},
 		&SandboxSearch{}, &SandboxPreview{},
 		&SandboxKey{}, &SandboxKeyList{},
+		&SandboxSnapshot{}, &SandboxSnapshotList{}, &SnapshotTake{}, &SnapshotSearch{}, &SnapshotRemove{},
 	)
 	return nil
 }

@@ -35,6 +35,7 @@ type SandboxAcquireSpec struct {
 	RequestedBy *RequestedBy
 	WaitSeconds *int32
 	KeepWaiting bool
+	Fork        bool
 }
 
 type SandboxSettings struct {
@@ -49,6 +50,7 @@ type SandboxSettings struct {
 	Memory          *resource.Quantity
 	Disk            *resource.Quantity
 	NoNetwork       bool
+	Snapshot        string
 }
 
 type Declaration struct {

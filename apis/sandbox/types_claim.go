@@ -41,6 +41,7 @@ type SandboxClaimSpec struct {
 	RequireNoEgress bool
 	PublicPreviews  bool
 	Settings        *SandboxSettings
+	SnapshotRef     *SnapshotReference
 }
 
 type AgentRuntimeReference struct {
@@ -139,11 +140,12 @@ type SealedVariables struct {
 }
 
 type Disruption struct {
-	Reason   string
-	Message  string
-	Kept     []string
-	At       metav1.MicroTime
-	Reported bool
+	Reason     string
+	Message    string
+	Kept       []string
+	At         metav1.MicroTime
+	Reported   bool
+	RestoredTo *metav1.Time
 }
 
 type WaitLease struct {

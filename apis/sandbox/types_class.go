@@ -50,6 +50,7 @@ type SandboxClassSpec struct {
 	Args              []string
 	Env               []EnvVar
 	FullRoot          bool
+	Snapshots         bool
 	AllowedSettings   *AllowedSettings
 	User              *ClassUser
 	UserNamespace     UserNamespaceMode

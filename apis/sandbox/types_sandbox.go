@@ -66,8 +66,14 @@ type SandboxStatus struct {
 	EgressAddress  string
 	ReadyAt        *metav1.MicroTime
 	Restarts       *int32
+	Restored       *RestoredContainer
 	LastDisruption *Disruption
 	Conditions     []metav1.Condition
+}
+
+type RestoredContainer struct {
+	PodUID   types.UID
+	Restarts int32
 }
 
 type OperatingMode string

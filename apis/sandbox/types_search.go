@@ -52,6 +52,7 @@ type SandboxInfo struct {
 	PreviewAddress PreviewAddress
 	Image          string
 	FullRoot       bool
+	Snapshots      bool
 	User           string
 	CPU            *resource.Quantity
 	Memory         *resource.Quantity

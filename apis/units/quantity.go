@@ -79,3 +79,18 @@ func CheckCPU(cpu resource.Quantity) error {
 	}
 	return fmt.Errorf("is more CPUs than any machine has: did you mean %s?", number)
 }
+
+// FormatSize returns a number of bytes for a person, such as 12.3 MiB.
+func FormatSize(bytes int64) string {
+	if bytes < 1<<10 {
+		return fmt.Sprintf("%d B", bytes)
+	}
+	size := float64(bytes) / (1 << 10)
+	for _, unit := range []string{"KiB", "MiB", "GiB"} {
+		if size < 1<<10 {
+			return fmt.Sprintf("%.1f %s", size, unit)
+		}
+		size /= 1 << 10
+	}
+	return fmt.Sprintf("%.1f TiB", size)
+}

@@ -125,6 +125,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.RequestedByApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("RequestRule"):
 		return &sandboxv1alpha1.RequestRuleApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("RestoredContainer"):
+		return &sandboxv1alpha1.RestoredContainerApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("RevocationMatch"):
 		return &sandboxv1alpha1.RevocationMatchApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Sandbox"):
@@ -163,6 +165,12 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxPoolStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSettings"):
 		return &sandboxv1alpha1.SandboxSettingsApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSnapshot"):
+		return &sandboxv1alpha1.SandboxSnapshotApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSnapshotSpec"):
+		return &sandboxv1alpha1.SandboxSnapshotSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSnapshotStatus"):
+		return &sandboxv1alpha1.SandboxSnapshotStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSpec"):
 		return &sandboxv1alpha1.SandboxSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxStatus"):
@@ -191,6 +199,10 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SessionRunApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SessionToken"):
 		return &sandboxv1alpha1.SessionTokenApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SnapshotOrigin"):
+		return &sandboxv1alpha1.SnapshotOriginApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SnapshotReference"):
+		return &sandboxv1alpha1.SnapshotReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SovereigntyPolicy"):
 		return &sandboxv1alpha1.SovereigntyPolicyApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SovereigntyPolicySpec"):

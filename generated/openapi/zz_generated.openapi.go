@@ -90,6 +90,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ReportedResult{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReportedResult(ref),
 		v1alpha1.RequestRule{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestRule(ref),
 		v1alpha1.RequestedBy{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestedBy(ref),
+		v1alpha1.RestoredContainer{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_RestoredContainer(ref),
 		v1alpha1.RevocationMatch{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_RevocationMatch(ref),
 		v1alpha1.Sandbox{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref),
 		v1alpha1.SandboxAcquire{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquire(ref),
@@ -130,6 +131,10 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxSearchSpec{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref),
 		v1alpha1.SandboxSearchStatus{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchStatus(ref),
 		v1alpha1.SandboxSettings{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref),
+		v1alpha1.SandboxSnapshot{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshot(ref),
+		v1alpha1.SandboxSnapshotList{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotList(ref),
+		v1alpha1.SandboxSnapshotSpec{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref),
+		v1alpha1.SandboxSnapshotStatus{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotStatus(ref),
 		v1alpha1.SandboxSpec{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref),
 		v1alpha1.SandboxStatus{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref),
 		v1alpha1.SandboxSync{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSync(ref),
@@ -150,6 +155,17 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SessionRelease{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRelease(ref),
 		v1alpha1.SessionRun{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionRun(ref),
 		v1alpha1.SessionToken{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionToken(ref),
+		v1alpha1.SnapshotInfo{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotInfo(ref),
+		v1alpha1.SnapshotOrigin{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotOrigin(ref),
+		v1alpha1.SnapshotReference{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotReference(ref),
+		v1alpha1.SnapshotRemove{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemove(ref),
+		v1alpha1.SnapshotRemoveSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemoveSpec(ref),
+		v1alpha1.SnapshotRemoveStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemoveStatus(ref),
+		v1alpha1.SnapshotSearch{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotSearch(ref),
+		v1alpha1.SnapshotSearchSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotSearchSpec(ref),
+		v1alpha1.SnapshotSearchStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotSearchStatus(ref),
+		v1alpha1.SnapshotTake{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotTake(ref),
+		v1alpha1.SnapshotTakeSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotTakeSpec(ref),
 		v1alpha1.SovereigntyPolicy{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicy(ref),
 		v1alpha1.SovereigntyPolicyList{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicyList(ref),
 		v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref),
@@ -2195,6 +2211,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							Format:      "",
 						},
 					},
+					"snapshots": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"allowedSettings": {
 						SchemaProps: spec.SchemaProps{
 							Description: "allowedSettings lets a request choose another image or size. It requires toolServer.",
@@ -3226,12 +3249,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.Referenc
 							Format:      "",
 						},
 					},
+					"restoredTo": {
+						SchemaProps: spec.SchemaProps{
+							Description: "restoredTo is set if the claim started from a snapshot. The lost files are back as they were at this time.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"reason", "message", "at"},
 			},
 		},
 		Dependencies: []string{
-			metav1.MicroTime{}.OpenAPIModelName()},
+			metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -4250,6 +4279,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RequestedBy(ref common.Referen
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RestoredContainer(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RestoredContainer identifies one run of a sandbox's container.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"podUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podUID is the UID of its pod.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"restarts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "restarts is how many times it had been restarted.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"podUID", "restarts"},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_RevocationMatch(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4523,6 +4582,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref common.
 							Format:      "",
 						},
 					},
+					"fork": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fork gives a new claim all settings of the sandbox that settings.snapshot was taken from, including its variables and metadata. That sandbox must still exist, and no other setting may be set.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"agentRuntime", "sessionID", "handle"},
 			},
@@ -4583,7 +4649,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings confirms the claim's image, cpu, memory, disk and noNetwork, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
+							Description: "settings confirms the claim's image, cpu, memory, disk, noNetwork and snapshot, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
@@ -5026,12 +5092,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
+					"snapshotRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshotRef is the snapshot that settings.snapshot named when the claim was created. Only acquire sets it.",
+							Ref:         ref(v1alpha1.SnapshotReference{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"classRef", "sessionID"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.ConnectionBinding{}.OpenAPIModelName(), v1alpha1.Enrolment{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName()},
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.ConnectionBinding{}.OpenAPIModelName(), v1alpha1.Enrolment{}.OpenAPIModelName(), v1alpha1.RequestedBy{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName()},
 	}
 }
 
@@ -5427,6 +5499,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					"fullRoot": {
 						SchemaProps: spec.SchemaProps{
 							Description: "fullRoot makes a sandbox behave like a container that Docker started: root can install packages and switch users, and a command can run as any user of the image. The pod has a user namespace, and meets the baseline Pod Security Standard. The namespace needs the label sandbox.omnia/full-root=allowed. It requires toolServer, and rules out filesystem.workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"snapshots": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -6159,6 +6238,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 					"fullRoot": {
 						SchemaProps: spec.SchemaProps{
 							Description: "fullRoot is true if the class has fullRoot, so that commands and file operations can name any user of the image.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"snapshots": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshots is true if the class has snapshots.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7222,11 +7308,275 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 							Format:      "",
 						},
 					},
+					"snapshot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshot is the name or ID of a snapshot of the runtime, whose files the sandbox starts with. The class must have snapshots. The sandbox gets the snapshot's image, and its cpu, memory and disk unless they are set here.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
 			resource.Quantity{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshot(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSnapshot is the files of a sandbox at one moment: the identity of its image, and an archive of what differed from that image. It has no memory and no processes. It belongs to one AgentRuntime, whose new sandboxes can start from it. Only the server creates and updates it. If you delete one, it stays until the last claim that started from it has ended.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. The name is the snapshot's ID.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec describes the snapshot. It is immutable.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSnapshotSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the observed state of the snapshot.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSnapshotStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxSnapshotSpec{}.OpenAPIModelName(), v1alpha1.SandboxSnapshotStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSnapshotList is a list of SandboxSnapshots.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the snapshots.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.SandboxSnapshot{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxSnapshot{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSnapshotSpec describes a snapshot.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntimeRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntimeRef names the AgentRuntime, in the snapshot's namespace, that it belongs to.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentRuntimeReference{}.OpenAPIModelName()),
+						},
+					},
+					"agentRuntimeUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntimeUID keeps a later AgentRuntime of the same name from using the snapshot.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the name that the caller gave it, if any.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"origin": {
+						SchemaProps: spec.SchemaProps{
+							Description: "origin is the sandbox that it is taken from.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SnapshotOrigin{}.OpenAPIModelName()),
+						},
+					},
+					"requestedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "requestedAt is when it was requested. Of several Ready snapshots with the same name, the latest has the name.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"settings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "settings are the origin's image, and its cpu, memory and disk if it had chosen them.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
+						},
+					},
+					"fullRoot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fullRoot is the fullRoot of the origin's class. Only a class with the same value can restore the snapshot.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is the user of the origin's class, as name:uid. Only a class with the same user can restore the snapshot.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"keep": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keep keeps the snapshot until it is deleted.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"ttlSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ttlSeconds is how long the snapshot stays after it was last used. Defaults to the server's --snapshot-ttl.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"agentRuntimeRef", "agentRuntimeUID", "origin", "requestedAt", "settings", "user"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.SnapshotOrigin{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSnapshotStatus is the observed state of a snapshot.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is Pending, Running, Ready or Failed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason says what the snapshot waits for, or why it failed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says the same for a person.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"imageID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "imageID is the image of the origin's container, as the kubelet reported it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"bytes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bytes is the size of the compressed archive. While the snapshot is Running, it is how much has arrived.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"sha256": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sha256 is the archive's hash, in hexadecimal digits.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"takenAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "takenAt is the moment whose files the snapshot has.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is when the server deletes the snapshot. Using the snapshot postpones it.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -7444,6 +7794,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							Format:      "int32",
 						},
 					},
+					"restored": {
+						SchemaProps: spec.SchemaProps{
+							Description: "restored is the container into which the claim's snapshot was last restored; unset if there is none.",
+							Ref:         ref(v1alpha1.RestoredContainer{}.OpenAPIModelName()),
+						},
+					},
 					"lastDisruption": {
 						SchemaProps: spec.SchemaProps{
 							Description: "lastDisruption is the most recent loss of its processes or files since it was bound to its claim.",
@@ -7477,7 +7833,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxExit{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.RestoredContainer{}.OpenAPIModelName(), v1alpha1.SandboxExit{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -8521,6 +8877,536 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SessionToken(ref common.Refere
 		},
 		Dependencies: []string{
 			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotInfo(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotInfo describes a snapshot to a caller who may not read SandboxSnapshots.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"id": {
+						SchemaProps: spec.SchemaProps{
+							Description: "id is the SandboxSnapshot's object name. It can be used wherever a snapshot's name can.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the snapshot's spec.name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is Pending, Running, Ready or Failed.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is the snapshot's status.reason.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message is the snapshot's status.message.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"origin": {
+						SchemaProps: spec.SchemaProps{
+							Description: "origin is the sandbox that it is taken from.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SnapshotOrigin{}.OpenAPIModelName()),
+						},
+					},
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image is the origin's image.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"bytes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bytes is the snapshot's status.bytes.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"createdAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "createdAt is when the snapshot was requested.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is the snapshot's status.expiresAt. It is unset if the snapshot is kept.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"id", "phase", "origin", "image", "bytes", "createdAt"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SnapshotOrigin{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotOrigin(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotOrigin identifies the sandbox that a snapshot is taken from.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"claimName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimName is the claim's name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claimUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimUID is the claim's UID.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sessionID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sessionID is the claim's spec.sessionID.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"handle": {
+						SchemaProps: spec.SchemaProps{
+							Description: "handle is the claim's spec.handle.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"claimName", "claimUID", "sessionID", "handle"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotReference is the snapshot that a claim starts from.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the SandboxSnapshot's object name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid is its UID.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"imageID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "imageID is its status.imageID.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"takenAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "takenAt is its status.takenAt.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"name", "uid", "imageID", "takenAt"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemove(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotRemove deletes a snapshot of an AgentRuntime, for callers who may acquire its sandboxes. It is the request and the response of sandboxsnapshots/-/remove.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SnapshotRemoveSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the response. It is ignored in a request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SnapshotRemoveStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SnapshotRemoveSpec{}.OpenAPIModelName(), v1alpha1.SnapshotRemoveStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemoveSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotRemoveSpec names the snapshot to delete.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntime": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntime is the name of the caller's AgentRuntime.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"snapshot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshot is the name of a Ready snapshot, or the ID of any. Deleting one that is being taken cancels it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"agentRuntime", "snapshot"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemoveStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotRemoveStatus is the response to a SnapshotRemove.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"deleted": {
+						SchemaProps: spec.SchemaProps{
+							Description: "deleted is false if the runtime had no such snapshot.",
+							Default:     false,
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"deleted"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotSearch(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotSearch lists the Ready snapshots of an AgentRuntime, for callers who may acquire its sandboxes. It is the request and the response of sandboxsnapshots/-/search.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SnapshotSearchSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the response. It is ignored in a request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SnapshotSearchStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SnapshotSearchSpec{}.OpenAPIModelName(), v1alpha1.SnapshotSearchStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotSearchSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotSearchSpec selects the snapshots to list. A snapshot must match all fields that are set.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntime": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntime is the name of the caller's AgentRuntime.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"snapshot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshot selects the snapshot with this name or ID.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claimUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimUID selects the snapshots that were taken from the claim with this UID.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"limit": {
+						SchemaProps: spec.SchemaProps{
+							Description: "limit is the page size. The maximum and the default are 100.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"continue": {
+						SchemaProps: spec.SchemaProps{
+							Description: "continue is status.continue of the previous page.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"agentRuntime"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotSearchStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotSearchStatus is one page of snapshots, the newest first.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"items": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the snapshots.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.SnapshotInfo{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"continue": {
+						SchemaProps: spec.SchemaProps{
+							Description: "continue is set if there is another page.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SnapshotInfo{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotTake(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotTake takes a snapshot of a running sandbox, and waits until it is Ready or has Failed. It counts as use of the sandbox. It is the request and the response of sandboxclaims/{name}/snapshot.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SnapshotTakeSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the response. It is ignored in a request. Repeat the request while the phase is Pending or Running.",
+							Ref:         ref(v1alpha1.SnapshotInfo{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SnapshotInfo{}.OpenAPIModelName(), v1alpha1.SnapshotTakeSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotTakeSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SnapshotTakeSpec is a request for a snapshot.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid, if set, must match the claim's UID.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"requestID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "requestID is a random text of 1 to 63 characters that the caller chooses. Requests with the same one, for the same claim, are about the same snapshot.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name names the snapshot: at most 128 letters, digits, '_', '.', ':' and '-', beginning with a letter or a digit but not with \"snap-\". Once the snapshot is Ready, it replaces the runtime's earlier snapshot of this name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"keep": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keep keeps the snapshot until it is deleted.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"ttlSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ttlSeconds is how long the snapshot stays after it was last used (at least 60). Defaults to the server's --snapshot-ttl.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"waitSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "waitSeconds is how long this call may wait. The maximum and the default are 25.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"requestID"},
+			},
+		},
 	}
 }
 

@@ -46,6 +46,14 @@ func (c Client) Delete(ctx context.Context, key Key) error {
 	return err
 }
 
+// CauseOf returns the cause of an error of a Client; empty for any other error.
+func CauseOf(err error) Cause {
+	if failed, ok := errors.AsType[*Error](err); ok {
+		return failed.Cause
+	}
+	return ""
+}
+
 func (c Client) send(ctx context.Context, path string, order any, progress func(int64)) (Report, error) {
 	response, err := c.post(ctx, path, order)
 	if err != nil {

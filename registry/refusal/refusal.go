@@ -38,6 +38,11 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonFullRootNotAllowed:  http.StatusForbidden,
 	v1alpha1.StatusReasonImageNotFound:       http.StatusUnprocessableEntity,
 
+	v1alpha1.StatusReasonSnapshotsUnavailable:  http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonMaxSnapshots:          http.StatusForbidden,
+	v1alpha1.StatusReasonSnapshotNotFound:      http.StatusNotFound,
+	v1alpha1.StatusReasonSnapshotNotRestorable: http.StatusUnprocessableEntity,
+
 	v1alpha1.StatusReasonDelegationRefused:  http.StatusForbidden,
 	v1alpha1.StatusReasonUnknownMountRole:   http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonInvalidMountRole:   http.StatusUnprocessableEntity,

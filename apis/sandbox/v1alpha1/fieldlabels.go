@@ -35,11 +35,16 @@ var SessionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.a
 // ConnectionSessionFieldLabels are the field selectors that a list or watch of ConnectionSessions accepts.
 var ConnectionSessionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.connection", "spec.subject"}
 
+// SnapshotFieldLabels are the field selectors that a list or watch of SandboxSnapshots accepts.
+var SnapshotFieldLabels = []string{
+	"metadata.name", "metadata.namespace", "spec.agentRuntimeRef.name", "spec.name", "status.phase",
+}
+
 func addFieldLabelConversions(scheme *runtime.Scheme) error {
 	for kind, accepted := range map[string][]string{
 		"SandboxClaim": ClaimFieldLabels, "Sandbox": SandboxFieldLabels, SandboxPoolKind: PoolFieldLabels,
 		"WorkspaceDirectory": DirectoryFieldLabels, "ProjectVersion": VersionFieldLabels, AgentSessionKind: SessionFieldLabels,
-		"ConnectionSession": ConnectionSessionFieldLabels,
+		"ConnectionSession": ConnectionSessionFieldLabels, SandboxSnapshotKind: SnapshotFieldLabels,
 	} {
 		err := scheme.AddFieldLabelConversionFunc(SchemeGroupVersion.WithKind(kind), func(label, value string) (string, string, error) {
 			if !slices.Contains(accepted, label) {

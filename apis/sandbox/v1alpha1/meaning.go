@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -178,6 +179,14 @@ func (d *Disruption) Unreported() bool { return d != nil && !d.Reported }
 
 // Notice says what happened and what is gone, in words for a person or a model.
 func (d *Disruption) Notice() string {
+	if d.RestoredTo != nil {
+		files := "The files"
+		if len(d.Kept) > 0 {
+			files += " outside of " + strings.Join(d.Kept, ", ")
+		}
+		return fmt.Sprintf("%s All processes from before are gone. %s are back as they were in the snapshot of %s.",
+			d.Message, files, d.RestoredTo.UTC().Format(time.RFC3339))
+	}
 	if len(d.Kept) == 0 {
 		return d.Message + " All processes and files from before are gone."
 	}

@@ -10,7 +10,9 @@ func (s *SandboxSettings) ToConfirm() *SandboxSettings {
 	if UnconfirmedSetting(s, nil) == "" {
 		return nil
 	}
-	return &SandboxSettings{Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork}
+	return &SandboxSettings{
+		Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork, Snapshot: s.Snapshot,
+	}
 }
 
 // UnconfirmedSetting compares the settings of an acquire with those of its response, and returns the API name of the
@@ -21,6 +23,8 @@ func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
 	switch {
 	case want.NoNetwork && !got.NoNetwork:
 		return "noNetwork"
+	case want.Snapshot != "" && want.Snapshot != got.Snapshot:
+		return "snapshot"
 	case want.Image != "" && want.Image != got.Image:
 		return "image"
 	case !confirms(got.CPU, want.CPU):

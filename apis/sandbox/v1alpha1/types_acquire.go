@@ -124,6 +124,10 @@ type SandboxAcquireSpec struct {
 	// if the connection broke.
 	// +optional
 	KeepWaiting bool `json:"keepWaiting,omitempty"`
+	// fork gives a new claim all settings of the sandbox that settings.snapshot was taken from, including its variables
+	// and metadata. That sandbox must still exist, and no other setting may be set.
+	// +optional
+	Fork bool `json:"fork,omitempty"`
 }
 
 // SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
@@ -168,6 +172,10 @@ type SandboxSettings struct {
 	// noNetwork gives the sandbox none of the Connections, Services and DNS of its class.
 	// +optional
 	NoNetwork bool `json:"noNetwork,omitempty"`
+	// snapshot is the name or ID of a snapshot of the runtime, whose files the sandbox starts with. The class must have
+	// snapshots. The sandbox gets the snapshot's image, and its cpu, memory and disk unless they are set here.
+	// +optional
+	Snapshot string `json:"snapshot,omitempty"`
 }
 
 // Declaration selects what a new sandbox mounts. It is authorised for a verified user.
@@ -207,8 +215,8 @@ type SandboxAcquireStatus struct {
 	// mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
-	// settings confirms the claim's image, cpu, memory, disk and noNetwork, if it has any. An earlier release ignores these
-	// settings, so do not use a sandbox whose response lacks one that you asked for.
+	// settings confirms the claim's image, cpu, memory, disk, noNetwork and snapshot, if it has any. An earlier release
+	// ignores these settings, so do not use a sandbox whose response lacks one that you asked for.
 	// +optional
 	Settings *SandboxSettings `json:"settings,omitempty"`
 	// created is true when this call created the claim.

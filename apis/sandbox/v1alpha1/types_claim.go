@@ -13,6 +13,7 @@ import (
 // +genclient:method=Enrol,verb=create,subresource=enrol,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxEnrol,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxEnrol
 // +genclient:method=Search,verb=create,subresource=search,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSearch,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSearch
 // +genclient:method=Preview,verb=create,subresource=preview,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxPreview,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxPreview
+// +genclient:method=Snapshot,verb=create,subresource=snapshot,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SnapshotTake,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SnapshotTake
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:supportsSubresource="/status"
 
@@ -124,6 +125,10 @@ type SandboxClaimSpec struct {
 	// +optional
 	// +k8s:opaqueType
 	Settings *SandboxSettings `json:"settings,omitempty"`
+	// snapshotRef is the snapshot that settings.snapshot named when the claim was created. Only acquire sets it.
+	// +optional
+	// +k8s:opaqueType
+	SnapshotRef *SnapshotReference `json:"snapshotRef,omitempty"`
 }
 
 // AgentRuntimeReference names an AgentRuntime in the claim's own namespace.
@@ -379,6 +384,10 @@ type Disruption struct {
 	// reported is true once a touch has confirmed that the agent was told about the disruption.
 	// +optional
 	Reported bool `json:"reported,omitempty"`
+	// restoredTo is set if the claim started from a snapshot. The lost files are back as they were at this time.
+	// +optional
+	// +k8s:opaqueType
+	RestoredTo *metav1.Time `json:"restoredTo,omitempty"`
 }
 
 // WaitLease records how long a caller is considered to be waiting for a claim.

@@ -116,6 +116,10 @@ type SandboxClassSpec struct {
 	// filesystem.workspace.
 	// +optional
 	FullRoot bool `json:"fullRoot,omitempty"`
+	// snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may
+	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.
+	// +optional
+	Snapshots bool `json:"snapshots,omitempty"`
 	// allowedSettings lets a request choose another image or size. It requires toolServer.
 	// +optional
 	// +k8s:optional

@@ -174,6 +174,10 @@ type SandboxStatus struct {
 	// restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.
 	// +optional
 	Restarts *int32 `json:"restarts,omitempty"`
+	// restored is the container into which the claim's snapshot was last restored; unset if there is none.
+	// +optional
+	// +k8s:opaqueType
+	Restored *RestoredContainer `json:"restored,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	// +optional
 	// +k8s:opaqueType
@@ -187,6 +191,14 @@ type SandboxStatus struct {
 	// +patchMergeKey=type
 	// +k8s:eachVal=+k8s:opaqueType
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
+}
+
+// RestoredContainer identifies one run of a sandbox's container.
+type RestoredContainer struct {
+	// podUID is the UID of its pod.
+	PodUID types.UID `json:"podUID"`
+	// restarts is how many times it had been restarted.
+	Restarts int32 `json:"restarts"`
 }
 
 // OperatingMode determines whether a Sandbox has a pod.

@@ -128,6 +128,9 @@ type SandboxInfo struct {
 	// fullRoot is true if the class has fullRoot, so that commands and file operations can name any user of the image.
 	// +optional
 	FullRoot bool `json:"fullRoot,omitempty"`
+	// snapshots is true if the class has snapshots.
+	// +optional
+	Snapshots bool `json:"snapshots,omitempty"`
 	// user is the name of the user that commands run as by default, if the class determines it.
 	// +optional
 	User string `json:"user,omitempty"`

@@ -33,6 +33,7 @@ const (
 	FinalizerHost       = "sandbox.omnia/host"       // on a Sandbox, until its pod and its other objects are gone.
 	FinalizerFiles      = "sandbox.omnia/files"      // on a Sandbox, a WorkspaceDirectory or a ProjectVersion, until its directory is removed.
 	FinalizerSession    = "sandbox.omnia/session"    // on an AgentSession, until its pod and its Secrets are gone and its usage is reported.
+	FinalizerArchive    = "sandbox.omnia/archive"    // on a SandboxSnapshot, until its archive is removed.
 )
 
 // Annotations that the server writes.
@@ -128,6 +129,7 @@ const (
 	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy for the sandbox's Connections is not running yet, or does not respond to the sandbox.
 	ReasonEgressNotIsolated     = "EgressNotIsolated"     // the sandbox's NetworkPolicy is not enforced, so its program is not started.
 	ReasonAwaitingVariables     = "AwaitingVariables"     // only in an acquire's response: the pod is ready, but has not received its variables yet.
+	ReasonRestoring             = "Restoring"             // the claim's snapshot is being restored, or waits for the store.
 	ReasonSuspended             = "Suspended"             // the sandbox is suspended, and has no pod until it is acquired again.
 	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime has reached its maxConcurrent.
 	ReasonSessionLimit          = "SessionLimitReached"   // Queued: the session has reached maxPerSession.
@@ -160,6 +162,8 @@ const (
 	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image or size.
 	// the class has fullRoot, and the namespace does not allow that. A claim that already has a Sandbox stays Pending.
 	ReasonFullRootNotAllowed    = "FullRootNotAllowed"
+	ReasonSnapshotNotRestorable = "SnapshotNotRestorable" // the class or its image does not match the claim's snapshot.
+	ReasonRestoreFailed         = "RestoreFailed"         // the archive is missing or corrupt, or cannot be unpacked.
 	ReasonPrepareFailed         = "PrepareFailed"         // the init container could not prepare the sandbox; the message is the container's.
 	ReasonNoUserNamespace       = "NoUserNamespace"       // the class runs as root, and no node can give its pod a user namespace.
 	ReasonWorkspaceNotSupported = "WorkspaceNotSupported" // the claim has a mount or a targetPath, but the class has no filesystem.workspace.
@@ -193,6 +197,19 @@ const (
 	ReasonNotEnrolled       = "NotEnrolled"       // False: it has browserSession, and nobody has signed in, or the session has ended.
 	ReasonCredentialMissing = "CredentialMissing" // False: a Secret or its key is missing; the message names both.
 	ReasonNotUsed           = "NotUsed"           // Unknown: no egress proxy has reported since its spec was written.
+)
+
+// Reasons of a SandboxSnapshot. The reason can also be TooLarge, or Interrupted if the server, the store or the pod went
+// away while it was being taken.
+const (
+	ReasonWaitingForStore  = "WaitingForStore"  // Running: the store is busy or does not respond.
+	ReasonArchiving        = "Archiving"        // Running: the sandbox's processes are stopped, and its files are being copied.
+	ReasonStored           = "Stored"           // Ready: the archive is durable.
+	ReasonOriginLost       = "OriginLost"       // Failed: the sandbox ended or lost its files before the snapshot began.
+	ReasonArchiveFailed    = "ArchiveFailed"    // Failed: the sandbox could not archive a file; the message names it.
+	ReasonStoreFull        = "StoreFull"        // Failed: the store, or the namespace's share of it, is full.
+	ReasonStoreUnavailable = "StoreUnavailable" // Failed: the store is not installed, or cannot be used.
+	ReasonTimedOut         = "TimedOut"         // Failed: it took longer than the server's --snapshot-timeout.
 )
 
 // Condition types of ProjectVersions.
@@ -369,6 +386,17 @@ const (
 	StatusReasonFullRootNotAllowed metav1.StatusReason = "FullRootNotAllowed"
 	// 422: settings.image does not exist, or the registry denies access to it; the message quotes the registry.
 	StatusReasonImageNotFound metav1.StatusReason = "ImageNotFound"
+)
+
+// Reasons of a refused snapshot, or of a refused acquire that names one.
+const (
+	// 422: the class has no snapshots, or the sandbox has a browser session.
+	StatusReasonSnapshotsUnavailable metav1.StatusReason = "SnapshotsUnavailable"
+	StatusReasonMaxSnapshots         metav1.StatusReason = "MaxSnapshots" // 403: the namespace has too many snapshots.
+	// 404: the runtime has no Ready snapshot with this name or ID.
+	StatusReasonSnapshotNotFound metav1.StatusReason = "SnapshotNotFound"
+	// 422: the class has no snapshots, or has another user or fullRoot than the snapshot, or the request names another image.
+	StatusReasonSnapshotNotRestorable metav1.StatusReason = "SnapshotNotRestorable"
 )
 
 // Reasons of a request for sandboxclaims/proxy that the sandbox did not answer.

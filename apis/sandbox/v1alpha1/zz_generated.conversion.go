@@ -706,6 +706,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*RestoredContainer)(nil), (*sandbox.RestoredContainer)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_RestoredContainer_To_sandbox_RestoredContainer(a.(*RestoredContainer), b.(*sandbox.RestoredContainer), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.RestoredContainer)(nil), (*RestoredContainer)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_RestoredContainer_To_v1alpha1_RestoredContainer(a.(*sandbox.RestoredContainer), b.(*RestoredContainer), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*RevocationMatch)(nil), (*sandbox.RevocationMatch)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_RevocationMatch_To_sandbox_RevocationMatch(a.(*RevocationMatch), b.(*sandbox.RevocationMatch), scope)
 	}); err != nil {
@@ -1106,6 +1116,46 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSnapshot)(nil), (*sandbox.SandboxSnapshot)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSnapshot_To_sandbox_SandboxSnapshot(a.(*SandboxSnapshot), b.(*sandbox.SandboxSnapshot), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSnapshot)(nil), (*SandboxSnapshot)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSnapshot_To_v1alpha1_SandboxSnapshot(a.(*sandbox.SandboxSnapshot), b.(*SandboxSnapshot), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSnapshotList)(nil), (*sandbox.SandboxSnapshotList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSnapshotList_To_sandbox_SandboxSnapshotList(a.(*SandboxSnapshotList), b.(*sandbox.SandboxSnapshotList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSnapshotList)(nil), (*SandboxSnapshotList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSnapshotList_To_v1alpha1_SandboxSnapshotList(a.(*sandbox.SandboxSnapshotList), b.(*SandboxSnapshotList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSnapshotSpec)(nil), (*sandbox.SandboxSnapshotSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSnapshotSpec_To_sandbox_SandboxSnapshotSpec(a.(*SandboxSnapshotSpec), b.(*sandbox.SandboxSnapshotSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSnapshotSpec)(nil), (*SandboxSnapshotSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSnapshotSpec_To_v1alpha1_SandboxSnapshotSpec(a.(*sandbox.SandboxSnapshotSpec), b.(*SandboxSnapshotSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxSnapshotStatus)(nil), (*sandbox.SandboxSnapshotStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxSnapshotStatus_To_sandbox_SandboxSnapshotStatus(a.(*SandboxSnapshotStatus), b.(*sandbox.SandboxSnapshotStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxSnapshotStatus)(nil), (*SandboxSnapshotStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxSnapshotStatus_To_v1alpha1_SandboxSnapshotStatus(a.(*sandbox.SandboxSnapshotStatus), b.(*SandboxSnapshotStatus), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*SandboxSpec)(nil), (*sandbox.SandboxSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_SandboxSpec_To_sandbox_SandboxSpec(a.(*SandboxSpec), b.(*sandbox.SandboxSpec), scope)
 	}); err != nil {
@@ -1303,6 +1353,116 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.SessionToken)(nil), (*SessionToken)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_SessionToken_To_v1alpha1_SessionToken(a.(*sandbox.SessionToken), b.(*SessionToken), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotInfo)(nil), (*sandbox.SnapshotInfo)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotInfo_To_sandbox_SnapshotInfo(a.(*SnapshotInfo), b.(*sandbox.SnapshotInfo), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotInfo)(nil), (*SnapshotInfo)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotInfo_To_v1alpha1_SnapshotInfo(a.(*sandbox.SnapshotInfo), b.(*SnapshotInfo), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotOrigin)(nil), (*sandbox.SnapshotOrigin)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotOrigin_To_sandbox_SnapshotOrigin(a.(*SnapshotOrigin), b.(*sandbox.SnapshotOrigin), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotOrigin)(nil), (*SnapshotOrigin)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotOrigin_To_v1alpha1_SnapshotOrigin(a.(*sandbox.SnapshotOrigin), b.(*SnapshotOrigin), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotReference)(nil), (*sandbox.SnapshotReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotReference_To_sandbox_SnapshotReference(a.(*SnapshotReference), b.(*sandbox.SnapshotReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotReference)(nil), (*SnapshotReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotReference_To_v1alpha1_SnapshotReference(a.(*sandbox.SnapshotReference), b.(*SnapshotReference), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotRemove)(nil), (*sandbox.SnapshotRemove)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotRemove_To_sandbox_SnapshotRemove(a.(*SnapshotRemove), b.(*sandbox.SnapshotRemove), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotRemove)(nil), (*SnapshotRemove)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotRemove_To_v1alpha1_SnapshotRemove(a.(*sandbox.SnapshotRemove), b.(*SnapshotRemove), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotRemoveSpec)(nil), (*sandbox.SnapshotRemoveSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotRemoveSpec_To_sandbox_SnapshotRemoveSpec(a.(*SnapshotRemoveSpec), b.(*sandbox.SnapshotRemoveSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotRemoveSpec)(nil), (*SnapshotRemoveSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotRemoveSpec_To_v1alpha1_SnapshotRemoveSpec(a.(*sandbox.SnapshotRemoveSpec), b.(*SnapshotRemoveSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotRemoveStatus)(nil), (*sandbox.SnapshotRemoveStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotRemoveStatus_To_sandbox_SnapshotRemoveStatus(a.(*SnapshotRemoveStatus), b.(*sandbox.SnapshotRemoveStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotRemoveStatus)(nil), (*SnapshotRemoveStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotRemoveStatus_To_v1alpha1_SnapshotRemoveStatus(a.(*sandbox.SnapshotRemoveStatus), b.(*SnapshotRemoveStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotSearch)(nil), (*sandbox.SnapshotSearch)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotSearch_To_sandbox_SnapshotSearch(a.(*SnapshotSearch), b.(*sandbox.SnapshotSearch), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotSearch)(nil), (*SnapshotSearch)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotSearch_To_v1alpha1_SnapshotSearch(a.(*sandbox.SnapshotSearch), b.(*SnapshotSearch), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotSearchSpec)(nil), (*sandbox.SnapshotSearchSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotSearchSpec_To_sandbox_SnapshotSearchSpec(a.(*SnapshotSearchSpec), b.(*sandbox.SnapshotSearchSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotSearchSpec)(nil), (*SnapshotSearchSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotSearchSpec_To_v1alpha1_SnapshotSearchSpec(a.(*sandbox.SnapshotSearchSpec), b.(*SnapshotSearchSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotSearchStatus)(nil), (*sandbox.SnapshotSearchStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotSearchStatus_To_sandbox_SnapshotSearchStatus(a.(*SnapshotSearchStatus), b.(*sandbox.SnapshotSearchStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotSearchStatus)(nil), (*SnapshotSearchStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotSearchStatus_To_v1alpha1_SnapshotSearchStatus(a.(*sandbox.SnapshotSearchStatus), b.(*SnapshotSearchStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotTake)(nil), (*sandbox.SnapshotTake)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotTake_To_sandbox_SnapshotTake(a.(*SnapshotTake), b.(*sandbox.SnapshotTake), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotTake)(nil), (*SnapshotTake)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotTake_To_v1alpha1_SnapshotTake(a.(*sandbox.SnapshotTake), b.(*SnapshotTake), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SnapshotTakeSpec)(nil), (*sandbox.SnapshotTakeSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SnapshotTakeSpec_To_sandbox_SnapshotTakeSpec(a.(*SnapshotTakeSpec), b.(*sandbox.SnapshotTakeSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SnapshotTakeSpec)(nil), (*SnapshotTakeSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SnapshotTakeSpec_To_v1alpha1_SnapshotTakeSpec(a.(*sandbox.SnapshotTakeSpec), b.(*SnapshotTakeSpec), scope)
 	}); err != nil {
 		return err
 	}
@@ -2950,6 +3110,26 @@ func Convert_sandbox_RequestedBy_To_v1alpha1_RequestedBy(in *sandbox.RequestedBy
 	return autoConvert_sandbox_RequestedBy_To_v1alpha1_RequestedBy(in, out, s)
 }
 
+func autoConvert_v1alpha1_RestoredContainer_To_sandbox_RestoredContainer(in *RestoredContainer, out *sandbox.RestoredContainer, s conversion.Scope) error {
+	*out = *(*sandbox.RestoredContainer)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_RestoredContainer_To_sandbox_RestoredContainer is an autogenerated conversion function.
+func Convert_v1alpha1_RestoredContainer_To_sandbox_RestoredContainer(in *RestoredContainer, out *sandbox.RestoredContainer, s conversion.Scope) error {
+	return autoConvert_v1alpha1_RestoredContainer_To_sandbox_RestoredContainer(in, out, s)
+}
+
+func autoConvert_sandbox_RestoredContainer_To_v1alpha1_RestoredContainer(in *sandbox.RestoredContainer, out *RestoredContainer, s conversion.Scope) error {
+	*out = *(*RestoredContainer)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_RestoredContainer_To_v1alpha1_RestoredContainer is an autogenerated conversion function.
+func Convert_sandbox_RestoredContainer_To_v1alpha1_RestoredContainer(in *sandbox.RestoredContainer, out *RestoredContainer, s conversion.Scope) error {
+	return autoConvert_sandbox_RestoredContainer_To_v1alpha1_RestoredContainer(in, out, s)
+}
+
 func autoConvert_v1alpha1_RevocationMatch_To_sandbox_RevocationMatch(in *RevocationMatch, out *sandbox.RevocationMatch, s conversion.Scope) error {
 	*out = *(*sandbox.RevocationMatch)(unsafe.Pointer(in))
 	return nil
@@ -3916,6 +4096,100 @@ func Convert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings(in *sandbox.San
 	return autoConvert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings(in, out, s)
 }
 
+func autoConvert_v1alpha1_SandboxSnapshot_To_sandbox_SandboxSnapshot(in *SandboxSnapshot, out *sandbox.SandboxSnapshot, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SandboxSnapshotSpec_To_sandbox_SandboxSnapshotSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SandboxSnapshotStatus_To_sandbox_SandboxSnapshotStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSnapshot_To_sandbox_SandboxSnapshot is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSnapshot_To_sandbox_SandboxSnapshot(in *SandboxSnapshot, out *sandbox.SandboxSnapshot, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSnapshot_To_sandbox_SandboxSnapshot(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSnapshot_To_v1alpha1_SandboxSnapshot(in *sandbox.SandboxSnapshot, out *SandboxSnapshot, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SandboxSnapshotSpec_To_v1alpha1_SandboxSnapshotSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SandboxSnapshotStatus_To_v1alpha1_SandboxSnapshotStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SandboxSnapshot_To_v1alpha1_SandboxSnapshot is an autogenerated conversion function.
+func Convert_sandbox_SandboxSnapshot_To_v1alpha1_SandboxSnapshot(in *sandbox.SandboxSnapshot, out *SandboxSnapshot, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSnapshot_To_v1alpha1_SandboxSnapshot(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSnapshotList_To_sandbox_SandboxSnapshotList(in *SandboxSnapshotList, out *sandbox.SandboxSnapshotList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.SandboxSnapshot)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSnapshotList_To_sandbox_SandboxSnapshotList is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSnapshotList_To_sandbox_SandboxSnapshotList(in *SandboxSnapshotList, out *sandbox.SandboxSnapshotList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSnapshotList_To_sandbox_SandboxSnapshotList(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSnapshotList_To_v1alpha1_SandboxSnapshotList(in *sandbox.SandboxSnapshotList, out *SandboxSnapshotList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]SandboxSnapshot)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_SandboxSnapshotList_To_v1alpha1_SandboxSnapshotList is an autogenerated conversion function.
+func Convert_sandbox_SandboxSnapshotList_To_v1alpha1_SandboxSnapshotList(in *sandbox.SandboxSnapshotList, out *SandboxSnapshotList, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSnapshotList_To_v1alpha1_SandboxSnapshotList(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSnapshotSpec_To_sandbox_SandboxSnapshotSpec(in *SandboxSnapshotSpec, out *sandbox.SandboxSnapshotSpec, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxSnapshotSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSnapshotSpec_To_sandbox_SandboxSnapshotSpec is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSnapshotSpec_To_sandbox_SandboxSnapshotSpec(in *SandboxSnapshotSpec, out *sandbox.SandboxSnapshotSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSnapshotSpec_To_sandbox_SandboxSnapshotSpec(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSnapshotSpec_To_v1alpha1_SandboxSnapshotSpec(in *sandbox.SandboxSnapshotSpec, out *SandboxSnapshotSpec, s conversion.Scope) error {
+	*out = *(*SandboxSnapshotSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxSnapshotSpec_To_v1alpha1_SandboxSnapshotSpec is an autogenerated conversion function.
+func Convert_sandbox_SandboxSnapshotSpec_To_v1alpha1_SandboxSnapshotSpec(in *sandbox.SandboxSnapshotSpec, out *SandboxSnapshotSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSnapshotSpec_To_v1alpha1_SandboxSnapshotSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxSnapshotStatus_To_sandbox_SandboxSnapshotStatus(in *SandboxSnapshotStatus, out *sandbox.SandboxSnapshotStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxSnapshotStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxSnapshotStatus_To_sandbox_SandboxSnapshotStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxSnapshotStatus_To_sandbox_SandboxSnapshotStatus(in *SandboxSnapshotStatus, out *sandbox.SandboxSnapshotStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxSnapshotStatus_To_sandbox_SandboxSnapshotStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxSnapshotStatus_To_v1alpha1_SandboxSnapshotStatus(in *sandbox.SandboxSnapshotStatus, out *SandboxSnapshotStatus, s conversion.Scope) error {
+	*out = *(*SandboxSnapshotStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxSnapshotStatus_To_v1alpha1_SandboxSnapshotStatus is an autogenerated conversion function.
+func Convert_sandbox_SandboxSnapshotStatus_To_v1alpha1_SandboxSnapshotStatus(in *sandbox.SandboxSnapshotStatus, out *SandboxSnapshotStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxSnapshotStatus_To_v1alpha1_SandboxSnapshotStatus(in, out, s)
+}
+
 func autoConvert_v1alpha1_SandboxSpec_To_sandbox_SandboxSpec(in *SandboxSpec, out *sandbox.SandboxSpec, s conversion.Scope) error {
 	out.AgentRuntimeRef = (*sandbox.AgentRuntimeReference)(unsafe.Pointer(in.AgentRuntimeRef))
 	out.Sandbox = in.Sandbox
@@ -4392,6 +4666,258 @@ func autoConvert_sandbox_SessionToken_To_v1alpha1_SessionToken(in *sandbox.Sessi
 // Convert_sandbox_SessionToken_To_v1alpha1_SessionToken is an autogenerated conversion function.
 func Convert_sandbox_SessionToken_To_v1alpha1_SessionToken(in *sandbox.SessionToken, out *SessionToken, s conversion.Scope) error {
 	return autoConvert_sandbox_SessionToken_To_v1alpha1_SessionToken(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotInfo_To_sandbox_SnapshotInfo(in *SnapshotInfo, out *sandbox.SnapshotInfo, s conversion.Scope) error {
+	*out = *(*sandbox.SnapshotInfo)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotInfo_To_sandbox_SnapshotInfo is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotInfo_To_sandbox_SnapshotInfo(in *SnapshotInfo, out *sandbox.SnapshotInfo, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotInfo_To_sandbox_SnapshotInfo(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotInfo_To_v1alpha1_SnapshotInfo(in *sandbox.SnapshotInfo, out *SnapshotInfo, s conversion.Scope) error {
+	*out = *(*SnapshotInfo)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SnapshotInfo_To_v1alpha1_SnapshotInfo is an autogenerated conversion function.
+func Convert_sandbox_SnapshotInfo_To_v1alpha1_SnapshotInfo(in *sandbox.SnapshotInfo, out *SnapshotInfo, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotInfo_To_v1alpha1_SnapshotInfo(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotOrigin_To_sandbox_SnapshotOrigin(in *SnapshotOrigin, out *sandbox.SnapshotOrigin, s conversion.Scope) error {
+	*out = *(*sandbox.SnapshotOrigin)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotOrigin_To_sandbox_SnapshotOrigin is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotOrigin_To_sandbox_SnapshotOrigin(in *SnapshotOrigin, out *sandbox.SnapshotOrigin, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotOrigin_To_sandbox_SnapshotOrigin(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotOrigin_To_v1alpha1_SnapshotOrigin(in *sandbox.SnapshotOrigin, out *SnapshotOrigin, s conversion.Scope) error {
+	*out = *(*SnapshotOrigin)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SnapshotOrigin_To_v1alpha1_SnapshotOrigin is an autogenerated conversion function.
+func Convert_sandbox_SnapshotOrigin_To_v1alpha1_SnapshotOrigin(in *sandbox.SnapshotOrigin, out *SnapshotOrigin, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotOrigin_To_v1alpha1_SnapshotOrigin(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotReference_To_sandbox_SnapshotReference(in *SnapshotReference, out *sandbox.SnapshotReference, s conversion.Scope) error {
+	*out = *(*sandbox.SnapshotReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotReference_To_sandbox_SnapshotReference is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotReference_To_sandbox_SnapshotReference(in *SnapshotReference, out *sandbox.SnapshotReference, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotReference_To_sandbox_SnapshotReference(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotReference_To_v1alpha1_SnapshotReference(in *sandbox.SnapshotReference, out *SnapshotReference, s conversion.Scope) error {
+	*out = *(*SnapshotReference)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SnapshotReference_To_v1alpha1_SnapshotReference is an autogenerated conversion function.
+func Convert_sandbox_SnapshotReference_To_v1alpha1_SnapshotReference(in *sandbox.SnapshotReference, out *SnapshotReference, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotReference_To_v1alpha1_SnapshotReference(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotRemove_To_sandbox_SnapshotRemove(in *SnapshotRemove, out *sandbox.SnapshotRemove, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SnapshotRemoveSpec_To_sandbox_SnapshotRemoveSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SnapshotRemoveStatus_To_sandbox_SnapshotRemoveStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotRemove_To_sandbox_SnapshotRemove is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotRemove_To_sandbox_SnapshotRemove(in *SnapshotRemove, out *sandbox.SnapshotRemove, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotRemove_To_sandbox_SnapshotRemove(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotRemove_To_v1alpha1_SnapshotRemove(in *sandbox.SnapshotRemove, out *SnapshotRemove, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SnapshotRemoveSpec_To_v1alpha1_SnapshotRemoveSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SnapshotRemoveStatus_To_v1alpha1_SnapshotRemoveStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SnapshotRemove_To_v1alpha1_SnapshotRemove is an autogenerated conversion function.
+func Convert_sandbox_SnapshotRemove_To_v1alpha1_SnapshotRemove(in *sandbox.SnapshotRemove, out *SnapshotRemove, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotRemove_To_v1alpha1_SnapshotRemove(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotRemoveSpec_To_sandbox_SnapshotRemoveSpec(in *SnapshotRemoveSpec, out *sandbox.SnapshotRemoveSpec, s conversion.Scope) error {
+	*out = *(*sandbox.SnapshotRemoveSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotRemoveSpec_To_sandbox_SnapshotRemoveSpec is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotRemoveSpec_To_sandbox_SnapshotRemoveSpec(in *SnapshotRemoveSpec, out *sandbox.SnapshotRemoveSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotRemoveSpec_To_sandbox_SnapshotRemoveSpec(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotRemoveSpec_To_v1alpha1_SnapshotRemoveSpec(in *sandbox.SnapshotRemoveSpec, out *SnapshotRemoveSpec, s conversion.Scope) error {
+	*out = *(*SnapshotRemoveSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SnapshotRemoveSpec_To_v1alpha1_SnapshotRemoveSpec is an autogenerated conversion function.
+func Convert_sandbox_SnapshotRemoveSpec_To_v1alpha1_SnapshotRemoveSpec(in *sandbox.SnapshotRemoveSpec, out *SnapshotRemoveSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotRemoveSpec_To_v1alpha1_SnapshotRemoveSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotRemoveStatus_To_sandbox_SnapshotRemoveStatus(in *SnapshotRemoveStatus, out *sandbox.SnapshotRemoveStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SnapshotRemoveStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotRemoveStatus_To_sandbox_SnapshotRemoveStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotRemoveStatus_To_sandbox_SnapshotRemoveStatus(in *SnapshotRemoveStatus, out *sandbox.SnapshotRemoveStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotRemoveStatus_To_sandbox_SnapshotRemoveStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotRemoveStatus_To_v1alpha1_SnapshotRemoveStatus(in *sandbox.SnapshotRemoveStatus, out *SnapshotRemoveStatus, s conversion.Scope) error {
+	*out = *(*SnapshotRemoveStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SnapshotRemoveStatus_To_v1alpha1_SnapshotRemoveStatus is an autogenerated conversion function.
+func Convert_sandbox_SnapshotRemoveStatus_To_v1alpha1_SnapshotRemoveStatus(in *sandbox.SnapshotRemoveStatus, out *SnapshotRemoveStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotRemoveStatus_To_v1alpha1_SnapshotRemoveStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotSearch_To_sandbox_SnapshotSearch(in *SnapshotSearch, out *sandbox.SnapshotSearch, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SnapshotSearchSpec_To_sandbox_SnapshotSearchSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SnapshotSearchStatus_To_sandbox_SnapshotSearchStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotSearch_To_sandbox_SnapshotSearch is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotSearch_To_sandbox_SnapshotSearch(in *SnapshotSearch, out *sandbox.SnapshotSearch, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotSearch_To_sandbox_SnapshotSearch(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotSearch_To_v1alpha1_SnapshotSearch(in *sandbox.SnapshotSearch, out *SnapshotSearch, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SnapshotSearchSpec_To_v1alpha1_SnapshotSearchSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SnapshotSearchStatus_To_v1alpha1_SnapshotSearchStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SnapshotSearch_To_v1alpha1_SnapshotSearch is an autogenerated conversion function.
+func Convert_sandbox_SnapshotSearch_To_v1alpha1_SnapshotSearch(in *sandbox.SnapshotSearch, out *SnapshotSearch, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotSearch_To_v1alpha1_SnapshotSearch(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotSearchSpec_To_sandbox_SnapshotSearchSpec(in *SnapshotSearchSpec, out *sandbox.SnapshotSearchSpec, s conversion.Scope) error {
+	*out = *(*sandbox.SnapshotSearchSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotSearchSpec_To_sandbox_SnapshotSearchSpec is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotSearchSpec_To_sandbox_SnapshotSearchSpec(in *SnapshotSearchSpec, out *sandbox.SnapshotSearchSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotSearchSpec_To_sandbox_SnapshotSearchSpec(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotSearchSpec_To_v1alpha1_SnapshotSearchSpec(in *sandbox.SnapshotSearchSpec, out *SnapshotSearchSpec, s conversion.Scope) error {
+	*out = *(*SnapshotSearchSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SnapshotSearchSpec_To_v1alpha1_SnapshotSearchSpec is an autogenerated conversion function.
+func Convert_sandbox_SnapshotSearchSpec_To_v1alpha1_SnapshotSearchSpec(in *sandbox.SnapshotSearchSpec, out *SnapshotSearchSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotSearchSpec_To_v1alpha1_SnapshotSearchSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotSearchStatus_To_sandbox_SnapshotSearchStatus(in *SnapshotSearchStatus, out *sandbox.SnapshotSearchStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SnapshotSearchStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotSearchStatus_To_sandbox_SnapshotSearchStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotSearchStatus_To_sandbox_SnapshotSearchStatus(in *SnapshotSearchStatus, out *sandbox.SnapshotSearchStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotSearchStatus_To_sandbox_SnapshotSearchStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotSearchStatus_To_v1alpha1_SnapshotSearchStatus(in *sandbox.SnapshotSearchStatus, out *SnapshotSearchStatus, s conversion.Scope) error {
+	*out = *(*SnapshotSearchStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SnapshotSearchStatus_To_v1alpha1_SnapshotSearchStatus is an autogenerated conversion function.
+func Convert_sandbox_SnapshotSearchStatus_To_v1alpha1_SnapshotSearchStatus(in *sandbox.SnapshotSearchStatus, out *SnapshotSearchStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotSearchStatus_To_v1alpha1_SnapshotSearchStatus(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotTake_To_sandbox_SnapshotTake(in *SnapshotTake, out *sandbox.SnapshotTake, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SnapshotTakeSpec_To_sandbox_SnapshotTakeSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	out.Status = (*sandbox.SnapshotInfo)(unsafe.Pointer(in.Status))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotTake_To_sandbox_SnapshotTake is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotTake_To_sandbox_SnapshotTake(in *SnapshotTake, out *sandbox.SnapshotTake, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotTake_To_sandbox_SnapshotTake(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotTake_To_v1alpha1_SnapshotTake(in *sandbox.SnapshotTake, out *SnapshotTake, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SnapshotTakeSpec_To_v1alpha1_SnapshotTakeSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	out.Status = (*SnapshotInfo)(unsafe.Pointer(in.Status))
+	return nil
+}
+
+// Convert_sandbox_SnapshotTake_To_v1alpha1_SnapshotTake is an autogenerated conversion function.
+func Convert_sandbox_SnapshotTake_To_v1alpha1_SnapshotTake(in *sandbox.SnapshotTake, out *SnapshotTake, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotTake_To_v1alpha1_SnapshotTake(in, out, s)
+}
+
+func autoConvert_v1alpha1_SnapshotTakeSpec_To_sandbox_SnapshotTakeSpec(in *SnapshotTakeSpec, out *sandbox.SnapshotTakeSpec, s conversion.Scope) error {
+	*out = *(*sandbox.SnapshotTakeSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SnapshotTakeSpec_To_sandbox_SnapshotTakeSpec is an autogenerated conversion function.
+func Convert_v1alpha1_SnapshotTakeSpec_To_sandbox_SnapshotTakeSpec(in *SnapshotTakeSpec, out *sandbox.SnapshotTakeSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SnapshotTakeSpec_To_sandbox_SnapshotTakeSpec(in, out, s)
+}
+
+func autoConvert_sandbox_SnapshotTakeSpec_To_v1alpha1_SnapshotTakeSpec(in *sandbox.SnapshotTakeSpec, out *SnapshotTakeSpec, s conversion.Scope) error {
+	*out = *(*SnapshotTakeSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SnapshotTakeSpec_To_v1alpha1_SnapshotTakeSpec is an autogenerated conversion function.
+func Convert_sandbox_SnapshotTakeSpec_To_v1alpha1_SnapshotTakeSpec(in *sandbox.SnapshotTakeSpec, out *SnapshotTakeSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SnapshotTakeSpec_To_v1alpha1_SnapshotTakeSpec(in, out, s)
 }
 
 func autoConvert_v1alpha1_SovereigntyPolicy_To_sandbox_SovereigntyPolicy(in *SovereigntyPolicy, out *sandbox.SovereigntyPolicy, s conversion.Scope) error {

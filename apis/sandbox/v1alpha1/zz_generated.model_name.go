@@ -349,6 +349,11 @@ func (in RequestedBy) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RestoredContainer) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.RestoredContainer"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in RevocationMatch) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.RevocationMatch"
 }
@@ -549,6 +554,26 @@ func (in SandboxSettings) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSnapshot) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSnapshot"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSnapshotList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSnapshotList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSnapshotSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSnapshotSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSnapshotStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSnapshotStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxSpec) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxSpec"
 }
@@ -646,6 +671,61 @@ func (in SessionRun) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SessionToken) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SessionToken"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotInfo) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotInfo"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotOrigin) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotOrigin"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotReference) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotReference"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotRemove) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotRemove"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotRemoveSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotRemoveSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotRemoveStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotRemoveStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotSearch) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotSearch"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotSearchSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotSearchSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotSearchStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotSearchStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotTake) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotTake"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SnapshotTakeSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SnapshotTakeSpec"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

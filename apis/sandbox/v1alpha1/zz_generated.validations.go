@@ -2973,6 +2973,7 @@ func Validate_SandboxClaimSpec(
 	// field SandboxClaimSpec.RequireNoEgress has no validation
 	// field SandboxClaimSpec.PublicPreviews has no validation
 	// field SandboxClaimSpec.Settings has no validation
+	// field SandboxClaimSpec.SnapshotRef has no validation
 	return errs
 }
 
@@ -3264,6 +3265,7 @@ func Validate_SandboxClassSpec(
 	}
 
 	// field SandboxClassSpec.FullRoot has no validation
+	// field SandboxClassSpec.Snapshots has no validation
 
 	{ // field SandboxClassSpec.AllowedSettings
 		fn := func(
@@ -4270,6 +4272,7 @@ func Validate_SandboxStatus(
 	// field SandboxStatus.EgressAddress has no validation
 	// field SandboxStatus.ReadyAt has no validation
 	// field SandboxStatus.Restarts has no validation
+	// field SandboxStatus.Restored has no validation
 	// field SandboxStatus.LastDisruption has no validation
 	// field SandboxStatus.Conditions has no validation
 	return errs

@@ -44,6 +44,7 @@ func validateSettings(settings *sandbox.SandboxSettings, at *field.Path) field.E
 		validateCPU(settings.CPU, at.Child("cpu")),
 		validateSize(settings.Memory, at.Child("memory")),
 		validateSize(settings.Disk, at.Child("disk")),
+		validateSnapshotName(settings.Snapshot, at.Child("snapshot")),
 	)
 	switch {
 	case len(settings.Image) > maxImageLength:
@@ -185,8 +186,12 @@ func ValidateSandboxSearch(search *sandbox.SandboxSearch) field.ErrorList {
 	if i := slices.IndexFunc(spec.States, func(s sandbox.SandboxState) bool { return !slices.Contains(states, v1alpha1.SandboxState(s)) }); i >= 0 {
 		errs = append(errs, field.NotSupported(at.Child("states").Index(i), spec.States[i], states))
 	}
-	if spec.Limit < 0 || spec.Limit > v1alpha1.MaxSearchLimit {
-		errs = append(errs, field.Invalid(at.Child("limit"), spec.Limit, "must be between 1 and 100: get further pages with continue"))
+	return append(errs, validatePageSize(spec.Limit, at.Child("limit"))...)
+}
+
+func validatePageSize(limit int32, at *field.Path) field.ErrorList {
+	if limit < 0 || limit > v1alpha1.MaxSearchLimit {
+		return field.ErrorList{field.Invalid(at, limit, "must be between 1 and 100: get further pages with continue")}
 	}
-	return errs
+	return nil
 }

@@ -85,6 +85,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithFullRoot(value bool) *Cl
 	return b
 }
 
+// WithSnapshots sets the Snapshots field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Snapshots field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithSnapshots(value bool) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.Snapshots = &value
+	return b
+}
+
 // WithAllowedSettings sets the AllowedSettings field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the AllowedSettings field is set to the value of the last call.

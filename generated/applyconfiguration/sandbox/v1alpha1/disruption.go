@@ -24,6 +24,8 @@ type DisruptionApplyConfiguration struct {
 	At *v1.MicroTime `json:"at,omitempty"`
 	// reported is true once a touch has confirmed that the agent was told about the disruption.
 	Reported *bool `json:"reported,omitempty"`
+	// restoredTo is set if the claim started from a snapshot. The lost files are back as they were at this time.
+	RestoredTo *v1.Time `json:"restoredTo,omitempty"`
 }
 
 // DisruptionApplyConfiguration constructs a declarative configuration of the Disruption type for use with
@@ -71,5 +73,13 @@ func (b *DisruptionApplyConfiguration) WithAt(value v1.MicroTime) *DisruptionApp
 // If called multiple times, the Reported field is set to the value of the last call.
 func (b *DisruptionApplyConfiguration) WithReported(value bool) *DisruptionApplyConfiguration {
 	b.Reported = &value
+	return b
+}
+
+// WithRestoredTo sets the RestoredTo field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the RestoredTo field is set to the value of the last call.
+func (b *DisruptionApplyConfiguration) WithRestoredTo(value v1.Time) *DisruptionApplyConfiguration {
+	b.RestoredTo = &value
 	return b
 }

@@ -57,6 +57,8 @@ type SandboxClaimSpecApplyConfiguration struct {
 	// settings are the settings that the claim was acquired with. They leave out variables, metadata and
 	// privatePreviews: see status.variables, metadata and publicPreviews. Only acquire sets them.
 	Settings *SandboxSettingsApplyConfiguration `json:"settings,omitempty"`
+	// snapshotRef is the snapshot that settings.snapshot named when the claim was created. Only acquire sets it.
+	SnapshotRef *SnapshotReferenceApplyConfiguration `json:"snapshotRef,omitempty"`
 }
 
 // SandboxClaimSpecApplyConfiguration constructs a declarative configuration of the SandboxClaimSpec type for use with
@@ -222,5 +224,13 @@ func (b *SandboxClaimSpecApplyConfiguration) WithPublicPreviews(value bool) *San
 // If called multiple times, the Settings field is set to the value of the last call.
 func (b *SandboxClaimSpecApplyConfiguration) WithSettings(value *SandboxSettingsApplyConfiguration) *SandboxClaimSpecApplyConfiguration {
 	b.Settings = value
+	return b
+}
+
+// WithSnapshotRef sets the SnapshotRef field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the SnapshotRef field is set to the value of the last call.
+func (b *SandboxClaimSpecApplyConfiguration) WithSnapshotRef(value *SnapshotReferenceApplyConfiguration) *SandboxClaimSpecApplyConfiguration {
+	b.SnapshotRef = value
 	return b
 }

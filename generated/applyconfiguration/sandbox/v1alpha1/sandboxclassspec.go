@@ -33,6 +33,9 @@ type SandboxClassSpecApplyConfiguration struct {
 	// Standard. The namespace needs the label sandbox.omnia/full-root=allowed. It requires toolServer, and rules out
 	// filesystem.workspace.
 	FullRoot *bool `json:"fullRoot,omitempty"`
+	// snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may
+	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.
+	Snapshots *bool `json:"snapshots,omitempty"`
 	// allowedSettings lets a request choose another image or size. It requires toolServer.
 	AllowedSettings *AllowedSettingsApplyConfiguration `json:"allowedSettings,omitempty"`
 	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532. With fullRoot, it is the user
@@ -149,6 +152,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithEnv(values ...*EnvVarApplyConfi
 // If called multiple times, the FullRoot field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithFullRoot(value bool) *SandboxClassSpecApplyConfiguration {
 	b.FullRoot = &value
+	return b
+}
+
+// WithSnapshots sets the Snapshots field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Snapshots field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithSnapshots(value bool) *SandboxClassSpecApplyConfiguration {
+	b.Snapshots = &value
 	return b
 }
 

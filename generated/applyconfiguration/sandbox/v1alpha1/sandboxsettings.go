@@ -43,6 +43,9 @@ type SandboxSettingsApplyConfiguration struct {
 	Disk *resource.Quantity `json:"disk,omitempty"`
 	// noNetwork gives the sandbox none of the Connections, Services and DNS of its class.
 	NoNetwork *bool `json:"noNetwork,omitempty"`
+	// snapshot is the name or ID of a snapshot of the runtime, whose files the sandbox starts with. The class must have
+	// snapshots. The sandbox gets the snapshot's image, and its cpu, memory and disk unless they are set here.
+	Snapshot *string `json:"snapshot,omitempty"`
 }
 
 // SandboxSettingsApplyConfiguration constructs a declarative configuration of the SandboxSettings type for use with
@@ -148,5 +151,13 @@ func (b *SandboxSettingsApplyConfiguration) WithDisk(value resource.Quantity) *S
 // If called multiple times, the NoNetwork field is set to the value of the last call.
 func (b *SandboxSettingsApplyConfiguration) WithNoNetwork(value bool) *SandboxSettingsApplyConfiguration {
 	b.NoNetwork = &value
+	return b
+}
+
+// WithSnapshot sets the Snapshot field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Snapshot field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithSnapshot(value string) *SandboxSettingsApplyConfiguration {
+	b.Snapshot = &value
 	return b
 }

@@ -40,6 +40,8 @@ type SandboxStatusApplyConfiguration struct {
 	ReadyAt *v1.MicroTime `json:"readyAt,omitempty"`
 	// restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.
 	Restarts *int32 `json:"restarts,omitempty"`
+	// restored is the container into which the claim's snapshot was last restored; unset if there is none.
+	Restored *RestoredContainerApplyConfiguration `json:"restored,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
 	// conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and
@@ -146,6 +148,14 @@ func (b *SandboxStatusApplyConfiguration) WithReadyAt(value v1.MicroTime) *Sandb
 // If called multiple times, the Restarts field is set to the value of the last call.
 func (b *SandboxStatusApplyConfiguration) WithRestarts(value int32) *SandboxStatusApplyConfiguration {
 	b.Restarts = &value
+	return b
+}
+
+// WithRestored sets the Restored field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Restored field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithRestored(value *RestoredContainerApplyConfiguration) *SandboxStatusApplyConfiguration {
+	b.Restored = value
 	return b
 }
 

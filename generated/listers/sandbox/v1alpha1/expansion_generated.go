@@ -93,6 +93,14 @@ type SandboxPoolListerExpansion interface{}
 // SandboxPoolNamespaceLister.
 type SandboxPoolNamespaceListerExpansion interface{}
 
+// SandboxSnapshotListerExpansion allows custom methods to be added to
+// SandboxSnapshotLister.
+type SandboxSnapshotListerExpansion interface{}
+
+// SandboxSnapshotNamespaceListerExpansion allows custom methods to be added to
+// SandboxSnapshotNamespaceLister.
+type SandboxSnapshotNamespaceListerExpansion interface{}
+
 // SovereigntyPolicyListerExpansion allows custom methods to be added to
 // SovereigntyPolicyLister.
 type SovereigntyPolicyListerExpansion interface{}

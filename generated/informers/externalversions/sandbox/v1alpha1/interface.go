@@ -35,6 +35,8 @@ type Interface interface {
 	SandboxKeys() TypedSandboxKeyInformer
 	// SandboxPools returns a SandboxPoolInformer.
 	SandboxPools() TypedSandboxPoolInformer
+	// SandboxSnapshots returns a SandboxSnapshotInformer.
+	SandboxSnapshots() TypedSandboxSnapshotInformer
 	// SovereigntyPolicies returns a SovereigntyPolicyInformer.
 	SovereigntyPolicies() TypedSovereigntyPolicyInformer
 	// TrustTiers returns a TrustTierInformer.
@@ -112,6 +114,11 @@ func (v *version) SandboxKeys() TypedSandboxKeyInformer {
 // SandboxPools returns a TypedSandboxPoolInformer.
 func (v *version) SandboxPools() TypedSandboxPoolInformer {
 	return &sandboxPoolInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
+}
+
+// SandboxSnapshots returns a TypedSandboxSnapshotInformer.
+func (v *version) SandboxSnapshots() TypedSandboxSnapshotInformer {
+	return &sandboxSnapshotInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }
 
 // SovereigntyPolicies returns a TypedSovereigntyPolicyInformer.

@@ -29,6 +29,8 @@ type SandboxKeyExpansion interface{}
 
 type SandboxPoolExpansion interface{}
 
+type SandboxSnapshotExpansion interface{}
+
 type SovereigntyPolicyExpansion interface{}
 
 type TrustTierExpansion interface{}

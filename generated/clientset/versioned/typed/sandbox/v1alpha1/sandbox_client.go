@@ -27,6 +27,7 @@ type SandboxV1alpha1Interface interface {
 	SandboxClassesGetter
 	SandboxKeysGetter
 	SandboxPoolsGetter
+	SandboxSnapshotsGetter
 	SovereigntyPoliciesGetter
 	TrustTiersGetter
 	WorkspaceDirectoriesGetter
@@ -83,6 +84,10 @@ func (c *SandboxV1alpha1Client) SandboxKeys(namespace string) SandboxKeyInterfac
 
 func (c *SandboxV1alpha1Client) SandboxPools(namespace string) SandboxPoolInterface {
 	return newSandboxPools(c, namespace)
+}
+
+func (c *SandboxV1alpha1Client) SandboxSnapshots(namespace string) SandboxSnapshotInterface {
+	return newSandboxSnapshots(c, namespace)
 }
 
 func (c *SandboxV1alpha1Client) SovereigntyPolicies() SovereigntyPolicyInterface {

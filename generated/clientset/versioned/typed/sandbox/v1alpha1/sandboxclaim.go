@@ -45,6 +45,7 @@ type SandboxClaimInterface interface {
 	Enrol(ctx context.Context, sandboxClaimName string, sandboxEnrol *sandboxv1alpha1.SandboxEnrol, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxEnrol, error)
 	Search(ctx context.Context, sandboxClaimName string, sandboxSearch *sandboxv1alpha1.SandboxSearch, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSearch, error)
 	Preview(ctx context.Context, sandboxClaimName string, sandboxPreview *sandboxv1alpha1.SandboxPreview, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxPreview, error)
+	Snapshot(ctx context.Context, sandboxClaimName string, snapshotTake *sandboxv1alpha1.SnapshotTake, opts v1.CreateOptions) (*sandboxv1alpha1.SnapshotTake, error)
 
 	SandboxClaimExpansion
 }
@@ -168,6 +169,21 @@ func (c *sandboxClaims) Preview(ctx context.Context, sandboxClaimName string, sa
 		SubResource("preview").
 		VersionedParams(&opts, scheme.ParameterCodec).
 		Body(sandboxPreview).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Snapshot takes the representation of a snapshotTake and creates it.  Returns the server's representation of the snapshotTake, and an error, if there is any.
+func (c *sandboxClaims) Snapshot(ctx context.Context, sandboxClaimName string, snapshotTake *sandboxv1alpha1.SnapshotTake, opts v1.CreateOptions) (result *sandboxv1alpha1.SnapshotTake, err error) {
+	result = &sandboxv1alpha1.SnapshotTake{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("sandboxclaims").
+		Name(sandboxClaimName).
+		SubResource("snapshot").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(snapshotTake).
 		Do(ctx).
 		Into(result)
 	return

@@ -63,6 +63,10 @@ func (c *FakeSandboxV1alpha1) SandboxPools(namespace string) v1alpha1.SandboxPoo
 	return newFakeSandboxPools(c, namespace)
 }
 
+func (c *FakeSandboxV1alpha1) SandboxSnapshots(namespace string) v1alpha1.SandboxSnapshotInterface {
+	return newFakeSandboxSnapshots(c, namespace)
+}
+
 func (c *FakeSandboxV1alpha1) SovereigntyPolicies() v1alpha1.SovereigntyPolicyInterface {
 	return newFakeSovereigntyPolicies(c)
 }

@@ -126,3 +126,15 @@ func (c *fakeSandboxClaims) Preview(ctx context.Context, sandboxClaimName string
 	}
 	return obj.(*v1alpha1.SandboxPreview), err
 }
+
+// Snapshot takes the representation of a snapshotTake and creates it.  Returns the server's representation of the snapshotTake, and an error, if there is any.
+func (c *fakeSandboxClaims) Snapshot(ctx context.Context, sandboxClaimName string, snapshotTake *v1alpha1.SnapshotTake, opts v1.CreateOptions) (result *v1alpha1.SnapshotTake, err error) {
+	emptyResult := &v1alpha1.SnapshotTake{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), sandboxClaimName, "snapshot", c.Namespace(), snapshotTake, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SnapshotTake), err
+}

@@ -1,0 +1,26 @@
+package v1alpha1
+
+// RuntimeName returns the name of the snapshot's AgentRuntime.
+func (s *SandboxSnapshot) RuntimeName() string { return s.Spec.AgentRuntimeRef.Name }
+
+// Usable reports whether a new claim can start from the snapshot.
+func (s *SandboxSnapshot) Usable() bool {
+	return s.Status.Phase == SnapshotReady && s.DeletionTimestamp == nil
+}
+
+// IsCalled reports whether a text is the snapshot's ID, or the name that it was given.
+func (s *SandboxSnapshot) IsCalled(text string) bool {
+	return text != "" && (text == s.Name || text == s.Spec.Name)
+}
+
+// Info describes the snapshot to a caller.
+func (s *SandboxSnapshot) Info() SnapshotInfo {
+	return SnapshotInfo{
+		ID: s.Name, Name: s.Spec.Name, Origin: s.Spec.Origin, Image: s.Spec.Settings.Image, CreatedAt: s.Spec.RequestedAt,
+		Phase: s.Status.Phase, Reason: s.Status.Reason, Message: s.Status.Message, Bytes: s.Status.Bytes,
+		ExpiresAt: s.Status.ExpiresAt,
+	}
+}
+
+// Ended reports whether a snapshot stays in this phase.
+func (p SnapshotPhase) Ended() bool { return p == SnapshotReady || p == SnapshotFailed }
