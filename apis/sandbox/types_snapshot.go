@@ -50,7 +50,7 @@ type SandboxSnapshotStatus struct {
 	Message   string
 	ImageID   string
 	Bytes     int64
-	SHA256    string
+	Hash      string
 	TakenAt   *metav1.Time
 	ExpiresAt *metav1.Time
 }

@@ -7482,7 +7482,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref common
 					},
 					"user": {
 						SchemaProps: spec.SchemaProps{
-							Description: "user is the user of the origin's class, as name:uid. Only a class with the same user can restore the snapshot.",
+							Description: "user is the name or ID of the user of the origin's class. Only a class with the same user can restore the snapshot.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -7553,9 +7553,9 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotStatus(ref comm
 							Format:      "int64",
 						},
 					},
-					"sha256": {
+					"hash": {
 						SchemaProps: spec.SchemaProps{
-							Description: "sha256 is the archive's hash, in hexadecimal digits.",
+							Description: "hash is the SHA-256 of the archive, as 64 hexadecimal digits.",
 							Type:        []string{"string"},
 							Format:      "",
 						},

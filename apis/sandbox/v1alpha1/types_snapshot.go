@@ -66,7 +66,7 @@ type SandboxSnapshotSpec struct {
 	// fullRoot is the fullRoot of the origin's class. Only a class with the same value can restore the snapshot.
 	// +optional
 	FullRoot bool `json:"fullRoot,omitempty"`
-	// user is the user of the origin's class, as name:uid. Only a class with the same user can restore the snapshot.
+	// user is the name or ID of the user of the origin's class. Only a class with the same user can restore the snapshot.
 	User string `json:"user"`
 	// keep keeps the snapshot until it is deleted.
 	// +optional
@@ -120,9 +120,9 @@ type SandboxSnapshotStatus struct {
 	// bytes is the size of the compressed archive. While the snapshot is Running, it is how much has arrived.
 	// +optional
 	Bytes int64 `json:"bytes,omitempty"`
-	// sha256 is the archive's hash, in hexadecimal digits.
+	// hash is the SHA-256 of the archive, as 64 hexadecimal digits.
 	// +optional
-	SHA256 string `json:"sha256,omitempty"`
+	Hash string `json:"hash,omitempty"`
 	// takenAt is the moment whose files the snapshot has.
 	// +optional
 	TakenAt *metav1.Time `json:"takenAt,omitempty"`

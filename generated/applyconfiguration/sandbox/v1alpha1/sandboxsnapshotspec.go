@@ -29,7 +29,7 @@ type SandboxSnapshotSpecApplyConfiguration struct {
 	Settings *SandboxSettingsApplyConfiguration `json:"settings,omitempty"`
 	// fullRoot is the fullRoot of the origin's class. Only a class with the same value can restore the snapshot.
 	FullRoot *bool `json:"fullRoot,omitempty"`
-	// user is the user of the origin's class, as name:uid. Only a class with the same user can restore the snapshot.
+	// user is the name or ID of the user of the origin's class. Only a class with the same user can restore the snapshot.
 	User *string `json:"user,omitempty"`
 	// keep keeps the snapshot until it is deleted.
 	Keep *bool `json:"keep,omitempty"`

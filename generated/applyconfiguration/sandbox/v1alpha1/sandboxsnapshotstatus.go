@@ -25,8 +25,8 @@ type SandboxSnapshotStatusApplyConfiguration struct {
 	ImageID *string `json:"imageID,omitempty"`
 	// bytes is the size of the compressed archive. While the snapshot is Running, it is how much has arrived.
 	Bytes *int64 `json:"bytes,omitempty"`
-	// sha256 is the archive's hash, in hexadecimal digits.
-	SHA256 *string `json:"sha256,omitempty"`
+	// hash is the SHA-256 of the archive, as 64 hexadecimal digits.
+	Hash *string `json:"hash,omitempty"`
 	// takenAt is the moment whose files the snapshot has.
 	TakenAt *v1.Time `json:"takenAt,omitempty"`
 	// expiresAt is when the server deletes the snapshot. Using the snapshot postpones it.
@@ -79,11 +79,11 @@ func (b *SandboxSnapshotStatusApplyConfiguration) WithBytes(value int64) *Sandbo
 	return b
 }
 
-// WithSHA256 sets the SHA256 field in the declarative configuration to the given value
+// WithHash sets the Hash field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
-// If called multiple times, the SHA256 field is set to the value of the last call.
-func (b *SandboxSnapshotStatusApplyConfiguration) WithSHA256(value string) *SandboxSnapshotStatusApplyConfiguration {
-	b.SHA256 = &value
+// If called multiple times, the Hash field is set to the value of the last call.
+func (b *SandboxSnapshotStatusApplyConfiguration) WithHash(value string) *SandboxSnapshotStatusApplyConfiguration {
+	b.Hash = &value
 	return b
 }
 
