@@ -24,6 +24,7 @@ import (
 const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shell=NAME] [--default-timeout=DURATION]
                            [--max-output-bytes=N] [--max-saved-bytes=N] [--await-variables] [--canary=ADDRESS [--control-hash=HEX]]
                            [--disk=DIR [--disk-limit=N]] [--full-root [--user=NAME] [--uid=N] [--sudo]]
+                           [--snapshots=UID [--snapshot-volume=DIR]... [--await-snapshot]]
        sandbox-tools add-user --to=DIR [--name=NAME] [--home=DIR] [--report=FILE]
        sandbox-tools exec -- COMMAND [ARG...]
        sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]

@@ -104,6 +104,7 @@ func (p program) commandLines(t *testing.T) {
 		code int
 	}{"--version": {version.Version, 0}, "--help": {usage, 0}, "": {usage, 2}, "dance": {usage, 2}, "serve now": {usage, 2}, "serve --port=1": {"-addr", 2},
 		"run --": {usage, 2}, "run -- true": {"run this in the pod of an AgentSession", 1}, "attest": {"use a TrustTier with attestation", 1},
+		"serve --await-snapshot": {"need --snapshots", 1}, "serve --snapshots=uid": {"first process of a container", 1},
 		"add-user": {usage, 2}, "exec": {usage, 2},
 		"prepare": {usage, 2}, "promote --volume=/": {usage, 2}, "prepare --install=/ --task={}": {usage, 2}, "check --install=/": {"-task", 2}} {
 		out, code := p.run(strings.Fields(line)...)

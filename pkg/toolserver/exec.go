@@ -11,12 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 // Exec replaces this process by a program that has the environment of the tool server's commands, and with full root
-// their user. It returns only if that fails.
+// their user. Like them, it waits while a snapshot is taken or restored. It returns only if that fails.
 func Exec(args []string) error {
+	if err := snapshot.AwaitOpen(stateFolder); err != nil {
+		return err
+	}
 	workdir, err := os.Getwd()
 	if err != nil {
 		return err

@@ -31,6 +31,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/metrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
 )
 
 const (
@@ -71,6 +72,11 @@ type Options struct {
 	User string
 	UID  *uint32
 	Sudo bool
+	// Snapshots is the UID of the Sandbox if it has snapshots. They cover the root file system and SnapshotVolumes.
+	Snapshots       string
+	SnapshotVolumes []string
+	// AwaitSnapshot holds requests until a snapshot has been restored.
+	AwaitSnapshot bool
 }
 
 type server struct {
@@ -86,6 +92,7 @@ type server struct {
 	e2bVariables   *variables
 	processes      *process.Table
 	interpreter    *interpreter.Interpreter
+	snapshots      *snapshot.Service // nil without snapshots
 	// calls holds a token for each running call, and largeMessage one for the request whose turn it is.
 	calls, largeMessage chan struct{}
 	requests            stateless.Requests
@@ -101,6 +108,13 @@ func (o Options) Run(ctx context.Context) error {
 		return err
 	}
 	debug.SetMemoryLimit(softMemoryLimit)
+	if os.Getpid() == 1 && os.Getuid() == 0 && !o.FullRoot {
+		removeClosedFolders(aptFolders, filesystem.Writable)
+		configureApt(aptSettingsFile(), aptSettingsOfImage)
+	}
+	if s.snapshots != nil { // What has been prepared so far counts as part of the image.
+		go func() { debug.SetMemoryLimit(softMemoryLimit + s.snapshots.List()) }()
+	}
 	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}
 	if o.FullRoot {
 		local, err := callers.FindLocal(os.Getenv(nodeAddressesVariable))
@@ -119,10 +133,6 @@ func (o Options) Run(ctx context.Context) error {
 	if os.Getpid() == 1 {
 		process.ReapOrphans()
 		go s.memory.Guard(ctx)
-		if os.Getuid() == 0 && !o.FullRoot {
-			removeClosedFolders(aptFolders, filesystem.Writable)
-			configureApt(aptSettingsFile(), aptSettingsOfImage)
-		}
 	}
 	go s.metrics.Run(ctx)
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.files.Workdir)
@@ -171,6 +181,9 @@ func newServer(o Options) (*server, error) {
 	}
 	var err error
 	if s.runner, err = o.defaultRunner(s.variables, s.e2bVariables); err != nil {
+		return nil, err
+	}
+	if s.snapshots, err = o.newSnapshots(); err != nil {
 		return nil, err
 	}
 	s.runner.Shell = s.runner.FindShell(o.Shell)
@@ -229,11 +242,16 @@ func (s *server) handler(serving context.Context) http.Handler {
 	options := &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}
 	mux := http.NewServeMux()
 	mux.Handle("/mcp", s.admit(mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return tools }, options)))
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.Handle("PUT /variables", s.variables)
 	front.New(front.Config{
 		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
 	}).Register(mux)
+	if s.snapshots != nil { // The routes so far wait for snapshots, and those that follow do not.
+		gated := mux
+		mux = http.NewServeMux()
+		s.snapshots.Register(mux, gated)
+	}
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
+	mux.Handle("PUT /variables", s.variables)
 	return refuseWebPages(noteE2B(s.e2bVariables, mux))
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -55,6 +56,7 @@ printf 'root:x:0:\nalice:x:1001:\nstaff:x:50:alice\n' >etc/group
 printf 'root:*:::::::\nalice:*:::::::\n' >etc/shadow
 printf 'root:*::\nalice:*::\nstaff:*::alice\n' >etc/gshadow
 install -d -m 700 -o 1001 -g 1001 home/alice
+eval "$MOUNTS"
 chroot . sh -ec "$BUILD"
 if [ -n "$CGROUP" ]; then
 	mkdir -p ".$CGROUP_MOUNT"
@@ -63,14 +65,20 @@ if [ -n "$CGROUP" ]; then
 fi
 
 capabilities=-all,+audit_write,+chown,+dac_override,+fowner,+fsetid,+kill,+net_bind_service,+setfcap,+setgid,+setpcap
-exec chroot . setpriv --bounding-set=$capabilities,+setuid,+sys_chroot \
+privileges=--bounding-set=$capabilities,+setuid,+sys_chroot mode=--full-root
+if [ "$ID" != 0 ]; then privileges="--reuid=$ID --regid=$ID --clear-groups" mode=; fi
+exec chroot . setpriv $privileges \
 	env -i -C "$WORKDIR" PATH=/usr/sbin:/usr/bin HOME=/root SANDBOX_NODE_ADDRESSES=$NODE $ENV \
-	/.omnia/sandbox-tools serve --addr=:7083 --shell=bash --full-root "$@"`
+	/.omnia/sandbox-tools serve --addr=:7083 --shell=bash $mode "$@"`
 
 // image describes a container with full root.
 type image struct {
 	// build is a script that runs in it before the tool server.
 	build string
+	// mounts is a script that runs before build, outside of the container and in its root folder.
+	mounts string
+	// uid runs the tool server as this user, and without full root, unless it is zero.
+	uid int
 	// workdir is empty for "/".
 	workdir string
 	env     []string
@@ -102,6 +110,7 @@ func startFullRoot(t *testing.T, of image, flags ...string) *fullRoot {
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "PROGRAM=" + program, "LAYERS=" + t.TempDir(),
 		"BUILD=" + of.build, "WORKDIR=/" + of.workdir, "ENV=" + strings.Join(of.env, " "),
+		"MOUNTS=" + of.mounts, "ID=" + strconv.Itoa(of.uid),
 		"POD=" + podAddress, "GATEWAY=" + gatewayAddress, "NODE=" + nodeAddress,
 		"CALLERS=" + clientAddress + " " + gatewayAddress + " " + nodeAddress,
 	}

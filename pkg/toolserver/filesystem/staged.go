@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -22,6 +23,12 @@ const (
 )
 
 func isTemporary(name string) bool { return strings.HasPrefix(name, temporaryPrefix) }
+
+var stagedName = regexp.MustCompile(
+	`^` + regexp.QuoteMeta(temporaryPrefix) + `\d+(` + regexp.QuoteMeta(replacementSuffix) + `)?$`)
+
+// IsStaged reports whether a name is one that this package gives to a file until it is complete.
+func IsStaged(name string) bool { return isTemporary(name) && stagedName.MatchString(name) }
 
 // staged is the new content of a file, in a temporary file beside it.
 type staged struct {

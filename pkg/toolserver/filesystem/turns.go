@@ -18,6 +18,9 @@ const (
 
 var turns = make(chan struct{}, maxTurns)
 
+// pause keeps two calls of Pause from taking half of the turns each.
+var pause sync.Mutex
+
 // turn is the permission to work on files as a user. All work for a caller happens between awaitTurn and end, in one
 // goroutine, because only that has the user's permissions.
 type turn struct {
@@ -32,6 +35,20 @@ func awaitTurn(user *users.User) *turn {
 	release := sync.OnceFunc(func() { <-turns })
 	expiry := time.AfterFunc(maxTurn, release)
 	return &turn{user: user, restore: sync.OnceFunc(user.Assume()), release: release, expiry: expiry}
+}
+
+// Pause waits for the work on files that is under way, and holds up all further work until resume is called.
+func Pause() (resume func()) {
+	pause.Lock()
+	for range maxTurns {
+		turns <- struct{}{}
+	}
+	return func() {
+		for range maxTurns {
+			<-turns
+		}
+		pause.Unlock()
+	}
 }
 
 // end may be called more than once.

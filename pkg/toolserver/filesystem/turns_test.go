@@ -55,3 +55,24 @@ type transferFunc func([]byte) (int, error)
 
 func (f transferFunc) Read(data []byte) (int, error)  { return f(data) }
 func (f transferFunc) Write(data []byte) (int, error) { return f(data) }
+
+func TestPause_WaitsForWork_AndHoldsUpFurtherWork(t *testing.T) {
+	defer func(original chan struct{}) { turns = original }(turns)
+	synctest.Test(t, func(t *testing.T) {
+		turns = make(chan struct{}, maxTurns)
+		working := awaitTurn(nil)
+		paused := make(chan func(), 1)
+		go func() { paused <- Pause() }()
+		synctest.Wait()
+		assert.Empty(t, paused)
+		working.end()
+		resume := <-paused
+
+		admitted := make(chan *turn, 1)
+		go func() { admitted <- awaitTurn(nil) }()
+		synctest.Wait()
+		assert.Empty(t, admitted)
+		resume()
+		(<-admitted).end()
+	})
+}

@@ -70,6 +70,8 @@ func giveFilesToUser(cmd *exec.Cmd) {
 
 func (p *Process) startListed(cmd *exec.Cmd) error {
 	startReaper()
+	starting.RLock()
+	defer starting.RUnlock()
 	children.Lock()
 	defer children.Unlock()
 	p.mark = markNextChild()

@@ -91,12 +91,14 @@ func signalFamily(leader int, m mark, signal syscall.Signal) []int {
 
 func killAndWait(leader int, m mark) { awaitEnd(killFamily(leader, m), killWait) }
 
-// awaitEnd waits until these processes have ended, or for the timeout. It polls, because they need not be children.
-func awaitEnd(pids []int, timeout time.Duration) {
+func awaitEnd(pids []int, timeout time.Duration) { awaitAll(pids, hasEnded, timeout) }
+
+// awaitAll waits until these processes are done, or for the timeout. It polls, because they need not be children.
+func awaitAll(pids []int, done func(pid int) bool, timeout time.Duration) {
 	deadline := time.Now().Add(timeout)
 	for pause := time.Millisecond; time.Now().Before(deadline); pause = min(2*pause, maxPollInterval) {
 		listing.Lock()
-		pids = slices.DeleteFunc(pids, hasEnded)
+		pids = slices.DeleteFunc(pids, done)
 		listing.Unlock()
 		if len(pids) == 0 {
 			return

@@ -1,0 +1,90 @@
+// Package snapshot serves snapshotapi.ArchivePath, and holds all other requests while a sandbox's files are listed,
+// archived or restored.
+package snapshot
+
+import (
+	"log"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/archive"
+)
+
+const (
+	// defaultStallTimeout is the default of Config.StallTimeout.
+	defaultStallTimeout = 30 * time.Second
+	// maxMessage is the limit of snapshotapi.ResultTrailer.
+	maxMessage = 1 << 10
+)
+
+// Config configures a Service.
+type Config struct {
+	// Sandbox is the UID of the Sandbox.
+	Sandbox string
+	Tree    *archive.Tree
+	// Await holds requests until a snapshot has been restored.
+	Await bool
+	// StateDir is outside the Tree, and survives a restart of the container.
+	StateDir string
+	// StallTimeout is how long one read or write of an archive may take. Zero means 30 seconds.
+	StallTimeout time.Duration
+}
+
+// Service takes and restores the snapshots of one sandbox.
+type Service struct {
+	config Config
+	gate   *gate
+	// baseline or listErr is set before the gate lets any request pass.
+	baseline *archive.Baseline
+	listErr  error
+}
+
+// New returns a Service that holds requests until List has returned.
+func New(config Config) *Service {
+	if config.StallTimeout == 0 {
+		config.StallTimeout = defaultStallTimeout
+	}
+	_, restoredBefore := readMarker(config.StateDir)
+	return &Service{config: config, gate: newGate(config.StateDir, config.Await || restoredBefore)}
+}
+
+// List records the image's files, and returns how many bytes of memory that takes. If it fails, only snapshots do.
+func (s *Service) List() int64 {
+	defer s.gate.update(func(now *state) { now.listed = true })
+	s.baseline, s.listErr = s.config.Tree.List()
+	if s.listErr != nil {
+		log.Printf("no snapshot can be taken, because the image's files cannot be listed: %v", s.listErr)
+		return 0
+	}
+	return s.baseline.Size()
+}
+
+// Register adds the routes to a mux. Other requests reach next through the gate.
+func (s *Service) Register(mux *http.ServeMux, next http.Handler) {
+	mux.Handle("GET "+snapshotapi.ArchivePath, s.refuseOtherSandboxes(s.take))
+	mux.Handle("PUT "+snapshotapi.ArchivePath, s.refuseOtherSandboxes(s.restore))
+	mux.Handle("/", s.gate.hold(next))
+}
+
+func (s *Service) refuseOtherSandboxes(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get(snapshotapi.SandboxParameter) != s.config.Sandbox {
+			http.Error(w, "this pod belongs to another sandbox", http.StatusMisdirectedRequest)
+			return
+		}
+		next(w, r)
+	}
+}
+
+// printable returns an error as one line of ASCII that fits into a trailer.
+func printable(err error) string {
+	text := strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return ' '
+		}
+		return r
+	}, err.Error())
+	return text[:min(len(text), maxMessage)]
+}

@@ -1,0 +1,33 @@
+package toolserver
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/archive"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
+)
+
+// stateFolder is in the pod's memory, and survives a restart of the container.
+const stateFolder = "/dev/shm"
+
+// notInSnapshots has the tool server's own files, among them the claim's variables. /dev is usually a mount anyway.
+var notInSnapshots = []string{"/dev", stateFolder, savedOutputFolder}
+
+// newSnapshots returns nil for a sandbox without snapshots.
+func (o Options) newSnapshots() (*snapshot.Service, error) {
+	switch {
+	case o.Snapshots == "" && (o.AwaitSnapshot || len(o.SnapshotVolumes) > 0):
+		return nil, errors.New("--await-snapshot and --snapshot-volume need --snapshots: add it, or leave them out")
+	case o.Snapshots == "":
+		return nil, nil
+	case onlyInSandbox(stateFolder) == "":
+		return nil, errors.New("--snapshots overwrites the root file system: run it as the first process of a container")
+	}
+	tree, err := archive.NewTree("/", o.SnapshotVolumes, notInSnapshots)
+	if err != nil {
+		return nil, fmt.Errorf("--snapshot-volume: %w: give the path at which a volume is mounted", err)
+	}
+	config := snapshot.Config{Sandbox: o.Snapshots, Tree: tree, Await: o.AwaitSnapshot, StateDir: stateFolder}
+	return snapshot.New(config), nil
+}

@@ -1,0 +1,119 @@
+package toolserver
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+)
+
+const (
+	archiveURL = snapshotapi.ArchivePath + "?sandbox=uid"
+	// snapshotImage has a tree of alice's, and one that only root can see.
+	snapshotImage = `install -d -m 1777 /tmp; mkdir -p /app/tree/sub /app/gone /memory; mkdir -m 700 /private
+		cd /app; touch /private/file gone/file tree/sub/file; echo old | tee edited same; chown -R alice:alice .
+		find /app -exec touch -d @1000000000 {} +`
+	// listFiles describes what the tests change.
+	listFiles = `find /app /data/* -printf '%p %y %m %U:%G %T@ %l\n' -type f -printf '%n\n' -exec cat {} \; | sort`
+)
+
+// pod has what survives the restart of a container.
+type pod struct {
+	t           *testing.T
+	uid         int
+	shm, volume string
+}
+
+func newPod(t *testing.T, uid int) *pod {
+	p := &pod{t: t, uid: uid, shm: t.TempDir(), volume: t.TempDir()}
+	require.NoError(t, os.Chmod(p.shm, 0o777))
+	require.NoError(t, os.Chmod(p.volume, 0o777))
+	return p
+}
+
+// start starts a container on overlayfs. Most of this machine's files are mounts in it, so that they need no listing.
+func (p *pod) start(flags ...string) caller {
+	mounts := `for dir in *; do
+			case $dir in dev | etc | proc) continue ;; esac
+			if [ -d $dir -a ! -L $dir ]; then mount --bind -o ro /$dir $dir; fi
+		done
+		mkdir data memory; mount -t tmpfs tmpfs memory
+		mount --bind ` + p.volume + ` data; mount --bind ` + p.shm + ` dev/shm`
+	flags = append(flags, "--snapshots=uid", "--snapshot-volume=/data", "--workdir=/app")
+	return startFullRoot(p.t, image{build: snapshotImage, mounts: mounts, uid: p.uid}, flags...).as("")
+}
+
+func (c caller) takeSnapshot() string {
+	c.t.Helper()
+	response := c.open("GET "+archiveURL, "", nil)
+	archive, err := io.ReadAll(response.Body)
+	require.NoError(c.t, err)
+	require.Equal(c.t, snapshotapi.ResultComplete, response.Trailer.Get(snapshotapi.ResultTrailer))
+	return string(archive)
+}
+
+func TestSnapshot_AForkHasTheFiles_AlsoAfterARestart(t *testing.T) {
+	const changes = `echo new >edited; rm -r gone; mv tree moved; ln same link; ln -s edited symlink; mkfifo fifo
+		mkdir -p cache/module; echo text >cache/module/file; chmod -R a-w cache; echo first >/data/file
+		echo temporary >/tmp/file; mkdir /tmp/sandbox-output; touch /memory/file /dev/shm/file`
+	for name, c := range map[string]struct {
+		uid     int
+		changes string
+	}{
+		"with full root": {0, "install -m 4750 -o alice -g staff /dev/null setuid; chown 7:8 edited"},
+		"without root":   {1001, "true"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			source := newPod(t, c.uid).start()
+			source.mustRequest("PUT /variables", `{"SECRET": "sealed"}`)
+			source.sh("set -e;" + changes + ";" + c.changes)
+			daemon := source.sh("setsid sleep 600 >/dev/null 2>&1 & echo $!")
+			want := source.sh(listFiles)
+			archive := source.takeSnapshot()
+			assert.NotContains(t, source.sh("grep State /proc/"+daemon+"/status"), "stopped")
+
+			forkPod := newPod(t, c.uid)
+			fork := forkPod.start()
+			fork.mustRequest("PUT "+archiveURL+"&snapshot=a", archive)
+			assert.Equal(t, want, fork.sh(listFiles))
+			assert.Equal(t, "temporary", fork.sh("cat /tmp/file; echo -n $SECRET"))
+			fork.sh("! test -e /memory/file -o -e /dev/shm/file -o -e /tmp/sandbox-output")
+
+			second := newPod(t, c.uid).start("--await-snapshot")
+			second.mustRequest("PUT "+archiveURL+"&snapshot=b", fork.takeSnapshot())
+			assert.Equal(t, want, second.sh(listFiles))
+
+			fork.sh("echo later | tee edited /data/file")
+			restarted := forkPod.start()
+			restarted.mustRequest("GET /healthz", "")
+			restarted.mustRequest("PUT /variables", "{}")
+			held := make(chan result, 1)
+			go func() {
+				got, _ := restarted.try("run_command", object{"command": "cat edited /data/file"})
+				held <- got
+			}()
+			status, _ := restarted.request("PUT "+archiveURL+"&snapshot=a&keepVolumes=true", archive[:len(archive)/2])
+			assert.Equal(t, http.StatusInternalServerError, status)
+			restarted.mustRequest("PUT "+archiveURL+"&snapshot=a&keepVolumes=true", archive)
+			assert.Equal(t, "new\nlater\n", waittest.Receive(t, held).Stdout)
+		})
+	}
+}
+
+func TestSnapshot_ADaemonKeepsWriting_TheArchiveHasOneMoment(t *testing.T) {
+	source := newPod(t, 0).start()
+	// The archive has the large file between the two counters, of which the first is never behind.
+	source.sh(`head -c 20000000 /dev/urandom >b; touch a c
+		setsid sh -c 'while :; do echo >>a; echo >>c; done' >/dev/null 2>&1 &`)
+	source.eventually("test -s c")
+	fork := newPod(t, 0).start()
+	fork.mustRequest("PUT "+archiveURL+"&snapshot=a", source.takeSnapshot())
+	assert.Contains(t, []string{"0", "1"}, fork.sh("echo $(($(wc -c <a) - $(wc -c <c)))"))
+	source.eventually("test $(wc -c <a) -gt " + fork.sh("wc -c <a"))
+}
