@@ -59,8 +59,10 @@ type world struct {
 	pod          string
 	expiredToken string // every call with it is refused
 	confirmed    *v1alpha1.SandboxSettings
-	heldAcquires chan<- struct{}                   // see holdAcquires
-	found        v1alpha1.SandboxInfo              // by a search
+	heldAcquires chan<- struct{}      // see holdAcquires
+	found        v1alpha1.SandboxInfo // by a search
+	served       []metav1.APIResource // by discovery
+	snapshot     playedSnapshot
 	refusals     map[string]*apierrors.StatusError // by subresource
 	asked        []string                          // each a subresource, its delegation token and its body
 
@@ -126,6 +128,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		out.WriteHeader(http.StatusUnauthorized)
 	}
 	if w.refusesGateway || r.Method == http.MethodGet { // discovery
+		_ = json.NewEncoder(out).Encode(metav1.APIResourceList{APIResources: w.served})
 		return
 	}
 	if !w.anyToken {
@@ -156,6 +159,8 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		if w.afterRefusal != nil {
 			w.afterRefusal()
 		}
+	} else if strings.Contains(r.URL.Path, "snapshot") {
+		answer = w.snapshot.answer(action)
 	} else if action == "search" {
 		answer = v1alpha1.SandboxSearch{Status: v1alpha1.SandboxSearchStatus{Items: []v1alpha1.SandboxInfo{w.found}}}
 	} else if action == "release" {

@@ -31,6 +31,8 @@ const (
 	ReasonPreviewsDisabled metav1.StatusReason = "PreviewsDisabled"
 	// ReasonUnsupported says that the sandbox's tool server, or the API server, is too old for the call.
 	ReasonUnsupported metav1.StatusReason = "Unsupported"
+	// ReasonSnapshotFailed says that a snapshot ended in the phase Failed. The sandbox is unchanged.
+	ReasonSnapshotFailed metav1.StatusReason = "SnapshotFailed"
 	// ReasonCancelled says that the caller has gone, or has lost its access.
 	ReasonCancelled metav1.StatusReason = "Cancelled"
 )

@@ -24,6 +24,7 @@ type acquireRequest struct {
 	Settings    *settings `json:"settings"`
 	IssueToken  bool      `json:"issueToken"`
 	WaitSeconds *float64  `json:"waitSeconds"`
+	Fork        bool      `json:"fork"`
 	lifetime
 	emptyRequest
 }
@@ -71,6 +72,7 @@ type acquireAnswer struct {
 func acquire(ctx context.Context, runtime core.Runtime, request acquireRequest) (_ any, err error) {
 	spec := runtime.Route.AcquireSpec()
 	spec.IssueToken = request.IssueToken
+	spec.Fork = request.Fork
 	if spec.Settings, err = request.Settings.parse(); err != nil {
 		return nil, err
 	}

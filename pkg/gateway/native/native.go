@@ -1,4 +1,5 @@
-// Package native serves /api, at which our packages create, find, change and end sandboxes.
+// Package native serves /api, at which our packages create, find, change and end sandboxes, and manage
+// their snapshots.
 package native
 
 import (
@@ -27,6 +28,7 @@ var actions = map[string]action{
 	"link":     onSandbox(link),
 	"end":      onSandbox(end),
 	"metrics":  onSandbox(metrics),
+	"snapshot": onSandbox(snapshot),
 }
 
 // Register adds the routes to a mux. Acquires have a limit of their own, maxAcquires. Otherwise those of a batch could
@@ -57,7 +59,9 @@ func Register(mux *http.ServeMux, g *core.Gateway, callers *edge.Callers, maxAcq
 		handle("POST /api/"+name+"/{namespace}/{runtime}/{session}", limited, serve)
 		handle("POST /api/"+name+"/{namespace}/{runtime}/{session}/{sandbox}", limited, serve)
 	}
-	handle("POST /api/search/{namespace}/{runtime}", callers, search)
+	handle("POST /api/search/{namespace}/{runtime}", callers, onRuntime(search))
+	handle("POST /api/snapshots/{namespace}/{runtime}", callers, onRuntime(searchSnapshots))
+	handle("POST /api/delete-snapshot/{namespace}/{runtime}", callers, onRuntime(deleteSnapshot))
 }
 
 // onSandbox reads the route and the request of an action.
@@ -74,15 +78,22 @@ func onSandbox[Request any](serve func(context.Context, core.Runtime, Request) (
 	}
 }
 
-func search(runtime core.Runtime, r *http.Request) (any, error) {
-	if err := core.CheckNamespace(runtime.Route.Namespace); err != nil {
-		return nil, apierrors.NewBadRequest(err.Error())
+// onRuntime reads the request of an action whose URL names no session.
+func onRuntime[Request any](serve func(context.Context, core.Runtime, Request) (any, error)) action {
+	return func(runtime core.Runtime, r *http.Request) (any, error) {
+		if err := core.CheckNamespace(runtime.Route.Namespace); err != nil {
+			return nil, apierrors.NewBadRequest(err.Error())
+		}
+		var request Request
+		if err := edge.DecodeBody(r, &request); err != nil {
+			return nil, err
+		}
+		return serve(r.Context(), runtime, request)
 	}
-	var spec v1alpha1.SandboxSearchSpec
-	if err := edge.DecodeBody(r, &spec); err != nil {
-		return nil, err
-	}
-	return runtime.Search(r.Context(), spec)
+}
+
+func search(ctx context.Context, runtime core.Runtime, spec v1alpha1.SandboxSearchSpec) (any, error) {
+	return runtime.Search(ctx, spec)
 }
 
 // ignored has the fields that each of the first six actions accepts, whether it reads them or not. Embedded in
