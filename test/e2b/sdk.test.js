@@ -169,9 +169,7 @@ test("getMetrics", async () => {
 });
 
 test("what is not supported says what to use", async () => {
-  await assert.rejects(sandbox.createSnapshot(), /SandboxClass/);
-  await assert.rejects(sandbox.listSnapshots().nextItems(), /SandboxClass/);
-  await assert.rejects(Sandbox.deleteSnapshot("any"), /SandboxClass/);
+  await assert.rejects(sandbox.createSnapshot(), /snapshots/);
   await assert.rejects(sandbox.updateNetwork({ denyOut: ["0.0.0.0/0"] }), /kubectl sandbox allow/);
   await assert.rejects(Template.build(Template().fromImage("example.com/image"), "any"), /SandboxClass/);
   await assert.rejects(Volume.create("any"), /workspace/);
@@ -184,8 +182,8 @@ test("what is not supported says what to use", async () => {
   }
 });
 
-testNewest("fork, and a pause with memory, are refused", async () => {
-  await assert.rejects(sandbox.fork(), /create another sandbox/);
+testNewest("a fork without snapshots in the class, and a pause with memory, are refused", async () => {
+  await assert.rejects(sandbox.fork(), /snapshots/);
   await assert.rejects(sandbox.pause({ keepMemory: true }), /cannot keep memory/);
 });
 

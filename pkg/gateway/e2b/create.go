@@ -133,16 +133,13 @@ func sandboxesOf(template string) []string {
 	return []string{template}
 }
 
-func checkTemplate(template string) error {
-	if template != "" && len(validation.IsDNS1123Label(template)) > 0 {
-		return refuse(http.StatusNotFound, "the template %.100q was not found: name a sandbox of the runtime's ToolRegistry", template)
-	}
-	return nil
-}
-
 // session returns a new session, or the one that a repeated request had.
 func (x exchange) session() string {
-	hash := sha256.Sum256([]byte(cmp.Or(x.r.Header.Get(idempotencyHeader), rand.Text())))
+	return sessionFor(cmp.Or(x.r.Header.Get(idempotencyHeader), rand.Text()))
+}
+
+func sessionFor(key string) string {
+	hash := sha256.Sum256([]byte(key))
 	return fmt.Sprintf("e2b-%x", hash[:16])
 }
 
@@ -163,17 +160,36 @@ func (x exchange) create() error {
 	}
 	settings, settingsErr := in.settings()
 	timeout, timeoutErr := timeoutOf(in.Timeout)
-	err := cmp.Or(settingsErr, checkTemplate(in.TemplateID), timeoutErr, x.checkMemory(in.AutoPauseMemory))
+	err := cmp.Or(settingsErr, timeoutErr, x.checkMemory(in.AutoPauseMemory))
 	if err != nil {
 		return err
 	}
 	spec := v1alpha1.SandboxAcquireSpec{SessionID: x.session(), Settings: settings}
-	var status v1alpha1.SandboxAcquireStatus
-	for _, sandbox := range sandboxesOf(in.TemplateID) {
-		spec.Handle = sandbox + "/default"
-		if status, err = x.start(spec, timeout); !v1alpha1.IsUnknownSandbox(err) {
-			break
+	err = refuse(http.StatusNotFound,
+		"the template %.140q was not found: name a sandbox of the runtime's ToolRegistry, or a snapshot", in.TemplateID)
+	if in.TemplateID == "" || len(validation.IsDNS1123Label(in.TemplateID)) == 0 {
+		for _, sandbox := range sandboxesOf(in.TemplateID) {
+			spec.Handle = sandbox + "/default"
+			if err = x.createAs(spec, timeout); !v1alpha1.IsUnknownSandbox(err) {
+				return err
+			}
 		}
+	}
+	snapshot, searchErr := x.findSnapshot(in.TemplateID)
+	if snapshot == nil {
+		return cmp.Or(searchErr, err)
+	}
+	spec.Handle = handleFor(*snapshot)
+	// A name is passed on as it is, because it may move to a newer snapshot before the acquire or between its retries.
+	settings.Snapshot, _ = parseSnapshot(in.TemplateID)
+	return x.createAs(spec, timeout)
+}
+
+// createAs starts a sandbox, and answers with it.
+func (x exchange) createAs(spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) error {
+	status, err := x.start(spec, timeout)
+	if v1alpha1.IsUnknownSandbox(err) { // no claim was created
+		return err
 	}
 	if err = cmp.Or(err, x.r.Context().Err()); err != nil {
 		x.cleanUp(spec, err)

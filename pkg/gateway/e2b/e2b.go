@@ -27,6 +27,10 @@ type Runtime interface {
 	Metrics(ctx context.Context, info *v1alpha1.SandboxInfo, history bool) ([]sandboxmetrics.Sample, error)
 	// End releases a sandbox without grace.
 	End(ctx context.Context, session, handle string) error
+	// AwaitSnapshot returns a Ready snapshot. If it fails, it leaves none behind.
+	AwaitSnapshot(context.Context, *v1alpha1.SandboxInfo, v1alpha1.SnapshotTakeSpec) (v1alpha1.SnapshotInfo, error)
+	SearchSnapshots(context.Context, v1alpha1.SnapshotSearchSpec) (v1alpha1.SnapshotSearchStatus, error)
+	DeleteSnapshot(ctx context.Context, snapshot string) (deleted bool, _ error)
 }
 
 // Config is what the routes need.
@@ -64,7 +68,8 @@ type exchange struct {
 }
 
 const (
-	noTemplates = "building templates and taking snapshots are not supported: build an image, write a SandboxClass for it, and name that in the ToolRegistry"
+	noTemplates = "building templates is not supported: prepare a sandbox and take a snapshot of it, " +
+		"or build an image, write a SandboxClass for it, and name that in the ToolRegistry"
 	noVolumes   = "volumes are not supported: use a class with a workspace, whose files outlive a pause"
 	noSecrets   = "secrets are not supported: use a Connection, which adds a credential to requests without showing it to the sandbox, or envs"
 	noNetwork   = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
@@ -74,11 +79,10 @@ const (
 // unsupported are the routes without a counterpart.
 var unsupported = map[string]string{
 	"/templates": noTemplates, "/templates/": noTemplates, "/v2/templates": noTemplates, "/v2/templates/": noTemplates,
-	"/v3/templates": noTemplates, "/snapshots": noTemplates, "/sandboxes/{id}/snapshots": noTemplates,
+	"/v3/templates": noTemplates, "DELETE /templates/tags": noTemplates,
 	"/volumes": noVolumes, "/volumes/": noVolumes, "/secrets": noSecrets, "/secrets/": noSecrets,
 	"/sandboxes/{id}/network": noNetwork, "/sandboxes/{id}/paused-retention": noRetention,
-	"/sandboxes/{id}/fork": "forking is not supported: create another sandbox and copy the files, or mount the same project in both",
-	"/sandboxes/":          "this route of E2B's API is not supported", "/v2/": "this route of E2B's API is not supported",
+	"/sandboxes/": "this route of E2B's API is not supported", "/v2/": "this route of E2B's API is not supported",
 }
 
 // Register adds the routes to a mux, each wrapped by wrap.
@@ -88,7 +92,9 @@ func Register(mux *http.ServeMux, config Config, wrap func(http.HandlerFunc) htt
 		"GET /sandboxes": exchange.list, "GET /v2/sandboxes": exchange.list, "GET /sandboxes/{id}": exchange.get,
 		"POST /sandboxes/{id}/connect": exchange.connect, "POST /v2/sandboxes/{id}/connect": exchange.connect,
 		"POST /sandboxes/{id}/timeout": exchange.setTimeout, "POST /sandboxes/{id}/pause": exchange.pause, "DELETE /sandboxes/{id}": exchange.kill,
-		"GET /sandboxes/{id}/metrics": exchange.metrics,
+		"GET /sandboxes/{id}/metrics": exchange.metrics, "POST /sandboxes/{id}/fork": exchange.fork,
+		"POST /sandboxes/{id}/snapshots": exchange.createSnapshot, "GET /snapshots": exchange.listSnapshots,
+		"DELETE /templates/{id}": exchange.deleteSnapshot,
 	}
 	for pattern, message := range unsupported {
 		routes[pattern] = func(exchange) error { return refuse(http.StatusNotImplemented, "%s", message) }
@@ -112,8 +118,18 @@ func refuse(status int, format string, args ...any) error {
 	return &core.Refusal{Status: status, Message: fmt.Sprintf(format, args...)}
 }
 
-// writeError answers as E2B's SDKs read an error.
+// apiError is an error as E2B's SDKs read it.
+type apiError struct {
+	Code    int    `json:"code"`
+	Message string `json:"message"`
+}
+
 func writeError(w http.ResponseWriter, err error) {
+	body := apiErrorOf(err)
+	edge.WriteJSON(w, body.Code, body)
+}
+
+func apiErrorOf(err error) *apiError {
 	refused := edge.E2B.Explain(err)
 	switch refused.Status {
 	case http.StatusUnauthorized:
@@ -121,7 +137,7 @@ func writeError(w http.ResponseWriter, err error) {
 	case http.StatusGatewayTimeout: // it says how long the create has waited
 		refused.Message = err.Error()
 	}
-	edge.WriteJSON(w, refused.Status, map[string]any{"code": refused.Status, "message": refused.Message})
+	return &apiError{Code: refused.Status, Message: refused.Message}
 }
 
 // TimeAfter is core.TimeAfter.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -58,6 +59,9 @@ type fixture struct {
 	onAcquire           func(context.Context, func(v1alpha1.SandboxAcquireStatus)) error
 	onTouch             func() error
 
+	snapshots
+
+	mu       sync.Mutex // for the calls that forks make at once
 	acquires []v1alpha1.SandboxAcquireSpec
 	searches []v1alpha1.SandboxSearchSpec
 	touches  []v1alpha1.SandboxTouchSpec
@@ -90,9 +94,15 @@ func (f *fixture) admit(r *http.Request) (*http.Request, Runtime, func(), error)
 	return r, f, func() { f.admitted-- }, nil
 }
 
+func record[Call any](f *fixture, calls *[]Call, call Call) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	*calls = append(*calls, call)
+}
+
 func (f *fixture) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec,
 	waiting func(v1alpha1.SandboxAcquireStatus)) (v1alpha1.SandboxAcquireStatus, error) {
-	f.acquires = append(f.acquires, spec)
+	record(f, &f.acquires, spec)
 	if f.onAcquire != nil {
 		if err := f.onAcquire(ctx, waiting); err != nil {
 			return v1alpha1.SandboxAcquireStatus{}, err
@@ -109,7 +119,7 @@ func (f *fixture) Search(_ context.Context, spec v1alpha1.SandboxSearchSpec) (v1
 
 func (f *fixture) Touch(_ context.Context, _ *v1alpha1.SandboxInfo,
 	spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
-	f.touches = append(f.touches, spec)
+	record(f, &f.touches, spec)
 	if f.onTouch != nil {
 		return v1alpha1.SandboxTouchStatus{}, f.onTouch()
 	}
@@ -118,7 +128,7 @@ func (f *fixture) Touch(_ context.Context, _ *v1alpha1.SandboxInfo,
 
 func (f *fixture) End(ctx context.Context, session, handle string) error {
 	if ctx.Err() == nil {
-		f.ended = append(f.ended, session+" "+handle)
+		record(f, &f.ended, session+" "+handle)
 	}
 	return ctx.Err()
 }
@@ -167,6 +177,7 @@ func TestRoutes_NeedAValidKey(t *testing.T) {
 		"POST /sandboxes", "POST /v2/sandboxes", "GET /sandboxes", "GET /v2/sandboxes", "GET " + sandboxURL,
 		"POST " + sandboxURL + "/connect", "POST /v2" + sandboxURL + "/connect", "POST " + sandboxURL + "/timeout",
 		"POST " + sandboxURL + "/pause", "DELETE " + sandboxURL, "GET /templates", metricsRoute,
+		snapshotRoute, forkRoute, "GET /snapshots", "DELETE /templates/any",
 	} {
 		assertRefused(t, f.send(route, "{}"), http.StatusUnauthorized, "kubectl sandbox key create")
 	}
@@ -174,14 +185,12 @@ func TestRoutes_NeedAValidKey(t *testing.T) {
 
 func TestRoutes_UnsupportedOnesNameAnAlternative(t *testing.T) {
 	for route, alternative := range map[string]string{
-		"POST /v3/templates":                "SandboxClass",
-		"DELETE /templates/any":             "SandboxClass",
-		"POST " + sandboxURL + "/snapshots": "SandboxClass",
-		"POST /volumes":                     "workspace",
-		"GET /secrets":                      "Connection",
-		"PUT " + sandboxURL + "/network":    "kubectl sandbox allow",
-		"POST " + sandboxURL + "/fork":      "create another sandbox",
-		"GET /v2/unknown":                   "not supported",
+		"POST /v3/templates":             "SandboxClass",
+		"DELETE /templates/tags":         "SandboxClass",
+		"POST /volumes":                  "workspace",
+		"GET /secrets":                   "Connection",
+		"PUT " + sandboxURL + "/network": "kubectl sandbox allow",
+		"GET /v2/unknown":                "not supported",
 	} {
 		assertRefused(t, newFixture(t).send(route, ""), http.StatusNotImplemented, alternative)
 	}

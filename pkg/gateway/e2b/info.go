@@ -104,9 +104,9 @@ func (x exchange) get() error {
 }
 
 func (x exchange) list() error {
-	query, err := url.ParseQuery(x.r.URL.RawQuery)
+	query, err := x.query()
 	if err != nil {
-		return refuse(http.StatusBadRequest, "reading the query: %v: escape its values", err)
+		return err
 	}
 	spec, err := searchOf(query)
 	if err != nil {
@@ -129,11 +129,31 @@ func (x exchange) list() error {
 	for i := range items {
 		items[i] = x.describe(&page.Items[i])
 	}
-	if page.Continue != "" {
-		x.w.Header().Set("X-Next-Token", page.Continue)
+	x.writePage(items, page.Continue)
+	return nil
+}
+
+func (x exchange) query() (url.Values, error) {
+	query, err := url.ParseQuery(x.r.URL.RawQuery)
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "reading the query: %v: escape its values", err)
+	}
+	return query, nil
+}
+
+func (x exchange) writePage(items any, nextToken string) {
+	if nextToken != "" {
+		x.w.Header().Set("X-Next-Token", nextToken)
 	}
 	edge.WriteJSON(x.w, http.StatusOK, items)
-	return nil
+}
+
+func refuseRepeated(parameter string) error {
+	return refuse(http.StatusBadRequest, "the parameter %.40q is repeated: give it once", parameter)
+}
+
+func refuseParameter(parameter string) error {
+	return refuse(http.StatusBadRequest, "the parameter %.40q is not known, or has a value that is not valid", parameter)
 }
 
 var states = map[string][]v1alpha1.SandboxState{"running": {v1alpha1.StateStarting, v1alpha1.StateRunning}, "paused": {v1alpha1.StateSuspended}}
@@ -142,7 +162,7 @@ var states = map[string][]v1alpha1.SandboxState{"running": {v1alpha1.StateStarti
 func searchOf(query url.Values) (spec v1alpha1.SandboxSearchSpec, _ error) {
 	for name := range query {
 		if len(query[name]) > 1 && name != "state" {
-			return spec, refuse(http.StatusBadRequest, "the parameter %.40q is repeated: give it once", name)
+			return spec, refuseRepeated(name)
 		}
 		value, valid := query.Get(name), true
 		switch name {
@@ -168,7 +188,7 @@ func searchOf(query url.Values) (spec v1alpha1.SandboxSearchSpec, _ error) {
 			valid = false
 		}
 		if !valid {
-			return spec, refuse(http.StatusBadRequest, "the parameter %.40q is not known, or has a value that is not valid", name)
+			return spec, refuseParameter(name)
 		}
 	}
 	return spec, nil

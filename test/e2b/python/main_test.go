@@ -62,3 +62,12 @@ func TestPython_FullRoot(t *testing.T) {
 	t.Log(output)
 	assert.Regexp(t, `[1-9]\d* passed`, output)
 }
+
+func TestPython_Snapshots(t *testing.T) {
+	t.Parallel()
+	ns := harness.NewNamespace(t, "--e2b", "--snapshots")
+	stranger := harness.NewNamespace(t, "--e2b", "--snapshots")
+	output := ns.Run("export STRANGERS_KEY="+stranger.Key+"; "+pytest, "newest", "test_snapshots.py")
+	t.Log(output)
+	assert.Regexp(t, `[1-9]\d* passed`, output)
+}

@@ -228,10 +228,8 @@ def test_get_metrics(sdk, sandbox):
 
 
 REFUSED = {
-    "create_snapshot": (lambda sdk, sandbox: sandbox.create_snapshot(), "SandboxClass"),
-    "list_snapshots": (lambda sdk, sandbox: sandbox.list_snapshots().next_items(), "SandboxClass"),
-    "delete_snapshot": (lambda sdk, sandbox: sdk.Sandbox.delete_snapshot("any"), "SandboxClass"),
-    "fork": (lambda sdk, sandbox: sandbox.fork(), "create another sandbox"),
+    "create_snapshot": (lambda sdk, sandbox: sandbox.create_snapshot(), "snapshots"),
+    "fork": (lambda sdk, sandbox: sandbox.fork(), "snapshots"),
     "update_network": (lambda sdk, sandbox: sandbox.update_network({"deny_out": ["0.0.0.0/0"]}), "sandbox allow"),
     "set_paused_retention": (lambda sdk, sandbox: sandbox.set_paused_retention(3600), "--session-retention"),
     "paused_retention": (lambda sdk, _: sdk.Sandbox.create(lifecycle={"paused_retention": 3600}), "--session-retention"),

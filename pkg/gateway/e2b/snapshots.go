@@ -1,0 +1,173 @@
+package e2b
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
+)
+
+// defaultTag is what E2B appends to a name or an ID without a tag. Any other tag is a part of the snapshot's name.
+const defaultTag = ":default"
+
+var snapshotPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.:-]{0,127}$`)
+
+// parseSnapshot returns the name or ID in one of E2B's references, and whether any snapshot can have it.
+func parseSnapshot(reference string) (snapshot string, valid bool) {
+	snapshot = strings.TrimSuffix(reference, defaultTag)
+	return snapshot, snapshotPattern.MatchString(snapshot)
+}
+
+// referenceTo reverses parseSnapshot. Its result always has a tag, so a create never takes it for a sandbox of the
+// ToolRegistry.
+func referenceTo(snapshot string) string {
+	if strings.Contains(snapshot, ":") && !strings.HasSuffix(snapshot, defaultTag) {
+		return snapshot
+	}
+	return snapshot + defaultTag
+}
+
+type snapshotInfo struct {
+	SnapshotID string   `json:"snapshotID"`
+	Names      []string `json:"names"`
+}
+
+// describeSnapshot identifies a snapshot by its name, as E2B does, so the identifier follows the name when that moves.
+func describeSnapshot(snapshot v1alpha1.SnapshotInfo) snapshotInfo {
+	out := snapshotInfo{SnapshotID: referenceTo(cmp.Or(snapshot.Name, snapshot.ID)), Names: []string{}}
+	if snapshot.Name != "" {
+		out.Names = append(out.Names, out.SnapshotID)
+	}
+	return out
+}
+
+func (x exchange) createSnapshot() error {
+	var in struct {
+		Name   string
+		Memory bool
+	}
+	if err := x.Decode(x.r, &in); err != nil {
+		return err
+	}
+	if in.Memory { // Unlike for a pause, no SDK sends it unless the program asks.
+		return refuse(http.StatusBadRequest,
+			"a snapshot has files, and cannot keep memory or processes: leave the mode out, or use 'filesystem'")
+	}
+	name, valid := parseSnapshot(in.Name)
+	if in.Name != "" && !valid {
+		return refuse(http.StatusBadRequest, "the name %.140q is not valid: "+
+			"give at most 128 letters, digits, '_', '.', ':' and '-', beginning with a letter or a digit", in.Name)
+	}
+	snapshot, err := x.takeSnapshot(v1alpha1.SnapshotTakeSpec{Name: name, Keep: true})
+	if err != nil {
+		return err
+	}
+	edge.WriteJSON(x.w, http.StatusCreated, describeSnapshot(snapshot))
+	return nil
+}
+
+// takeSnapshot takes a snapshot of the sandbox that the URL names.
+func (x exchange) takeSnapshot(spec v1alpha1.SnapshotTakeSpec) (v1alpha1.SnapshotInfo, error) {
+	source, err := x.find()
+	if err != nil {
+		return v1alpha1.SnapshotInfo{}, err
+	}
+	// The SDKs retry some statuses, and send no idempotency key by which the repeated request could be recognised.
+	x.w.Header().Set("Should-Retry", "false")
+	return x.runtime.AwaitSnapshot(x.r.Context(), source, spec)
+}
+
+func (x exchange) listSnapshots() error {
+	query, err := x.query()
+	if err != nil {
+		return err
+	}
+	spec, canMatch, err := snapshotSearchOf(query)
+	if err != nil {
+		return err
+	}
+	var page v1alpha1.SnapshotSearchStatus
+	if canMatch {
+		if page, err = x.runtime.SearchSnapshots(x.r.Context(), spec); err != nil {
+			return err
+		}
+	}
+	items := make([]snapshotInfo, len(page.Items))
+	for i, snapshot := range page.Items {
+		items[i] = describeSnapshot(snapshot)
+	}
+	x.writePage(items, page.Continue)
+	return nil
+}
+
+// snapshotSearchOf never ignores a filter, because a caller may go on to delete all that it gets. canMatch is false if
+// a filter has a value that no snapshot can have.
+func snapshotSearchOf(query url.Values) (spec v1alpha1.SnapshotSearchSpec, canMatch bool, _ error) {
+	validName, validSandbox := true, true
+	for name, values := range query {
+		if len(values) > 1 {
+			return spec, false, refuseRepeated(name)
+		}
+		switch name {
+		case "name":
+			spec.Snapshot, validName = parseSnapshot(values[0])
+		case "sandboxID":
+			spec.ClaimUID, validSandbox = callertoken.UIDOf(values[0])
+		case "nextToken":
+			spec.Continue = values[0]
+		case "limit":
+			limit, err := strconv.ParseInt(values[0], 10, 32)
+			if err != nil {
+				return spec, false, refuseParameter(name)
+			}
+			spec.Limit = int32(limit)
+		default:
+			return spec, false, refuseParameter(name)
+		}
+	}
+	return spec, validName && validSandbox, nil
+}
+
+func (x exchange) deleteSnapshot() (err error) {
+	reference := x.r.PathValue("id")
+	deleted := false
+	if snapshot, valid := parseSnapshot(reference); valid {
+		if deleted, err = x.runtime.DeleteSnapshot(x.r.Context(), snapshot); err != nil {
+			return err
+		}
+	}
+	if !deleted {
+		return refuse(http.StatusNotFound, "the snapshot %.140q was not found", reference)
+	}
+	x.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// findSnapshot returns the snapshot that a create names as its template, or nil if the runtime has none.
+func (x exchange) findSnapshot(template string) (*v1alpha1.SnapshotInfo, error) {
+	snapshot, valid := parseSnapshot(template)
+	if !valid {
+		return nil, nil
+	}
+	page, err := x.runtime.SearchSnapshots(x.r.Context(), v1alpha1.SnapshotSearchSpec{Snapshot: snapshot})
+	if err != nil && core.Classify(err).Reason != core.ReasonUnsupported { // an earlier release has no snapshots
+		return nil, err
+	}
+	if len(page.Items) == 0 {
+		return nil, nil
+	}
+	return &page.Items[0], nil
+}
+
+// handleFor returns the handle of a new sandbox that has the same name in the ToolRegistry as a snapshot's origin.
+func handleFor(snapshot v1alpha1.SnapshotInfo) string {
+	return path.Dir(snapshot.Origin.Handle) + "/default"
+}
