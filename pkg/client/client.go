@@ -1,6 +1,7 @@
-// Package client acquires sandboxes, keeps them alive, promotes their work and releases them. It uses the generated clientset, and repeats calls
-// while a sandbox is not Bound, a server restarts, or a new address is not routed yet. It does not speak the protocol on a sandbox's ports, and does
-// not retry a call that the server refused, unless a Handle can declare its mount again.
+// Package client acquires sandboxes, keeps them alive, snapshots and forks them, promotes their work and releases them.
+// It uses the generated clientset, and repeats calls while a sandbox is not Bound, a server restarts, or a new address
+// is not routed yet. It does not speak the protocol on a sandbox's ports, and does not retry a call that the server
+// refused, unless a Handle can declare its mount again.
 package client
 
 import (
@@ -41,13 +42,14 @@ type Dialer interface {
 
 // Client acquires sandboxes in one namespace. New creates it.
 type Client struct {
-	claims   sandboxv1alpha1.SandboxClaimInterface
-	versions sandboxv1alpha1.ProjectVersionInterface
+	claims    sandboxv1alpha1.SandboxClaimInterface
+	versions  sandboxv1alpha1.ProjectVersionInterface
+	snapshots sandboxv1alpha1.SandboxSnapshotInterface
 	// rest makes the calls that the generated methods cannot: with a header, or without retries. A fake clientset has none.
 	rest      *rest.RESTClient
 	namespace string
 
-	// Deadline is how long Acquire, Sync, Undo and Retry wait in all.
+	// Deadline is how long Acquire, Snapshot, Sync, Undo and Retry wait in all.
 	Deadline time.Duration
 	// DialTimeout is how long Acquire waits for a bound sandbox to accept a connection. If it is 0, Acquire opens none.
 	DialTimeout time.Duration
@@ -64,7 +66,7 @@ func New(clientset sandboxv1alpha1.SandboxV1alpha1Interface, namespace string) *
 	return &Client{
 		claims: clientset.SandboxClaims(namespace), versions: clientset.ProjectVersions(namespace), rest: restClient, namespace: namespace,
 		Deadline: DefaultDeadline, DialTimeout: DefaultDialTimeout, Dialer: &net.Dialer{Timeout: dialAttemptTimeout}, Clock: clock.RealClock{},
-		callSlack: callSlack,
+		snapshots: clientset.SandboxSnapshots(namespace), callSlack: callSlack,
 	}
 }
 
@@ -131,7 +133,7 @@ func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Durati
 //   - a NotReadyError when the client's or ctx's deadline passes
 //   - an UnreachableError if the sandbox accepts no connection
 //   - a MountChangedError if the claim was replaced by one with another mount role
-//   - an UnconfirmedError if the server does not confirm the image, the size or noNetwork of spec.Settings
+//   - an UnconfirmedError if the server does not confirm the image, the size, noNetwork or the snapshot of spec.Settings
 //   - ctx's error if ctx is cancelled
 //   - the server's own error if the server refuses; see the Is functions of v1alpha1
 //

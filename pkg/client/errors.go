@@ -87,8 +87,8 @@ func (e *MountChangedError) Error() string {
 }
 
 // UnconfirmedError says that the server did not confirm a setting. An earlier release ignores settings that it does not
-// know, so the sandbox would have another image, size or network than was asked for. If Acquire created the claim, it
-// has released it.
+// know, so the sandbox would have another image, size, network or files than was asked for. If Acquire created the
+// claim, it has released it.
 type UnconfirmedError struct {
 	// Claim is the claim's name.
 	Claim string
@@ -135,3 +135,14 @@ func (e *OutcomeUnknownError) Error() string {
 }
 
 func (e *OutcomeUnknownError) Unwrap() error { return e.Err }
+
+// SnapshotError says that a snapshot has Failed. The sandbox is unchanged.
+type SnapshotError struct {
+	// ID is the snapshot's. Reason and Message are from its status.
+	ID              string
+	Reason, Message string
+}
+
+func (e *SnapshotError) Error() string {
+	return fmt.Sprintf("snapshot %s failed (%s): %s", e.ID, e.Reason, e.Message)
+}

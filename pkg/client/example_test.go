@@ -175,3 +175,32 @@ func ExampleClient_ReleaseSession() {
 		log.Fatal(err)
 	}
 }
+
+// Prepare a sandbox once, and start others from its files: later by the snapshot's name, or at once as forks.
+func ExampleSandbox_Snapshot() {
+	ctx := context.Background()
+	sandboxes := newClient()
+	spec := v1alpha1.SandboxAcquireSpec{AgentRuntime: "my-agent", SessionID: "setup", Handle: "shell/default"}
+	prepared, err := sandboxes.Acquire(ctx, spec)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := prepared.Snapshot(ctx, v1alpha1.SnapshotTakeSpec{Name: "base", Keep: true}); err != nil {
+		log.Fatal(err)
+	}
+
+	spec.SessionID = "chat-42"
+	spec.Settings = &v1alpha1.SandboxSettings{Snapshot: "base"}
+	restored, err := sandboxes.Acquire(ctx, spec)
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	forks, err := restored.Fork(ctx, 3)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, fork := range forks {
+		fmt.Println(fork.Spec.SessionID, fork.Addresses["mcp"])
+	}
+}

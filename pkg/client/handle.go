@@ -31,6 +31,9 @@ type Handle struct {
 //
 // Once the sandbox has a mount, the Handle acquires it with mustExist. If it has ended, the Handle calls declare again, or asks plainly for a
 // session workspace. It returns SandboxEnded if it has nothing to declare another mount with, or if spec.MustExist is set.
+//
+// The snapshot of spec.Settings is needed only to create the sandbox. If it has been deleted, the Handle works until
+// the sandbox ends, and then returns SnapshotNotFound.
 func (c *Client) Handle(spec v1alpha1.SandboxAcquireSpec, declare Declare) *Handle {
 	if fixed := spec.Declaration; declare == nil && fixed != nil {
 		declare = func(context.Context) (v1alpha1.Declaration, string, error) { return *fixed, "", nil }

@@ -26,7 +26,7 @@ const (
 
 // authorizerMessage matches only the authorizer's message that the caller may not use a subresource at all. The server refuses single claims,
 // runtimes and limits in other words.
-var authorizerMessage = regexp.MustCompile(`cannot create resource "(sandboxclaims|projectversions)/[a-z]+" in API group "` + regexp.QuoteMeta(v1alpha1.SchemeGroupVersion.Group) + `"`)
+var authorizerMessage = regexp.MustCompile(`cannot create resource "(sandboxclaims|projectversions|sandboxsnapshots)/[a-z]+" in API group "` + regexp.QuoteMeta(v1alpha1.SchemeGroupVersion.Group) + `"`)
 
 // The delays between calls, touches and dials that fail. Step changes a Backoff, so each loop uses a copy.
 var (
@@ -74,7 +74,8 @@ func IsTransient(err error) bool {
 	}
 	status := answer.Status()
 	switch {
-	case status.Reason == v1alpha1.StatusReasonMountNotFound, status.Reason == v1alpha1.StatusReasonMaxPromotions:
+	case status.Reason == v1alpha1.StatusReasonMountNotFound, status.Reason == v1alpha1.StatusReasonMaxPromotions,
+		status.Reason == v1alpha1.StatusReasonSnapshotNotFound:
 		return false // The cases below would take these refusals by their codes.
 	case apierrors.IsTooManyRequests(err), apierrors.IsServerTimeout(err), apierrors.IsTimeout(err):
 		return true
