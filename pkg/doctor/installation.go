@@ -82,7 +82,7 @@ func (d *doctor) serverPods(ctx context.Context) (Check, error) {
 	return check, err
 }
 
-// awaitPods waits until all pods of the server or of the gateway are ready, and returns one of them.
+// awaitPods waits until all pods of the server, the gateway or the snapshot store are ready, and returns one of them.
 func (d *doctor) awaitPods(ctx context.Context, app string) (ready *corev1.Pod, _ Check, _ error) {
 	check, err := d.await(ctx, func() (Check, bool, error) {
 		var list corev1.PodList

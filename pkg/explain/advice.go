@@ -43,6 +43,13 @@ var remedies = map[string]string{
 		"Otherwise push the image, or give {class} imagePullSecrets that may pull it.",
 	v1alpha1.ReasonFullRootNotAllowed: "Ask an administrator to run the command above, or use a class without fullRoot.",
 
+	v1alpha1.ReasonRestoring: "Wait: its snapshot is being restored. If that makes no progress, check the store: " +
+		"kubectl get deployment sandbox-snapshot-store -n sandbox-system",
+	v1alpha1.ReasonRestoreFailed: "If the files did not fit, ask for a sandbox with more disk. " +
+		"If the archive is missing or corrupt, use another snapshot, or take a new snapshot of a running sandbox.",
+	v1alpha1.ReasonSnapshotNotRestorable: "Give {class} snapshots: true, and the user and fullRoot that the snapshot " +
+		"was taken with. It must also have or allow the snapshot's image. Otherwise take a new snapshot.",
+
 	v1alpha1.ReasonWaitingForStorage: "See what the volume waits for: kubectl describe {volume}\n" +
 		"If it has no StorageClass, set a default StorageClass for the cluster. The claim then continues automatically.",
 	v1alpha1.ReasonNoWorkspaceStorage:    "Give the namespace a workspace volume as described above, or use a class without filesystem.workspace.",

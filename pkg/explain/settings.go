@@ -11,11 +11,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// Settings describes the image, the size and the network that a claim has chosen, without spaces so that it fits a
-// column. It is empty if the claim has chosen none of them.
+// Settings describes the snapshot, the image, the size and the network that a claim has chosen, without spaces so that
+// it fits a column. It is empty if the claim has chosen none of them.
 func Settings(claim *v1alpha1.SandboxClaimSpec) string {
 	settings := lifecycle.SettingsOf(claim)
 	var parts []string
+	if settings.Snapshot != "" {
+		parts = append(parts, "snapshot="+settings.Snapshot)
+	}
 	if settings.Image != "" {
 		parts = append(parts, "image="+settings.Image)
 	}
@@ -63,10 +66,15 @@ func (f Facts) sizeRemedy() string {
 
 // pullRemedy is for a failed pull that is not due to the class's image name.
 func (f Facts) pullRemedy() string {
+	lacksImage := f.reason() == v1alpha1.ReasonImagePullBackOff || f.reason() == v1alpha1.ReasonImageNotFound
 	switch {
 	case f.isRateLimited():
 		return "Wait: the registry limits the rate of pulls, and the node tries again. " +
 			"To avoid this, give {class} imagePullSecrets for an account with a higher limit, or use a mirror."
+	case lacksImage && f.settings().Snapshot != "":
+		return "A snapshot can be restored only onto the image that it was taken from, even if its tag has moved. " +
+			"Check that the registry still has that digest, and that the nodes can pull it. " +
+			"Otherwise take a new snapshot."
 	case f.reason() == v1alpha1.ReasonImagePullBackOff && f.settings().Image != "":
 		return "The request chose this image. Check its name, and that the nodes can reach its registry. " +
 			"A private image needs imagePullSecrets in {class}."
