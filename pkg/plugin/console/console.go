@@ -64,12 +64,13 @@ type Console struct {
 	routes    http.Handler
 	templates *template.Template
 
-	changes  *signal
-	claims   *feed[*v1alpha1.SandboxClaim]
-	sessions *feed[*v1alpha1.AgentSession]
-	pools    *feed[*v1alpha1.SandboxPool]
-	versions *feed[*v1alpha1.ProjectVersion]
-	runtimes *feed[*omniav1alpha1.AgentRuntime]
+	changes   *signal
+	claims    *feed[*v1alpha1.SandboxClaim]
+	sessions  *feed[*v1alpha1.AgentSession]
+	pools     *feed[*v1alpha1.SandboxPool]
+	versions  *feed[*v1alpha1.ProjectVersion]
+	runtimes  *feed[*omniav1alpha1.AgentRuntime]
+	snapshots *feed[*v1alpha1.SandboxSnapshot]
 
 	rights, notices, reviews *cache.LRUExpireCache
 }
@@ -87,6 +88,7 @@ func New(ctx context.Context, config Config) *Console {
 	c.pools = follow(ctx, c, "sandboxpools", &v1alpha1.SandboxPool{}, &v1alpha1.SandboxPoolList{})
 	c.versions = follow(ctx, c, "projectversions", &v1alpha1.ProjectVersion{}, &v1alpha1.ProjectVersionList{})
 	c.runtimes = follow(ctx, c, "agentruntimes", &omniav1alpha1.AgentRuntime{}, &omniav1alpha1.AgentRuntimeList{})
+	c.snapshots = follow(ctx, c, "sandboxsnapshots", &v1alpha1.SandboxSnapshot{}, &v1alpha1.SandboxSnapshotList{})
 	c.templates = c.parseTemplates()
 	c.routes = http.StripPrefix("/"+c.token, c.newMux())
 	return c
@@ -107,6 +109,7 @@ func (c *Console) newMux() *http.ServeMux {
 		"/{$}": c.overview, "/sandboxes": c.claimList, "/sessions": c.sessionList, "/projects": c.projects, "/reviews/{id}": c.showReview,
 		claim: c.claimPage, claim + "/log": c.claimLog, claim + "/reached": c.reached, claim + "/processes": c.processes,
 		claim + "/metrics": c.metrics, session: c.sessionPage, session + "/log": c.sessionLog,
+		"/snapshots": c.snapshotList,
 	} {
 		mux.HandleFunc("GET "+pattern, c.show(load))
 	}

@@ -9,7 +9,7 @@ import (
 
 const pageSize = 100
 
-// listPage is one page of the claims or the sessions that match a search.
+// listPage is one page of the claims, the sessions or the snapshots that match a search.
 type listPage struct {
 	Heading, Path          string
 	OwnerColumn, ForColumn string
@@ -77,7 +77,7 @@ func (p *listPage) pageAt(number int) string {
 }
 
 func (r row) contains(words []string) bool {
-	parts := []string{r.Namespace + "/" + r.Owner, r.Name, r.For, r.Phase, r.Reason, r.Settings}
+	parts := []string{r.Namespace + "/" + r.Owner, r.Name, r.For, r.Phase, r.Reason, r.Settings, r.Snapshot.Name}
 	for key, value := range r.Metadata {
 		parts = append(parts, key+"="+value)
 	}

@@ -22,7 +22,7 @@ const (
 
 var states = []string{stateStuck, stateRunning, stateWaiting, stateSuspended, stateEnded}
 
-// row summarizes a claim or an agent session.
+// row summarizes a claim, an agent session or a snapshot.
 type row struct {
 	Path, Namespace, Name string
 	// Owner is the AgentRuntime or the Agent, and For is the session ID or the user.
@@ -30,10 +30,11 @@ type row struct {
 	Phase, Reason string
 	State         string
 	Created       time.Time
-	// Settings are the image, the size and the network that a claim has chosen.
+	// Settings are the snapshot, the image, the size and the network that a claim has chosen.
 	Settings string
 	// Metadata is that of a claim. It can be searched, and is not shown.
 	Metadata map[string]string
+	Snapshot snapshotCells
 }
 
 func newRow(section string, object metav1.Object, phase string, conditions []metav1.Condition) row {
