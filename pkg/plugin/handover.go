@@ -20,6 +20,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
 
@@ -124,10 +125,17 @@ func (p *plugin) awaitToolServer(ctx context.Context, claim *v1alpha1.SandboxCla
 		if err != nil {
 			return "", err
 		}
+		ready := v1alpha1.ReadyCondition(s.Status.Conditions)
+		// kubectl exec bypasses the tool server, so it could run on half a restore. A pooled Sandbox is still Ready for a
+		// moment after a claim with a snapshot has got it.
+		if claim.Spec.SnapshotRef != nil && s.Status.Restored == nil || ready.Reason == v1alpha1.ReasonRestoring {
+			return "", fmt.Errorf("the snapshot of claim %s has not been restored. It is %s\n"+
+				"See kubectl sandbox why %[1]s -n %[3]s",
+				claim.Name, explain.Progress(explain.Facts{Claim: claim}), p.namespace)
+		}
 		if !hostobjects.ProbesToolServer(&s.Spec.Class) || s.Status.Phase == v1alpha1.SandboxReady {
 			return s.Status.PodName, nil
 		}
-		ready := v1alpha1.ReadyCondition(s.Status.Conditions)
 		if s.Status.Phase == v1alpha1.SandboxFailed || p.clock.Since(began) >= toolServerTimeout {
 			return "", fmt.Errorf("the sandbox of claim %s is not ready, so it may not be isolated yet (%s): %s\nSee kubectl sandbox why %[1]s -n %[4]s",
 				claim.Name, ready.Reason, oneLine(ready.Message), p.namespace)

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/discovery"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
@@ -74,7 +75,7 @@ type initOptions struct {
 	Name, Image, Workdir string
 	CPU, Memory, Disk    string
 	Root, E2B, HasOmnia  bool
-	FullRoot             bool
+	FullRoot, Snapshots  bool
 	Allowed              allowedSettings
 	// AdminSteps are the commands that let the namespace run a class with full root, if init does not run them.
 	AdminSteps []string
@@ -89,6 +90,9 @@ type initOptions struct {
 
 // MaxConcurrent returns the runtime's limit, against which free sandboxes count too.
 func (o initOptions) MaxConcurrent() int { return sandboxesInUse + o.Pool }
+
+// HasWorkspace reports whether the class has a workspace, which a pause needs. Full root and snapshots rule one out.
+func (o initOptions) HasWorkspace() bool { return o.E2B && !o.FullRoot && !o.Snapshots }
 
 // RequestedMemory returns the memory that a sandbox with full root requests. Larger sandboxes keep this proportion.
 func (o initOptions) RequestedMemory() string {
@@ -114,6 +118,7 @@ func (p *plugin) initCommand() *cobra.Command {
 		Example: "  kubectl sandbox init --image node:24-slim --apply\n" +
 			"  kubectl sandbox init --root --workdir /testbed --allow packages.example.com --apply\n" +
 			"  kubectl sandbox init evals --full-root --images 'registry.example.com/tasks/*' --apply\n" +
+			"  kubectl sandbox init machines --full-root --snapshots --apply\n" +
 			"  kubectl sandbox init >sandbox.yaml",
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -130,10 +135,12 @@ func (p *plugin) initCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.Root, "root", false, "Run as root, in a user namespace and without capabilities")
 	cmd.Flags().BoolVar(&o.FullRoot, "full-root", false, "Run as root with a container's usual capabilities, in a user "+
 		"namespace, so that system packages, su and sudo work. An administrator must allow this for the namespace")
+	cmd.Flags().BoolVar(&o.Snapshots, "snapshots", false, "Let callers take snapshots of sandboxes, fork them, "+
+		"and start new ones from a snapshot. Such a class has no workspace")
 	o.Allowed.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
 		"the user is named user, and a pause keeps its home directory /home/user. "+
-		"With --full-root the user may use sudo, and a sandbox cannot be paused")
+		"With --full-root the user may use sudo. With --full-root or --snapshots a sandbox cannot be paused")
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, instead of the empty volume /work")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox. "+
 		"With --full-root it defaults to "+fullRootMemory)
@@ -164,6 +171,10 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	}
 	if o.FullRoot && !flags.Changed("memory") {
 		o.Memory = fullRootMemory
+	}
+	if o.E2B && o.Root && o.Snapshots {
+		return errors.New("--e2b and --root cannot be combined, because with --e2b the user is named user: " +
+			"give one of them, or give --e2b --full-root for a user who may use sudo")
 	}
 	if o.E2B && o.Root {
 		return errors.New("--e2b and --root cannot be combined, because a sandbox that runs as root has no workspace for a pause to keep: give one of them")
@@ -208,10 +219,18 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 		}
 		fmt.Fprintf(p.ErrOut, "Warning: %s. %s\n", missing, doctor.AddOmniaFields)
 	}
+	if o.FullRoot || o.Snapshots { // also without --apply, because the output may be piped to kubectl
+		if err := p.checkNoConversion(cmd.Context(), &o); err != nil {
+			return err
+		}
+	}
 	if o.FullRoot {
 		if err := p.prepareFullRoot(cmd.Context(), &o); err != nil {
 			return err
 		}
+	}
+	if o.E2B && !o.HasWorkspace() {
+		fmt.Fprintln(p.ErrOut, "Warning: a sandbox with full root or snapshots has no workspace, so it cannot be paused.")
 	}
 	manifests := template.Must(template.New("init").Funcs(template.FuncMap{"manifest": manifest}).Parse(initTemplate))
 	if o.HasOmnia = p.hasOmnia(); o.HasOmnia {
@@ -221,7 +240,7 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 	}
 	// Omnia has its own volume. Without a cluster or the right to look, it is printed.
 	volume := lifecycle.VolumeName(p.namespace)
-	if o.E2B && !o.FullRoot && !o.HasOmnia && p.get(cmd.Context(), volume, &corev1.PersistentVolumeClaim{}) != nil {
+	if o.HasWorkspace() && !o.HasOmnia && p.get(cmd.Context(), volume, &corev1.PersistentVolumeClaim{}) != nil {
 		o.Volume = volume
 	}
 	var objects bytes.Buffer
@@ -234,6 +253,24 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 	}
 	// Its own field manager, so that what somebody else has set is a conflict, and is not overwritten.
 	return p.kubectl(cmd, &objects, "apply", "--server-side", "--field-manager=kubectl-sandbox", "--filename=-")
+}
+
+// checkNoConversion refuses to give full root or snapshots to an existing class, whose users rely on its restrictions
+// and its files.
+func (p *plugin) checkNoConversion(ctx context.Context, o *initOptions) error {
+	const refusal = "SandboxClass %s exists without %s, and init does not convert a class: " +
+		"choose another --name, or delete that class first"
+	class := &v1alpha1.SandboxClass{}
+	err := p.get(ctx, o.Name+"-shell", class)
+	switch {
+	case err == nil && o.FullRoot && !class.Spec.FullRoot:
+		return fmt.Errorf(refusal, class.Name, "full root")
+	case err == nil && o.Snapshots && !class.Spec.Snapshots:
+		return fmt.Errorf(refusal, class.Name, "snapshots")
+	case o.apply && client.IgnoreNotFound(err) != nil: // printing needs no cluster
+		return fmt.Errorf("looking for an existing class: %w", err)
+	}
+	return nil
 }
 
 // manifest returns a Connection as YAML, without its empty status.

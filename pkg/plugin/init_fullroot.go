@@ -19,9 +19,6 @@ import (
 // --apply. Nor does init print a Namespace object: applied to an existing namespace, that could lower its Pod Security
 // level.
 func (p *plugin) prepareFullRoot(ctx context.Context, o *initOptions) error {
-	if err := p.checkNoConversion(ctx, o); err != nil { // also without --apply, because the output may be piped to kubectl
-		return err
-	}
 	namespace := &corev1.Namespace{}
 	readErr := p.objects.Get(ctx, client.ObjectKey{Name: p.namespace}, namespace)
 	conflict := checkPodSecurity(namespace)
@@ -30,9 +27,6 @@ func (p *plugin) prepareFullRoot(ctx context.Context, o *initOptions) error {
 	}
 	if conflict != nil {
 		fmt.Fprintln(p.ErrOut, "Warning:", conflict)
-	}
-	if o.E2B {
-		fmt.Fprintln(p.ErrOut, "Warning: a sandbox with full root has no workspace, so it cannot be paused.")
 	}
 	steps := []string{lifecycle.LabelCommand(p.namespace, lifecycle.AllowFullRoot)}
 	if apierrors.IsNotFound(readErr) {
@@ -76,20 +70,6 @@ func checkPodSecurity(namespace *corev1.Namespace) error {
 	return fmt.Errorf("namespace %s enforces the restricted Pod Security Standard, which forbids full root, and init "+
 		"never lowers a namespace's level. Choose a new namespace with -n, or ask an administrator to run:\n  %s",
 		namespace.Name, lifecycle.LabelCommand(namespace.Name, lifecycle.AllowFullRoot, lifecycle.EnforceBaseline))
-}
-
-// checkNoConversion refuses to give full root to an existing class, whose users rely on its restrictions and its files.
-func (p *plugin) checkNoConversion(ctx context.Context, o *initOptions) error {
-	class := &v1alpha1.SandboxClass{}
-	err := p.get(ctx, o.Name+"-shell", class)
-	switch {
-	case err == nil && !class.Spec.FullRoot:
-		return fmt.Errorf("SandboxClass %s exists without full root, and init does not convert a class: "+
-			"choose another --name, or delete that class first", class.Name)
-	case o.apply && client.IgnoreNotFound(err) != nil: // printing needs no cluster
-		return fmt.Errorf("looking for an existing class: %w", err)
-	}
-	return nil
 }
 
 func (p *plugin) createFullRootNamespace(ctx context.Context, adminSteps []string) error {

@@ -38,6 +38,25 @@ func (p *plugin) claims(ctx context.Context, which ...client.ListOption) ([]v1al
 	return claims.Items, err
 }
 
+// claimOrOnlyOfSession finds the claim with this name, or else the only claim of the session with this ID.
+func (p *plugin) claimOrOnlyOfSession(ctx context.Context, name string) (*v1alpha1.SandboxClaim, error) {
+	claim := &v1alpha1.SandboxClaim{}
+	if err := p.get(ctx, name, claim); !apierrors.IsNotFound(err) || apimeta.IsNoMatchError(err) {
+		return claim, err
+	}
+	claims, err := p.claims(ctx, client.MatchingFields{"spec.sessionID": name})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(claims) == 0:
+		return nil, fmt.Errorf("namespace %s has no claim or session %s: kubectl sandbox ls -A lists all claims",
+			p.namespace, name)
+	case len(claims) > 1:
+		return nil, fmt.Errorf("session %s has the claims %s: name one", name, strings.Join(namesOfClaims(claims), ", "))
+	}
+	return &claims[0], nil
+}
+
 // sandboxOf reads the Sandbox that a claim or a session names; nil if it has none.
 func (p *plugin) sandboxOf(ctx context.Context, holder metav1.Object, name string) (*v1alpha1.Sandbox, error) {
 	if name == "" {
@@ -73,12 +92,16 @@ func (p *plugin) runningSandbox(ctx context.Context, claim *v1alpha1.SandboxClai
 	return s, err
 }
 
-func (p *plugin) claimNames(ctx context.Context) (names []string, err error) {
+func (p *plugin) claimNames(ctx context.Context) ([]string, error) {
 	claims, err := p.claims(ctx)
+	return namesOfClaims(claims), err
+}
+
+func namesOfClaims(claims []v1alpha1.SandboxClaim) (names []string) {
 	for i := range claims {
 		names = append(names, claims[i].Name)
 	}
-	return names, err
+	return names
 }
 
 // runtimeNames are the AgentRuntimes that may have sandboxes.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/rand"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -29,7 +30,8 @@ func (p *plugin) runCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "run [SANDBOX] [-- COMMAND]", Short: "Get a new sandbox, run a shell or a command in it, and release it",
 		Example: "  kubectl sandbox run\n  kubectl sandbox run -- echo hello\n  kubectl sandbox run --keep -- python3 <main.py\n" +
-			"  kubectl sandbox run --image registry.example.com/tasks/build:1 --memory 2Gi --no-network",
+			"  kubectl sandbox run --image registry.example.com/tasks/build:1 --memory 2Gi --no-network\n" +
+			"  kubectl sandbox run --snapshot with-postgres",
 		Args: arguments(0, 1),
 		ValidArgsFunction: p.complete(func(ctx context.Context) ([]string, error) {
 			runtime, err := p.runtime(ctx, o.runtime)
@@ -44,6 +46,7 @@ func (p *plugin) runCommand() *cobra.Command {
 	timeoutFlag(cmd, &o.timeout)
 	cmd.Flags().StringVar(&o.mount, "mount", "", "Mount the workspace directory `ROLE[=ID]` on your own behalf, such as project=shop")
 	o.addFlags(cmd.Flags())
+	utilruntime.Must(cmd.RegisterFlagCompletionFunc("snapshot", p.completeSnapshots(&o.runtime)))
 	cmd.Flags().BoolVar(&o.keep, "keep", false, "Do not release the sandbox: it stays until nobody has used it for the runtime's idleTimeout")
 	return cmd
 }
@@ -72,12 +75,16 @@ func (p *plugin) run(cmd *cobra.Command, args []string, o runOptions) error {
 		if role == "" || v1alpha1.IsConfiguredRole(role) != (id != "") {
 			return errors.New("write --mount as ROLE=ID, as in project=shop, or as scratch or session without an id")
 		}
+		if o.snapshot != "" && role != v1alpha1.MountRoleScratch {
+			return errors.New("--mount needs a workspace, and a sandbox from a snapshot has none: " +
+				"give either --mount or --snapshot")
+		}
 		spec.Declaration = declaration(role, id)
 	}
 	if spec.Settings, err = o.settings(cmd.Flags()); err != nil {
 		return err
 	}
-	// A chosen image or size may wait longer for its pull or its node than a claim otherwise lasts.
+	// A chosen image, size or snapshot may take longer to pull, schedule or restore than a claim otherwise lasts.
 	spec.KeepWaiting = spec.Settings.ToConfirm() != nil
 	claim, err := p.acquire(ctx, spec, o.timeout)
 	if err == nil {

@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -16,6 +17,7 @@ import (
 type settingsFlags struct {
 	env                      []string
 	image, cpu, memory, disk string
+	snapshot                 string
 	noNetwork                bool
 }
 
@@ -27,6 +29,8 @@ func (s *settingsFlags) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.cpu, "cpu", "", "Use this CPU limit, such as 2 or 500m"+allowed)
 	flags.StringVar(&s.memory, "memory", "", "Use this memory limit, such as 2Gi"+allowed)
 	flags.StringVar(&s.disk, "disk", "", "Use this disk limit, such as 10Gi"+allowed)
+	flags.StringVar(&s.snapshot, "snapshot", "",
+		"Start with the files and the image of the snapshot with this `NAME` or ID")
 	flags.BoolVar(&s.noNetwork, "no-network", false,
 		"Give the sandbox none of the Connections, Services and DNS of its class")
 }
@@ -34,7 +38,10 @@ func (s *settingsFlags) addFlags(flags *pflag.FlagSet) {
 // settings returns nil if no flag asks for any. A flag with an empty value is an error, because a script's unset
 // variable would otherwise select the class's image or size.
 func (s *settingsFlags) settings(flags *pflag.FlagSet) (*v1alpha1.SandboxSettings, error) {
-	out := &v1alpha1.SandboxSettings{Image: s.image, NoNetwork: s.noNetwork}
+	if flags.Changed("snapshot") && s.snapshot == "" {
+		return nil, errors.New("--snapshot is empty: give a name or an ID that kubectl sandbox snapshots lists")
+	}
+	out := &v1alpha1.SandboxSettings{Image: s.image, NoNetwork: s.noNetwork, Snapshot: s.snapshot}
 	var envErr, imageErr, cpuErr, memoryErr, diskErr error
 	out.Variables, envErr = variablesOf(s.env)
 	if flags.Changed("image") {

@@ -14,6 +14,7 @@ func TestRun_AsksForTheSettingsOfItsFlags(t *testing.T) {
 	}{
 		"":             {`null`, false},
 		"--env A=1":    {`{variables: {A: "1"}}`, false},
+		"--snapshot a": {`{snapshot: a}`, true},
 		"--no-network": {`{noNetwork: true}`, true},
 		"--image example.com/a:1 --cpu 1.5 --memory 2Gi --disk 10Gi": {
 			`{image: "example.com/a:1", cpu: 1500m, memory: 2Gi, disk: 10Gi}`, true,
@@ -31,6 +32,7 @@ func TestRun_BadSettings_AreNamed(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--image A": `--image is "A"`, "--image=": `--image is ""`, "--cpu 500M": "did you mean 500m?",
 		"--cpu -1": `--cpu is "-1"`, "--memory 2GB": "did you mean 2Gi?", "--disk 10": `--disk is "10"`,
+		"--snapshot=": "--snapshot is empty",
 	} {
 		w := newWorld(t)
 		code, said := w.run("run " + flags)

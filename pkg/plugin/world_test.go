@@ -54,6 +54,7 @@ type world struct {
 	released   []v1alpha1.SandboxReleaseSpec // of all releases
 	isOlder    bool                          // the server confirms no setting
 	promoted   v1alpha1.ProjectVersionStatus // the answer of sync, undo and retry
+	unready    []v1alpha1.SnapshotInfo       // the first answers of snapshot
 
 	mu  sync.Mutex
 	did []string
@@ -84,6 +85,9 @@ func newWorld(t *testing.T) *world {
 func (w *world) run(line string) (int, string) {
 	objects := fake.NewClientBuilder().WithScheme(kinds()).WithObjects(append(w.others, w.claim, w.runtime, w.registry)...).
 		WithIndex(&corev1.Event{}, "involvedObject.name", func(client.Object) []string { return []string{"box-0"} }).
+		WithIndex(&v1alpha1.SandboxClaim{}, "spec.sessionID", func(claim client.Object) []string {
+			return []string{claim.(*v1alpha1.SandboxClaim).Spec.SessionID}
+		}).
 		WithInterceptorFuncs(interceptor.Funcs{
 			Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 				if review, ok := o.(*authorizationv1.SelfSubjectAccessReview); ok {
@@ -161,7 +165,9 @@ func (w *world) Acquire(
 	_ context.Context, _ string, body *v1alpha1.SandboxAcquire, _ metav1.CreateOptions,
 ) (*v1alpha1.SandboxAcquire, error) {
 	body.Status = v1alpha1.SandboxAcquireStatus{ClaimName: "a", Phase: v1alpha1.PhaseBound}
+	w.mu.Lock()
 	w.acquired = body.Spec
+	w.mu.Unlock()
 	if !w.isOlder {
 		body.Status.Settings = body.Spec.Settings.ToConfirm()
 	}
