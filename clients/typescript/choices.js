@@ -9,7 +9,10 @@ const factors = Object.fromEntries([
   ...["Ki", "Mi", "Gi", "Ti", "Pi", "Ei"].map((unit, i) => [unit, 1024 ** (i + 1)]),
 ]);
 
-/** @typedef {{image?: string, cpu?: string, memory?: string, disk?: string, noNetwork?: true}} Choices */
+/**
+ * @typedef {{image?: string, cpu?: string, memory?: string, disk?: string, noNetwork?: true,
+ *   snapshot?: string}} Choices
+ */
 
 /** Returns the value of a Kubernetes quantity such as "500m" or "2Gi", or NaN if it is not one. @param {unknown} text */
 export function amount(text) {

@@ -1,4 +1,5 @@
 // The gateway's routes beside MCP: its API for one sandbox, and the streams that the sandbox's own token opens.
+import { retry } from "./attempts.js";
 import { unconfirmed } from "./choices.js";
 import { Ended, Interrupted, Lost, SandboxError, ToolError } from "./errors.js";
 import { call, errorFor, errorText, interrupted, mustExist, optional, statusError } from "./gateway.js";
@@ -9,6 +10,8 @@ import { isWhole, transportOf } from "./transport.js";
 const maxMessageBytes = 32 << 20;
 // The gateway gives these reasons before it has passed a request on. A new token may cure them.
 const staleToken = ["Unauthorized", "Suspended", "SandboxEnded"];
+// The routes of these actions end with the runtime.
+const runtimeActions = ["search", "snapshots", "delete-snapshot"];
 // How long a call that has broken off waits to learn whether its sandbox has restarted.
 const lossCheckMs = 30_000;
 // After refusing a larger request, the gateway may reset the connection before its answer has been read.
@@ -187,7 +190,7 @@ export class Front {
   #grants = {};
   /** @type {string | undefined} */
   #user;
-  /** A sandbox without this image, size and network is not this one. @type {import("./choices.js").Choices} */
+  /** A sandbox without these settings is not this one. @type {import("./choices.js").Choices} */
   choices = {};
   /** If it is set, only this start of the tool server serves requests. @type {string | undefined} */
   bootId;
@@ -212,6 +215,12 @@ export class Front {
     return front;
   }
 
+  /** Returns a new front for the sandbox of the same name in another session. @param {string} session */
+  inSession(session) {
+    const route = this.#route.replace(/^([^/]+\/[^/]+\/)[^/?]+/, (_, runtime) => runtime + session);
+    return new Front(`${this.#base}/mcp/${route}`, this.transport);
+  }
+
   /** Returns a front that reaches only the tool server that runs now, unless that is too old to tell. */
   async untilRestart() {
     const front = this.#copy();
@@ -234,7 +243,7 @@ export class Front {
    * @param {{headers?: Record<string, string>, signal?: AbortSignal}} [options]
    */
   async api(action, body, { headers, signal } = {}) {
-    const route = action === "search" ? this.#route.split("/").slice(0, 2).join("/") : this.#route;
+    const route = runtimeActions.includes(action) ? this.#route.split("/").slice(0, 2).join("/") : this.#route;
     const response = await this.#send("POST", `/api/${action}/${route}`, {
       headers: { ...headers, ...this.transport.settings.authHeaders() },
       body: JSON.stringify(body),
@@ -242,6 +251,19 @@ export class Front {
       idempotent: true,
     });
     return response.json();
+  }
+
+  /** Returns the items of all pages of a search. @param {string} action @param {object} query */
+  async pages(action, query) {
+    const items = [];
+    /** @type {string | undefined} */
+    let next;
+    do {
+      const page = await retry(() => this.api(action, { ...query, continue: next }));
+      items.push(...(page.items ?? []));
+      next = page.continue;
+    } while (next);
+    return items;
   }
 
   forgetToken() {
@@ -255,13 +277,21 @@ export class Front {
   async callTool(name, args, options) {
     const { signal } = options;
     if (this.#user) throw cannotSwitch(this.#user);
-    if (Object.keys(this.choices).length) await this.#acquire({}, signal);
-    if (this.failOnLoss) await this.currentBootId(signal);
+    await this.checkUnchanged(signal);
     const result = await call(this, name, args, options).catch(async (error) => {
       throw await this.#lossOr(error, signal);
     });
     if (this.failOnLoss) await this.currentBootId(signal);
     return result;
+  }
+
+  /**
+   * Throws Ended if the sandbox no longer has its choices, and with failOnLoss Lost if it has restarted.
+   * @param {AbortSignal} [signal]
+   */
+  async checkUnchanged(signal) {
+    if (Object.keys(this.choices).length) await this.#acquire({}, signal);
+    if (this.failOnLoss) await this.currentBootId(signal);
   }
 
   /** Returns undefined if the gateway or the tool server is too old to have one. @param {AbortSignal} [signal] */

@@ -1,6 +1,6 @@
 // MCP over HTTP, and the errors that the gateway's answers stand for.
 import { text } from "node:stream/consumers";
-import { Ended, Forbidden, ImageNotFound, Interrupted, Limit, NotReady, SandboxError, ToolError } from "./errors.js";
+import { Ended, Forbidden, ImageNotFound, Interrupted, Limit, NotReady, SandboxError, SnapshotNotFound, ToolError } from "./errors.js";
 import { describe } from "./proxies.js";
 
 const protocolVersion = "2026-07-28";
@@ -20,6 +20,7 @@ const errorClasses = [
   [Forbidden, /^(Forbidden|Unauthorized|DelegationRefused|MountNotGranted|MountNotPermitted|SandboxesDisabled)$/],
   [Forbidden, /^(SettingNotPermitted|FullRootNotAllowed)$/],
   [ImageNotFound, /^ImageNotFound$/],
+  [SnapshotNotFound, /^SnapshotNotFound$/],
   [Interrupted, /^Interrupted$/],
   [ToolError, /^ToolError$/],
 ];

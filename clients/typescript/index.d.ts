@@ -25,12 +25,39 @@ export { CodeContexts } from "./code.js";
  * @property {number | string} [memory] A number of MiB, or a quantity such as "2Gi".
  * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
  * @property {boolean} [network] false gives up the network of the class.
+ * @property {string | Snapshot} [snapshot] The sandbox starts with its files and image. A string is a name or an ID.
  */
 /**
  * @typedef {object} WaitOptions
  * @property {boolean} [failOnLoss] Calls throw Lost once the sandbox has restarted or got a new pod.
  * @property {(text: string) => unknown} [onProgress] Hears what the sandbox waits for.
  * @property {AbortSignal} [signal] Cancels the wait.
+ */
+/**
+ * @typedef {object} Snapshot The files of a sandbox at one moment.
+ * @property {string} id
+ * @property {string} [name]
+ * @property {number} size In compressed bytes.
+ * @property {string} session The session of the sandbox that it was taken from.
+ * @property {string} image
+ * @property {Date} createdAt
+ * @property {Date} [expiresAt] Using the snapshot postpones it. It is missing if the snapshot is kept.
+ */
+/**
+ * @typedef {object} SnapshotOptions
+ * @property {boolean} [keep] Keeps the snapshot until it is deleted. Otherwise it expires if it is not used.
+ * @property {number} [timeout] How many seconds to wait for the snapshot. The default is 900.
+ * @property {(text: string) => unknown} [onProgress] Hears how much is stored.
+ * @property {AbortSignal} [signal] Cancels the snapshot.
+ */
+/**
+ * @typedef {object} ForkOptions
+ * @property {number} [timeout] How many seconds to wait for the snapshot, and then for the forks. The default is 180.
+ * @property {number} [keepFor] As for create. The default is what the source has left.
+ * @property {number} [endAfter] As for create. The default is what the source has left.
+ * @property {boolean} [failOnLoss] As for create. The default is the source's.
+ * @property {(text: string) => unknown} [onProgress] Hears how much is stored, and then what the forks wait for.
+ * @property {AbortSignal} [signal] Cancels the call, which ends the forks.
  */
 /** @typedef {{user?: string}} UserOption Another user than the class's needs a class with fullRoot. */
 /** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings & WaitOptions} CreateOptions */
@@ -137,6 +164,24 @@ export class Sandbox {
         client?: import("./client.js").Client;
         namespace?: string;
     }): Promise<number>;
+    /**
+     * Returns the runtime's snapshots, the newest first.
+     * @param {string} runtime @param {{client?: import("./client.js").Client, namespace?: string}} [options]
+     * @returns {Promise<Snapshot[]>}
+     */
+    static listSnapshots(runtime: string, options?: {
+        client?: import("./client.js").Client;
+        namespace?: string;
+    }): Promise<Snapshot[]>;
+    /**
+     * Deletes a snapshot, and returns false if there was none. Sandboxes that started from it are unaffected.
+     * @param {string} runtime @param {string | Snapshot} snapshot A string is a name or an ID.
+     * @param {{client?: import("./client.js").Client, namespace?: string}} [options]
+     */
+    static deleteSnapshot(runtime: string, snapshot: string | Snapshot, options?: {
+        client?: import("./client.js").Client;
+        namespace?: string;
+    }): Promise<boolean>;
     /** @private @param {Front} front @param {string} session @param {string} mcpUrl */
     private constructor();
     /** @readonly */
@@ -151,6 +196,21 @@ export class Sandbox {
     readonly pty: processes.Pty;
     /** @readonly @type {import("./code.js").CodeContexts} */
     readonly codeContexts: import("./code.js").CodeContexts;
+    /**
+     * Saves the sandbox's files, so that new sandboxes can start from them. Its processes are stopped meanwhile.
+     * @param {string} [name] The snapshot replaces the runtime's earlier one of this name.
+     * @param {SnapshotOptions} [options]
+     * @returns {Promise<Snapshot>}
+     */
+    snapshot(name?: string, options?: SnapshotOptions): Promise<Snapshot>;
+    /**
+     * Returns new sandboxes with this one's files and settings, each in a random session of its own. If one fails, it
+     * ends the others and throws the error.
+     * @param {number} [count] From 1 to 100. The default is 1.
+     * @param {ForkOptions} [options]
+     * @returns {Promise<Sandbox[]>}
+     */
+    fork(count?: number, options?: ForkOptions): Promise<Sandbox[]>;
     /** Describes the sandbox. It does not count as use. */
     getInfo(): Promise<SandboxInfo>;
     /**
@@ -394,6 +454,10 @@ export type Settings = {
      * false gives up the network of the class.
      */
     network?: boolean | undefined;
+    /**
+     * The sandbox starts with its files and image. A string is a name or an ID.
+     */
+    snapshot?: string | Snapshot | undefined;
 };
 export type WaitOptions = {
     /**
@@ -406,6 +470,71 @@ export type WaitOptions = {
     onProgress?: ((text: string) => unknown) | undefined;
     /**
      * Cancels the wait.
+     */
+    signal?: AbortSignal | undefined;
+};
+/**
+ * The files of a sandbox at one moment.
+ */
+export type Snapshot = {
+    id: string;
+    name?: string | undefined;
+    /**
+     * In compressed bytes.
+     */
+    size: number;
+    /**
+     * The session of the sandbox that it was taken from.
+     */
+    session: string;
+    image: string;
+    createdAt: Date;
+    /**
+     * Using the snapshot postpones it. It is missing if the snapshot is kept.
+     */
+    expiresAt?: Date | undefined;
+};
+export type SnapshotOptions = {
+    /**
+     * Keeps the snapshot until it is deleted. Otherwise it expires if it is not used.
+     */
+    keep?: boolean | undefined;
+    /**
+     * How many seconds to wait for the snapshot. The default is 900.
+     */
+    timeout?: number | undefined;
+    /**
+     * Hears how much is stored.
+     */
+    onProgress?: ((text: string) => unknown) | undefined;
+    /**
+     * Cancels the snapshot.
+     */
+    signal?: AbortSignal | undefined;
+};
+export type ForkOptions = {
+    /**
+     * How many seconds to wait for the snapshot, and then for the forks. The default is 180.
+     */
+    timeout?: number | undefined;
+    /**
+     * As for create. The default is what the source has left.
+     */
+    keepFor?: number | undefined;
+    /**
+     * As for create. The default is what the source has left.
+     */
+    endAfter?: number | undefined;
+    /**
+     * As for create. The default is the source's.
+     */
+    failOnLoss?: boolean | undefined;
+    /**
+     * Hears how much is stored, and then what the forks wait for.
+     */
+    onProgress?: ((text: string) => unknown) | undefined;
+    /**
+     * Cancels the call, which ends the forks.
      */
     signal?: AbortSignal | undefined;
 };

@@ -2,19 +2,22 @@
 // Run commands and work with files in Omnia sandboxes. `npm run types` generates the .d.ts files from the comments.
 import { constants, isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
-import { Acquisition, discard } from "./acquire.js";
+import { Acquisition, discard, endAll } from "./acquire.js";
 import { callSeconds, retry, slackSeconds, within } from "./attempts.js";
 import { amount, choicesOf, mib } from "./choices.js";
 import { CodeContexts, runCode } from "./code.js";
-import { Ended, NotReady, SandboxError } from "./errors.js";
+import { NotReady, SandboxError } from "./errors.js";
 import * as files from "./files.js";
+import { fork } from "./fork.js";
 import { Front } from "./front.js";
 import * as gateway from "./gateway.js";
 import { checked, tolerated, warnOnce, wrongOption } from "./options.js";
 import * as processes from "./process.js";
 import { run } from "./run.js";
+import * as snapshots from "./snapshots.js";
 import * as transfer from "./transfer.js";
 import { transportOf } from "./transport.js";
+import { checkProgress } from "./wait.js";
 
 export * from "./errors.js";
 export { Client } from "./client.js";
@@ -30,10 +33,12 @@ export { CommandHandle, Pty } from "./process.js";
 const maxReadBytes = 256 << 20;
 const connectOptions = "client sandbox namespace timeout instance port path transport";
 const createOptions = "session mountRole mountId replacesSession delegation failOnLoss onProgress signal";
-const settingOptions = "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk network";
+const settingOptions = "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk network snapshot";
+const snapshotOptions = "keep timeout onProgress signal";
+const forkOptions = "timeout keepFor endAfter failOnLoss onProgress signal";
 const runOptions = "cwd envs stdin timeout onStdout onStderr signal background user maxOutputBytes";
-// How many sandboxes killAll ends at once.
-const killsAtOnce = 16;
+// It is longer than the server's default limit, whose error says more.
+const snapshotSeconds = 900;
 
 /**
  * @typedef {object} ConnectOptions
@@ -59,6 +64,7 @@ const killsAtOnce = 16;
  * @property {number | string} [memory] A number of MiB, or a quantity such as "2Gi".
  * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
  * @property {boolean} [network] false gives up the network of the class.
+ * @property {string | Snapshot} [snapshot] The sandbox starts with its files and image. A string is a name or an ID.
  */
 
 /**
@@ -66,6 +72,35 @@ const killsAtOnce = 16;
  * @property {boolean} [failOnLoss] Calls throw Lost once the sandbox has restarted or got a new pod.
  * @property {(text: string) => unknown} [onProgress] Hears what the sandbox waits for.
  * @property {AbortSignal} [signal] Cancels the wait.
+ */
+
+/**
+ * @typedef {object} Snapshot The files of a sandbox at one moment.
+ * @property {string} id
+ * @property {string} [name]
+ * @property {number} size In compressed bytes.
+ * @property {string} session The session of the sandbox that it was taken from.
+ * @property {string} image
+ * @property {Date} createdAt
+ * @property {Date} [expiresAt] Using the snapshot postpones it. It is missing if the snapshot is kept.
+ */
+
+/**
+ * @typedef {object} SnapshotOptions
+ * @property {boolean} [keep] Keeps the snapshot until it is deleted. Otherwise it expires if it is not used.
+ * @property {number} [timeout] How many seconds to wait for the snapshot. The default is 900.
+ * @property {(text: string) => unknown} [onProgress] Hears how much is stored.
+ * @property {AbortSignal} [signal] Cancels the snapshot.
+ */
+
+/**
+ * @typedef {object} ForkOptions
+ * @property {number} [timeout] How many seconds to wait for the snapshot, and then for the forks. The default is 180.
+ * @property {number} [keepFor] As for create. The default is what the source has left.
+ * @property {number} [endAfter] As for create. The default is what the source has left.
+ * @property {boolean} [failOnLoss] As for create. The default is the source's.
+ * @property {(text: string) => unknown} [onProgress] Hears how much is stored, and then what the forks wait for.
+ * @property {AbortSignal} [signal] Cancels the call, which ends the forks.
  */
 
 /** @typedef {{user?: string}} UserOption Another user than the class's needs a class with fullRoot. */
@@ -179,8 +214,9 @@ export class Sandbox {
     const given = tolerated("Sandbox.create", options, `${connectOptions} ${createOptions} ${settingOptions}`);
     const { envs, metadata, keepFor, endAfter, suspendAtEnd, timeout, failOnLoss = false, onProgress, signal } = given;
     const choices = choicesOf(given);
+    if (given.snapshot !== undefined) choices.snapshot = snapshots.reference(given.snapshot);
     if (typeof failOnLoss !== "boolean") throw wrongOption("failOnLoss", failOnLoss, "true or false");
-    if (onProgress && typeof onProgress !== "function") throw wrongOption("onProgress", onProgress, "a function");
+    checkProgress(onProgress);
     signal?.throwIfAborted();
     const session = options.session ?? randomUUID();
     const front = frontOf(runtime, session, options);
@@ -225,14 +261,8 @@ export class Sandbox {
   static async list(runtime, options = {}) {
     const { client, namespace, metadata, state } = checked(options, "client namespace metadata state");
     const front = frontOf(runtime, "any", { client, namespace });
-    const query = { metadata, states: state && [state[0].toUpperCase() + state.slice(1)], continue: undefined };
-    const found = [];
-    do {
-      const page = await retry(() => front.api("search", query));
-      found.push(...(page.items ?? []).map(infoOf));
-      query.continue = page.continue;
-    } while (query.continue);
-    return found;
+    const query = { metadata, states: state && [state[0].toUpperCase() + state.slice(1)] };
+    return (await front.pages("search", query)).map(infoOf);
   }
 
   /**
@@ -249,17 +279,55 @@ export class Sandbox {
       throw wrongOption("metadata", metadata, "at least one key, and a string for each, so that not every sandbox ends");
     }
     const found = await Sandbox.list(runtime, { client, namespace, metadata });
-    const remaining = found.values();
-    /** @type {unknown[]} */
-    const errors = [];
-    await Promise.all(Array.from({ length: killsAtOnce }, async () => {
-      for (const { session, sandbox, instance } of remaining) {
-        const front = frontOf(runtime, session, { client, namespace, sandbox, instance });
-        await retry(() => front.api("end", {})).catch((error) => error instanceof Ended || errors.push(error));
-      }
+    await endAll(found.map(({ session, sandbox, instance }) => {
+      return frontOf(runtime, session, { client, namespace, sandbox, instance });
     }));
-    if (errors.length) throw errors[0];
     return found.length;
+  }
+
+  /**
+   * Returns the runtime's snapshots, the newest first.
+   * @param {string} runtime @param {{client?: import("./client.js").Client, namespace?: string}} [options]
+   * @returns {Promise<Snapshot[]>}
+   */
+  static async listSnapshots(runtime, options = {}) {
+    return snapshots.search(frontOf(runtime, "any", checked(options, "client namespace")));
+  }
+
+  /**
+   * Deletes a snapshot, and returns false if there was none. Sandboxes that started from it are unaffected.
+   * @param {string} runtime @param {string | Snapshot} snapshot A string is a name or an ID.
+   * @param {{client?: import("./client.js").Client, namespace?: string}} [options]
+   */
+  static async deleteSnapshot(runtime, snapshot, options = {}) {
+    const front = frontOf(runtime, "any", checked(options, "client namespace"));
+    return snapshots.remove(front, snapshots.reference(snapshot));
+  }
+
+  /**
+   * Saves the sandbox's files, so that new sandboxes can start from them. Its processes are stopped meanwhile.
+   * @param {string} [name] The snapshot replaces the runtime's earlier one of this name.
+   * @param {SnapshotOptions} [options]
+   * @returns {Promise<Snapshot>}
+   */
+  async snapshot(name, options = {}) {
+    const { keep = false, timeout = snapshotSeconds, onProgress, signal } = checked(options, snapshotOptions);
+    snapshots.checkName(name);
+    if (typeof keep !== "boolean") throw wrongOption("keep", keep, "true or false");
+    checkProgress(onProgress);
+    return new snapshots.Take(this.#front, { timeout, onProgress, signal }).run({ name, keep });
+  }
+
+  /**
+   * Returns new sandboxes with this one's files and settings, each in a random session of its own. If one fails, it
+   * ends the others and throws the error.
+   * @param {number} [count] From 1 to 100. The default is 1.
+   * @param {ForkOptions} [options]
+   * @returns {Promise<Sandbox[]>}
+   */
+  async fork(count = 1, options = {}) {
+    const forks = await fork(this.#front, count, checked(options, forkOptions));
+    return forks.map(({ front, session }) => new Sandbox(front, session, gateway.mustExist(front.url)));
   }
 
   /** Describes the sandbox. It does not count as use. */

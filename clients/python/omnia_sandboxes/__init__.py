@@ -7,17 +7,19 @@
 from ._asyncio import AsyncSandbox
 from ._client import Client
 from ._code import Execution, ExecutionError, Result
-from ._errors import Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, ToolError
+from ._errors import Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound, ToolError
 from ._handles import CodeContexts, CommandHandle, Pty, Watch
 from ._info import SandboxInfo
 from ._metrics import Metrics
 from ._process import AsyncCommandHandle
 from ._results import FileEvent, ProcessInfo
 from ._sandbox import CommandResult, Commands, Disruption, Entry, Files, Sandbox
+from ._snapshots import Snapshot
 
 __all__ = [
     "CommandResult", "Commands", "Disruption", "Ended", "Entry", "Files", "Forbidden", "Interrupted", "Limit", "NotReady",
     "Sandbox", "SandboxError", "ToolError",
     "AsyncCommandHandle", "AsyncSandbox", "CodeContexts", "CommandHandle", "Execution", "ExecutionError", "FileEvent", "ProcessInfo", "Pty",
     "Result", "SandboxInfo", "Watch", "Client", "Metrics", "ImageNotFound", "Lost",
+    "Snapshot", "SnapshotFailed", "SnapshotNotFound",
 ]

@@ -6,31 +6,31 @@ import asyncio
 import builtins
 import uuid
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _code, _gateway, _info, _mcp, _settings
-from ._acquire import Acquisition, discard
+from . import _code, _gateway, _info, _mcp, _settings, _snapshots
+from ._acquire import Acquisition, discard, end_all
 from ._blocking import clean_up
 from ._client import Client
 from ._code import AsyncCodeContexts, Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands, AsyncPty
-from ._errors import Ended, NotReady, SandboxError, wrong_option
+from ._errors import NotReady, SandboxError, wrong_option
 from ._files import AsyncFiles
+from ._fork import ForkOptions, fork
 from ._front import Front, retry
 from ._http import after
 from ._info import SandboxInfo
 from ._metrics import Metrics, metrics_of
 from ._output import OnText
 from ._results import Disruption, parse_time
+from ._snapshots import SNAPSHOT_SECONDS, Snapshot, Take
+from ._wait import check_progress
 
 if TYPE_CHECKING:
     from ._sandbox import Sandbox
 
 Self = TypeVar("Self", bound="AsyncSandbox")
-# How many sandboxes kill_all ends at once.
-KILLS_AT_ONCE = 16
 
 
 @dataclass(frozen=True)
@@ -66,14 +66,15 @@ class AsyncSandbox:
         keep_for: float | None = None, end_after: float | None = None, suspend_at_end: bool = False,
         client: Client | None = None, image: str | None = None, cpu: float | str | None = None,
         memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
-        fail_on_loss: bool = False, on_progress: OnText | None = None,
+        fail_on_loss: bool = False, on_progress: OnText | None = None, snapshot: str | Snapshot | None = None,
     ) -> Self:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. See Sandbox.create."""
         chosen = _settings.chosen(image, cpu, memory, disk, network)
+        if snapshot is not None:
+            chosen["snapshot"] = _snapshots.reference(snapshot)
         if not isinstance(fail_on_loss, bool):
             raise wrong_option("fail_on_loss", fail_on_loss, "True or False")
-        if on_progress is not None and not callable(on_progress):
-            raise wrong_option("on_progress", on_progress, "a function that takes a string")
+        check_progress(on_progress)
         client = client or Client()
         name = str(uuid.uuid4()) if session is None else session
         url = client._sandbox_url(
@@ -123,8 +124,7 @@ class AsyncSandbox:
         state: str | None = None, client: Client | None = None,
     ) -> builtins.list[SandboxInfo]:
         """Returns the runtime's sandboxes that have all of this metadata and this state, the newest first."""
-        client = client or Client()
-        front = Front(client._sandbox_url(runtime, "any", None, namespace), client)
+        front = _runtime_front(runtime, namespace, client)
         return await retry(lambda: _info.search(front, metadata, state))
 
     @classmethod
@@ -136,18 +136,50 @@ class AsyncSandbox:
             raise wrong_option("metadata", metadata, "at least one key and its value, so that not every sandbox ends")
         caller = client or Client()
         found = await cls.list(runtime, namespace, metadata=metadata, client=caller)
-        turns = asyncio.Semaphore(KILLS_AT_ONCE)
-
-        async def end(info: SandboxInfo) -> None:
-            url = caller._sandbox_url(runtime, info.session, info.sandbox, namespace, instance=info.instance)
-            async with turns:
-                with suppress(Ended):
-                    await retry(lambda: Front(url, caller).api("end", {}))
-
-        for error in await asyncio.gather(*map(end, found), return_exceptions=True):
-            if error:
-                raise error
+        urls = [
+            caller._sandbox_url(runtime, info.session, info.sandbox, namespace, instance=info.instance)
+            for info in found
+        ]
+        await end_all(Front(url, caller) for url in urls)
         return len(found)
+
+    @classmethod
+    async def list_snapshots(
+        cls, runtime: str, namespace: str | None = None, *, client: Client | None = None,
+    ) -> builtins.list[Snapshot]:
+        """Returns the runtime's snapshots, the newest first."""
+        front = _runtime_front(runtime, namespace, client)
+        return await retry(lambda: _snapshots.search(front))
+
+    @classmethod
+    async def delete_snapshot(
+        cls, runtime: str, snapshot: str | Snapshot, namespace: str | None = None, *, client: Client | None = None,
+    ) -> bool:
+        """Deletes a snapshot, and returns False if there was none. Sandboxes that started from it are unaffected."""
+        return await _snapshots.delete(_runtime_front(runtime, namespace, client), _snapshots.reference(snapshot))
+
+    async def snapshot(
+        self, name: str | None = None, keep: bool = False, *, timeout: float = SNAPSHOT_SECONDS,
+        on_progress: OnText | None = None,
+    ) -> Snapshot:
+        """Saves the sandbox's files, so that new sandboxes can start from them. See Sandbox.snapshot."""
+        _snapshots.check_name(name)
+        if not isinstance(keep, bool):
+            raise wrong_option("keep", keep, "True or False")
+        check_progress(on_progress)
+        return await Take(self._front, timeout, on_progress).run({"name": name, "keep": keep})
+
+    async def fork(
+        self: Self, count: int = 1, *, timeout: float = 180, keep_for: float | None = None,
+        end_after: float | None = None, fail_on_loss: bool | None = None, on_progress: OnText | None = None,
+    ) -> builtins.list[Self]:
+        """Returns count new sandboxes with this one's files and settings, or none at all. See Sandbox.fork."""
+        if fail_on_loss is None:
+            fail_on_loss = self._front.fail_on_loss
+        forks = await fork(self._front, ForkOptions(count, timeout, keep_for, end_after, fail_on_loss, on_progress))
+        return [
+            type(self)(_Acquired(front, session, _gateway.must_exist(front.url))) for session, front in forks.items()
+        ]
 
     async def get_info(self) -> SandboxInfo:
         """Describes the sandbox. It does not count as use."""
@@ -222,3 +254,9 @@ class AsyncSandbox:
 
     async def _api(self, action: str, **body: object) -> Any:
         return await retry(lambda: self._front.api(action, body))
+
+
+def _runtime_front(runtime: str, namespace: str | None, client: Client | None) -> Front:
+    """Returns a front for the actions that concern no single sandbox."""
+    client = client or Client()
+    return Front(client._sandbox_url(runtime, "any", None, namespace), client)

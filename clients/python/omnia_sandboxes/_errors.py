@@ -32,6 +32,14 @@ class ImageNotFound(SandboxError):
     """The requested image does not exist, or may not be pulled."""
 
 
+class SnapshotNotFound(SandboxError):
+    """The runtime has no snapshot with this name or ID."""
+
+
+class SnapshotFailed(SandboxError):
+    """The snapshot could not be taken. reason is the snapshot's own, such as "StoreFull"."""
+
+
 class Forbidden(SandboxError):
     """The token is not valid, or does not allow this."""
 
@@ -55,6 +63,7 @@ _REASONS = {
         "SettingNotPermitted", "FullRootNotAllowed",
     ),
     ImageNotFound: ("ImageNotFound",),
+    SnapshotNotFound: ("SnapshotNotFound",),
     Interrupted: ("Interrupted",),
     ToolError: ("ToolError",),
 }

@@ -27,6 +27,8 @@ LOSS_CHECK_SECONDS = 30
 SMALL_BODY_BYTES = 128 << 10
 # The gateway gives these reasons before it has passed a request on. A new token may cure them.
 STALE_TOKEN = ("Unauthorized", "Suspended", "SandboxEnded")
+# The routes of these actions end with the runtime.
+RUNTIME_ACTIONS = ("search", "snapshots", "delete-snapshot")
 
 
 async def retry(action: Callable[[], Awaitable[T]], deadline: float = math.inf) -> T:
@@ -95,7 +97,7 @@ class Front:
         self.url = url
         self.client = client or Client()
         self._gateway, _, self._route = url.partition("/mcp/")
-        # The image, size and network that the caller chose. A sandbox without them is not this one.
+        # The image, size, network and snapshot that the caller chose. A sandbox without them is not this one.
         self.settings: Mapping[str, object] = {}
         # If it is set, only this start of the tool server serves requests.
         self.boot_id: str | None = None
@@ -113,6 +115,13 @@ class Front:
         front._user = user
         return front
 
+    def in_session(self, session: str) -> Front:
+        """Returns a new front for the sandbox of the same name in another session."""
+        path, mark, query = self._route.partition("?")
+        namespace, runtime, _, *sandbox = path.split("/")
+        route = "/".join([namespace, runtime, session, *sandbox])
+        return Front(f"{self._gateway}/mcp/{route}{mark}{query}", self.client)
+
     async def until_restart(self) -> Front:
         """Returns a front that reaches only the tool server that runs now, unless that is too old to tell."""
         front = copy.copy(self)
@@ -124,12 +133,22 @@ class Front:
         deadline: float = math.inf, must_exist: bool = False,
     ) -> Any:
         """Calls the gateway's API with the caller's own token."""
-        route = "/".join(self._route.split("/")[:2]) if action == "search" else self._route
+        route = "/".join(self._route.split("/")[:2]) if action in RUNTIME_ACTIONS else self._route
         url = f"{self._gateway}/api/{action}/{_gateway.must_exist(route) if must_exist else route}"
         data = json.dumps({name: value for name, value in body.items() if value is not None}).encode()
         headers = {"Content-Type": "application/json", **(headers or {}), **await self.client._authorize()}
         with await checked(await _http.send(self.client, "POST", url, headers, data, deadline)) as response:
             return await response.json()
+
+    async def pages(self, action: str, query: Mapping[str, object]) -> list[Any]:
+        """Returns the items of all pages of a search."""
+        items: list[Any] = []
+        while True:
+            page = await self.api(action, query)
+            items += page.get("items") or []
+            if not page.get("continue"):
+                return items
+            query = {**query, "continue": page["continue"]}
 
     def forget_token(self) -> None:
         self._grants.current = None
@@ -140,10 +159,7 @@ class Front:
         """Calls a tool over MCP, which knows neither users, nor settings, nor boot IDs."""
         if self._user:
             raise _cannot_switch(self._user)
-        if self.settings:
-            await self._acquire({}, deadline)
-        if self.fail_on_loss:
-            await self.current_boot_id(deadline)
+        await self.check_unchanged(deadline)
         try:
             result = await _mcp.call(self.client, self.url, tool, arguments, deadline, on_progress)
         except (Interrupted, ToolError) as error:
@@ -152,6 +168,13 @@ class Front:
         if self.fail_on_loss:
             await self.current_boot_id(deadline)
         return result
+
+    async def check_unchanged(self, deadline: float) -> None:
+        """Raises Ended if the sandbox no longer has its settings, and with fail_on_loss Lost if it has restarted."""
+        if self.settings:
+            await self._acquire({}, deadline)
+        if self.fail_on_loss:
+            await self.current_boot_id(deadline)
 
     async def current_boot_id(self, deadline: float = math.inf) -> str | None:
         """Returns None if the gateway or the tool server is too old to have one."""

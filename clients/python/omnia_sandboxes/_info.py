@@ -50,10 +50,4 @@ def info_of(item: Mapping[str, Any]) -> SandboxInfo:
 
 async def search(front: Front, metadata: Mapping[str, str] | None, state: str | None) -> list[SandboxInfo]:
     query: dict[str, object] = {"metadata": dict(metadata or {}), "states": [state.capitalize()] if state else None}
-    found: list[SandboxInfo] = []
-    while True:
-        page = await front.api("search", query)
-        found += map(info_of, page.get("items", []))
-        if "continue" not in page:
-            return found
-        query["continue"] = page["continue"]
+    return [info_of(item) for item in await front.pages("search", query)]

@@ -24,6 +24,7 @@ from ._results import CommandResult as CommandResult
 from ._results import Disruption as Disruption
 from ._results import Entry as Entry
 from ._results import ProcessInfo
+from ._snapshots import SNAPSHOT_SECONDS, Snapshot
 
 
 class Sandbox:
@@ -48,7 +49,7 @@ class Sandbox:
         keep_for: float | None = None, end_after: float | None = None, suspend_at_end: bool = False, client: Client | None = None,
         image: str | None = None, cpu: float | str | None = None,
         memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
-        fail_on_loss: bool = False, on_progress: OnText | None = None,
+        fail_on_loss: bool = False, on_progress: OnText | None = None, snapshot: str | Snapshot | None = None,
     ) -> Sandbox:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. The default session is a random one.
 
@@ -59,13 +60,14 @@ class Sandbox:
         memory and disk are a number of MiB or a quantity such as "2Gi". network=False gives up the class's network.
         With fail_on_loss, calls raise Lost once the sandbox has restarted or got a new pod.
         on_progress hears what the sandbox waits for. The server keeps it waiting for at most 6 hours.
+        snapshot is a Snapshot, or the name or ID of one, whose files and image the sandbox starts with.
         """
         return cls._of(wait(AsyncSandbox.create(
             runtime, session, sandbox, namespace, timeout=timeout, instance=instance, port=port, path=path,
             transport=transport, mount_role=mount_role, mount_id=mount_id, replaces_session=replaces_session,
             delegation=delegation, envs=envs, metadata=metadata, keep_for=keep_for, end_after=end_after,
             suspend_at_end=suspend_at_end, client=client, image=image, cpu=cpu, memory=memory, disk=disk,
-            network=network, fail_on_loss=fail_on_loss, on_progress=on_progress,
+            network=network, fail_on_loss=fail_on_loss, on_progress=on_progress, snapshot=snapshot,
         )))
 
     @classmethod
@@ -103,6 +105,47 @@ class Sandbox:
         If one cannot be ended, it ends the others and then raises the error.
         """
         return wait(AsyncSandbox.kill_all(runtime, namespace, metadata=metadata, client=client))
+
+    @classmethod
+    def list_snapshots(
+        cls, runtime: str, namespace: str | None = None, *, client: Client | None = None,
+    ) -> builtins.list[Snapshot]:
+        """Returns the runtime's snapshots, the newest first."""
+        return wait(AsyncSandbox.list_snapshots(runtime, namespace, client=client))
+
+    @classmethod
+    def delete_snapshot(
+        cls, runtime: str, snapshot: str | Snapshot, namespace: str | None = None, *, client: Client | None = None,
+    ) -> bool:
+        """Deletes a snapshot, and returns False if there was none. Sandboxes that started from it are unaffected."""
+        return wait(AsyncSandbox.delete_snapshot(runtime, snapshot, namespace, client=client))
+
+    def snapshot(
+        self, name: str | None = None, keep: bool = False, *, timeout: float = SNAPSHOT_SECONDS,
+        on_progress: OnText | None = None,
+    ) -> Snapshot:
+        """Saves the sandbox's files, so that new sandboxes can start from them. Its processes are stopped meanwhile.
+
+        The snapshot replaces the runtime's earlier one of this name. Without keep, it expires if it is not used.
+        on_progress hears how much is stored. The class must have snapshots.
+        """
+        return wait(self._async.snapshot(name, keep, timeout=timeout, on_progress=on_progress))
+
+    def fork(
+        self, count: int = 1, *, timeout: float = 180, keep_for: float | None = None, end_after: float | None = None,
+        fail_on_loss: bool | None = None, on_progress: OnText | None = None,
+    ) -> builtins.list[Sandbox]:
+        """Returns count new sandboxes with this one's files and settings, each in a random session of its own.
+
+        If one fails, it ends the others and raises the error. It waits up to timeout seconds for the snapshot, and as
+        long again for the forks. The other options are those of create. By default, a fork has this sandbox's
+        fail_on_loss, and as much time as this sandbox has left.
+        """
+        forks = wait(self._async.fork(
+            count, timeout=timeout, keep_for=keep_for, end_after=end_after, fail_on_loss=fail_on_loss,
+            on_progress=on_progress,
+        ))
+        return [self._of(fork) for fork in forks]
 
     def get_info(self) -> SandboxInfo:
         """Describes the sandbox. It does not count as use."""
