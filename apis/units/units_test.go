@@ -70,3 +70,9 @@ func TestCheckJSON_NamesEachField_AndIgnoresTheRest(t *testing.T) {
 		assert.Equal(t, "[]", check(document), document)
 	}
 }
+
+func TestFormatSize(t *testing.T) {
+	for bytes, want := range map[int64]string{0: "0 B", 1023: "1023 B", 1536: "1.5 KiB", 5 << 30: "5.0 GiB", 2 << 50: "2048.0 TiB"} {
+		assert.Equal(t, want, FormatSize(bytes))
+	}
+}

@@ -50,7 +50,8 @@ var watches = genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch"
 // bounded by --max-waiters. Promotions and requests to a sandbox have limits of their own too.
 func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
 	return watches(r, info) || isProxied(info) || isOf(info, "projectversions") && info.Subresource == "diff" ||
-		isOf(info, "sandboxclaims", "projectversions") && info.Verb == "create" && slices.Contains([]string{"acquire", "enrol", "sync", "undo", "retry"}, info.Subresource)
+		isOf(info, "sandboxclaims", "projectversions") && info.Verb == "create" &&
+			slices.Contains([]string{"acquire", "enrol", "sync", "undo", "retry", "snapshot"}, info.Subresource)
 }
 
 // isProxied says whether a request is forwarded to a sandbox. Its body is streamed, and never decoded.
@@ -77,7 +78,8 @@ func limitCallers(next http.Handler) http.Handler {
 				return
 			}
 			defer open.Return(user.GetName())
-		case isOf(info, "sandboxclaims", "sandboxpools", "sandboxkeys", "projectversions", "agentsessions", "agents") && !isProxied(info) && r.Body != nil:
+		case isOf(info, "sandboxclaims", "sandboxpools", "sandboxkeys", "projectversions", "agentsessions", "agents", "sandboxsnapshots") &&
+			!isProxied(info) && r.Body != nil:
 			if err := limitBody(r, info); err != nil {
 				refuse(w, r, err)
 				return

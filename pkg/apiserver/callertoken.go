@@ -22,8 +22,9 @@ const (
 	maxCallerToken = 16 << 10
 )
 
-// withCallerToken makes the user of CallerTokenHeader the caller of an acquire, touch, release or search. So the gateway can act for a caller only
-// while it holds a valid token of that caller. With any other token the request is refused: it never falls back to the sender's own rights.
+// withCallerToken makes the user of CallerTokenHeader the caller of an acquire, touch, release or search, or of an action
+// on snapshots. So the gateway can act for a caller only while it holds a valid token of that caller.
+// With any other token the request is refused: it never falls back to the sender's own rights.
 func withCallerToken(ordinary authenticator.Request, known *credentials) authenticator.Request {
 	return authenticator.RequestFunc(func(r *http.Request) (*authenticator.Response, bool, error) {
 		given := r.Header.Values(v1alpha1.CallerTokenHeader)
@@ -62,7 +63,8 @@ func refuseUnverified(next http.Handler) http.Handler {
 
 func takesCallerToken(r *http.Request) bool {
 	info, ok := request.RequestInfoFrom(r.Context())
-	return ok && isOf(info, "sandboxclaims") && slices.Contains([]string{"acquire", "touch", "release", "search"}, info.Subresource)
+	return ok && isOf(info, "sandboxclaims", "sandboxsnapshots") &&
+		slices.Contains([]string{"acquire", "touch", "release", "search", "snapshot", "remove"}, info.Subresource)
 }
 
 // markGateway marks the requests that carry a caller's token, before authentication removes it.

@@ -51,6 +51,7 @@ type Options struct {
 	Store                  StoreOptions
 	Workspaces             WorkspaceOptions
 	Egress                 EgressOptions
+	Snapshots              SnapshotOptions
 	Sessions               SessionOptions
 	Platform               PlatformOptions
 	IgnoredWebhooks        []string
@@ -91,6 +92,7 @@ func NewOptions() *Options {
 		MaxKeep:                24 * time.Hour,
 		Workspaces:             defaultWorkspaceOptions(),
 		Egress:                 defaultEgressOptions(),
+		Snapshots:              defaultSnapshotOptions(),
 		Sessions:               defaultSessionOptions(),
 		Namespace:              ownNamespace(),
 		ServiceName:            "sandbox-apiserver",
@@ -150,6 +152,7 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	o.Election.AddFlags(own)
 	o.Workspaces.addFlags(sets.FlagSet("workspaces"))
 	o.Egress.addFlags(sets.FlagSet("egress"))
+	o.Snapshots.addFlags(sets.FlagSet("snapshots"))
 	o.Platform.addFlags(sets.FlagSet("pods"))
 	o.Sessions.addFlags(sets.FlagSet("agent sessions"))
 
@@ -256,5 +259,6 @@ func (o *Options) Validate() error {
 	}
 	return utilerrors.NewAggregate(slices.Concat(errs, o.Election.Validate(), o.validateServingCert(), o.Generic.SecureServing.Validate(),
 		o.Generic.Authentication.Validate(), o.Generic.Authorization.Validate(), o.Generic.Audit.Validate(), o.Generic.Features.Validate(),
-		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate(), o.Egress.validate(), o.Sessions.validate(), o.Platform.validate()))
+		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate(), o.Egress.validate(),
+		o.Sessions.validate(), o.Platform.validate(), o.Snapshots.validate()))
 }

@@ -41,6 +41,7 @@ type Server struct {
 	claims     *sandboxclaim.Storage
 	free       *sandboxes.Free
 	versions   *records.Versions
+	snapshots  *records.Snapshots
 	governance *governance.Storage
 	etcd       *txn.Client
 	keys       *keystore.Store
@@ -113,6 +114,9 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
+	if s.snapshots, err = records.NewSnapshots(Scheme, completed.RESTOptionsGetter, c.Clock, c.MaxSnapshots); err != nil {
+		return nil, err
+	}
 	callerKeys, err := sandboxkey.NewREST(sandboxkey.Config{
 		Scheme: Scheme, RESTOptions: completed.RESTOptionsGetter, Runtimes: s.neighbours, Authorizer: completed.Authorization.Authorizer, Clock: c.Clock,
 	})
@@ -127,7 +131,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Host.CoreV1()), Connections: connections.Find, Keys: c.Keys.Ring,
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
 		Sessions: sessions.Find, EnrolmentClass: c.EnrolmentClass, MaxKeep: c.MaxKeep, PreviewDomain: c.PreviewDomain,
-		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables, Namespaces: namespaces,
+		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables, Namespaces: namespaces, Snapshots: s.snapshots,
 	})
 	if err != nil {
 		return nil, err
@@ -162,6 +166,11 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"projectversions/undo":  workspaces.Versions.Undo(),
 		"projectversions/retry": workspaces.Versions.Retry(),
 		"projectversions/diff":  workspaces.Versions.Diff(completed.Authorization.Authorizer, c.Host.CoreV1(), c.Keys.Ring),
+
+		"sandboxclaims/snapshot":  claims.TakeSnapshot,
+		"sandboxsnapshots":        s.snapshots,
+		"sandboxsnapshots/search": claims.SearchSnapshots,
+		"sandboxsnapshots/remove": claims.RemoveSnapshot,
 	})
 	return claims, s.install(claims, resources)
 }

@@ -47,6 +47,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/reschedule"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/snapshots"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sweeper"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/toolregistry"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/workspace"
@@ -79,6 +80,7 @@ type Config struct {
 	Network   setup.Network
 	Platform  hostobjects.Platform
 	Sessions  setup.Sessions
+	Snapshots setup.Snapshots
 	// Keys gives the server's own keys.
 	Keys func() keys.Ring
 	// Confirm returns an error if the store of claims and Sandboxes may have been lost or replaced.
@@ -154,7 +156,7 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 		Events:  setup.Events{Recorder: manager.GetEventRecorder("sandbox-apiserver")},
 		Clock:   cfg.Clock, NewQueue: queueOn(cfg.Clock), Confirm: cfg.Confirm, StoreSince: cfg.StoreSince, Spans: spans.By(cfg.Traces),
 		ServerNamespace: cfg.Namespace, ToolsImage: cfg.ToolsImage, Workspaces: cfg.Workspaces, Network: cfg.Network, Keys: cfg.Keys, Sessions: cfg.Sessions,
-		MigrateClaim: cfg.MigrateClaim, Platform: cfg.Platform,
+		MigrateClaim: cfg.MigrateClaim, Platform: cfg.Platform, Snapshots: cfg.Snapshots,
 	}
 	if to.Uncached, err = kubernetes.NewForConfigAndClient(manager.GetConfig(), manager.GetHTTPClient()); err != nil {
 		return fmt.Errorf("making a client of the host cluster: %w", err)
@@ -219,6 +221,9 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 		return err
 	}
 	if err := browsersessions.Add(ctx, to); err != nil {
+		return err
+	}
+	if err := snapshots.Add(ctx, to); err != nil {
 		return err
 	}
 	if err := issuer.Add(to); err != nil {

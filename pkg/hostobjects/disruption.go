@@ -27,6 +27,13 @@ func Restarts(pod *corev1.Pod) int32 {
 	return c.RestartCount
 }
 
+// DisruptionPending reports whether the pod has lost something that its claim does not record yet. A call that reached it
+// would not be told.
+func DisruptionPending(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
+	restarted := s.Status.Restarts != nil && Restarts(pod) > *s.Status.Restarts
+	return restarted || !lifecycle.KnowsDisruption(claim, s)
+}
+
 func sandboxStatus(pod *corev1.Pod) corev1.ContainerStatus {
 	for _, c := range pod.Status.ContainerStatuses {
 		if c.Name == v1alpha1.SandboxContainer {

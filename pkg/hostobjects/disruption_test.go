@@ -37,3 +37,15 @@ func TestRestart_PromisesOnlyVolumesThatAreSureToSurvive(t *testing.T) {
 		assert.Contains(t, got.Notice(), tt.says, name)
 	}
 }
+
+func TestPod_IsNotReached_UntilItsClaimRecordsItsRestart(t *testing.T) {
+	claim, s, pod := &v1alpha1.SandboxClaim{}, &v1alpha1.Sandbox{}, &corev1.Pod{}
+	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: v1alpha1.SandboxContainer, RestartCount: 1}}
+	assert.False(t, DisruptionPending(claim, s, pod), "a Sandbox of an earlier release")
+	s.Status.Restarts = new(int32(0))
+	assert.True(t, DisruptionPending(claim, s, pod))
+	s.Status.Restarts, s.Status.LastDisruption = new(int32(1)), &v1alpha1.Disruption{}
+	assert.True(t, DisruptionPending(claim, s, pod))
+	claim.Status.LastDisruption = s.Status.LastDisruption
+	assert.False(t, DisruptionPending(claim, s, pod))
+}

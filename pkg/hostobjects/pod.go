@@ -64,6 +64,9 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Class.FullRoot {
 		giveFullRoot(&pod.Spec, &s.Spec.Class)
 	}
+	if s.Spec.Class.Snapshots {
+		serveSnapshots(&pod.Spec, s)
+	}
 	if s.Spec.Agent != nil {
 		runAgent(&pod.Spec, s)
 	}

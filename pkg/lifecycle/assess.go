@@ -110,6 +110,11 @@ type Assessment struct {
 	Reason, Message string // of the Ready condition
 }
 
+// finalObstacles are the reasons of the obstacles that fail a Sandbox with their own message.
+var finalObstacles = []string{
+	v1alpha1.ReasonPodNotReady, v1alpha1.ReasonNoUserNamespace, v1alpha1.ReasonRestoreFailed, v1alpha1.ReasonSnapshotNotRestorable,
+}
+
 // terminalWaiting has the kubelet's reasons for which a container will never run.
 var terminalWaiting = map[string]string{
 	"InvalidImageName":  v1alpha1.ReasonInvalidImageName,
@@ -160,7 +165,7 @@ func assessObjects(seen Observed) Assessment {
 		return Assessment{Phase: v1alpha1.SandboxFinished, Reason: seen.Exit.Reason, Message: seen.Exit.Message}
 	case seen.Obstacle.reason == v1alpha1.ReasonSandboxRejected:
 		return sandboxFailed(seen.Obstacle.reason, "the API server rejected the sandbox: "+seen.Obstacle.message)
-	case seen.Obstacle.reason == v1alpha1.ReasonPodNotReady, seen.Obstacle.reason == v1alpha1.ReasonNoUserNamespace:
+	case slices.Contains(finalObstacles, seen.Obstacle.reason):
 		return sandboxFailed(seen.Obstacle.reason, seen.Obstacle.message)
 	case seen.Obstacle.Exists():
 		return sandboxPending(seen.Obstacle.reason, seen.Obstacle.message)
@@ -262,7 +267,7 @@ func Follow(s *v1alpha1.Sandbox) Verdict {
 // other changes may have an Event, which only the claim's controller records.
 func BoundWith(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 	waits := claim.Status.Phase == v1alpha1.PhasePending && claim.Status.BoundAt == nil && claim.DeletionTimestamp == nil && claim.Spec.Enrolment == nil
-	if !waits || !s.IsFor(claim) || claim.Status.SandboxName != s.Name || !Follows(claim, s) || Follow(s).Phase != v1alpha1.PhaseBound {
+	if !waits || !s.IsFor(claim) || claim.Status.SandboxName != s.Name || !Follows(claim, s) || FollowFor(claim, s).Phase != v1alpha1.PhaseBound {
 		return false
 	}
 	copied := slices.Clone(claim.Status.Conditions)

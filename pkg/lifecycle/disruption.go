@@ -49,12 +49,12 @@ func NoteDisruption(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, now time.
 	status := &claim.Status
 	switch {
 	case hadAnother(claim, s):
-		status.LastDisruption = following(status.LastDisruption, &v1alpha1.Disruption{
+		status.LastDisruption = following(claim, &v1alpha1.Disruption{
 			Reason: v1alpha1.ReasonSandboxReplaced, Message: "The sandbox was deleted, and replaced by a new one.",
 			Kept: mountedFolders(claim, &s.Spec.Class), At: metav1.MicroTime{Time: now},
 		})
 	case !KnowsDisruption(claim, s):
-		status.LastDisruption = following(status.LastDisruption, s.Status.LastDisruption.DeepCopy())
+		status.LastDisruption = following(claim, s.Status.LastDisruption.DeepCopy())
 	}
 	status.SandboxUID = s.UID
 }
@@ -68,8 +68,12 @@ func hadAnother(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 	return claim.Status.BoundAt != nil && claim.Status.SandboxUID != "" && claim.Status.SandboxUID != s.UID
 }
 
-// following returns the next disruption, with what the agent has not yet been told of the earlier one.
-func following(earlier, next *v1alpha1.Disruption) *v1alpha1.Disruption {
+// following returns a claim's next disruption, with what the agent has not yet been told of the earlier one.
+func following(claim *v1alpha1.SandboxClaim, next *v1alpha1.Disruption) *v1alpha1.Disruption {
+	if ref := claim.Spec.SnapshotRef; ref != nil {
+		next.RestoredTo = ref.TakenAt.DeepCopy()
+	}
+	earlier := claim.Status.LastDisruption
 	if !earlier.Unreported() {
 		return next
 	}

@@ -229,7 +229,7 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 		session.add(claim)
 	}
 	if existing := free.take(want); existing != nil {
-		return Placement{Claim: claim, Verdict: Follow(existing), Sandbox: existing}
+		return Placement{Claim: claim, Verdict: FollowFor(claim, existing), Sandbox: existing}
 	}
 	if room <= 0 {
 		return Placement{Claim: claim, Verdict: waitsFor(LimitConcurrent, claim, p.Runtime)}

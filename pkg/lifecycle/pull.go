@@ -25,9 +25,13 @@ var (
 // PullIsRateLimited reports whether the kubelet's message says that a registry limits the rate of pulls.
 func PullIsRateLimited(message string) bool { return mentions(message, pullRateLimits...) }
 
-// FollowFor is Follow for a claim's own Sandbox. It fails a new claim at once if the image that it has asked for cannot
-// be had. A claim that has run before, or replaces another, waits for its image as any other does.
+// FollowFor is Follow for a claim's own Sandbox. It keeps the claim waiting for its snapshot. It fails a new claim at once
+// if the image that it has asked for cannot be had. A claim that has run before, or replaces another, waits for its image
+// as any other does.
 func FollowFor(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) Verdict {
+	if awaitsRestore(claim, s) {
+		return pending(v1alpha1.ReasonRestoring, restoringMessage)
+	}
 	verdict := Follow(s)
 	if SettingsOf(&claim.Spec).Image == "" || claim.Status.BoundAt != nil {
 		return verdict

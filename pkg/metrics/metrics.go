@@ -39,10 +39,16 @@ var (
 		Help:           "Promotions that have ended, by cause and phase, or PartlyPromoted in place of the phase. Previews are not counted.",
 		StabilityLevel: metrics.ALPHA,
 	}, []string{"cause", "phase"})
+	// Snapshots counts snapshots that have become Ready or Failed.
+	Snapshots = metrics.NewCounterVec(&metrics.CounterOpts{
+		Namespace: "sandbox_omnia", Name: "snapshots_total",
+		Help:           "Snapshots that have finished, by reason: Stored, or why they failed.",
+		StabilityLevel: metrics.ALPHA,
+	}, []string{"reason"})
 )
 
 func init() {
-	legacyregistry.MustRegister(timeToBound, Withdrawals, Ended, Promotions)
+	legacyregistry.MustRegister(timeToBound, Withdrawals, Ended, Promotions, Snapshots)
 	// Each series exists from the start: otherwise rate() misses its first increase.
 	for _, cause := range []string{"hung_up", "session_limit", "instance_limit", "lease_expired"} {
 		Withdrawals.WithLabelValues(cause)
@@ -58,6 +64,11 @@ func init() {
 		}
 	}
 	Promotions.WithLabelValues(string(v1alpha1.CauseFinal), v1alpha1.ReasonPartlyPromoted)
+	for _, reason := range []string{v1alpha1.ReasonStored, v1alpha1.ReasonOriginLost, v1alpha1.ReasonArchiveFailed,
+		v1alpha1.ReasonTooLarge, v1alpha1.ReasonStoreFull, v1alpha1.ReasonStoreUnavailable, v1alpha1.ReasonTimedOut,
+		v1alpha1.ReasonInterrupted} {
+		Snapshots.WithLabelValues(reason)
+	}
 }
 
 // ObserveBound observes how long a claim took when it is first Bound. before is its earlier status.

@@ -121,7 +121,8 @@ func (r *DiffREST) serve(ctx context.Context, w http.ResponseWriter, version *sa
 // await returns the diff as soon as the version's pod offers it.
 func (r *DiffREST) await(ctx context.Context, version *sandbox.ProjectVersion) (io.ReadCloser, error) {
 	v, began := r.versions, r.versions.clock.Now()
-	version = v.watchUntil(ctx, version, diffWait, func(v *sandbox.ProjectVersion) bool { return v.Status.Phase != sandbox.PromotionWaiting })
+	started := func(v *sandbox.ProjectVersion) bool { return v.Status.Phase != sandbox.PromotionWaiting }
+	version = watchUntil(ctx, v.REST, v.waits, version, diffWait, started)
 	obstacle := errors.New(version.Status.Message)
 	for version.Status.Phase == sandbox.PromotionRunning && v.clock.Since(began) < diffWait {
 		stream, err := r.fetch(ctx, version)

@@ -10,10 +10,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
@@ -25,7 +23,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
-	"github.com/altairalabs/omnia-sandboxes/registry/watching"
 )
 
 const (
@@ -82,7 +79,8 @@ func (r *PromoteREST) Create(ctx context.Context, name string, obj runtime.Objec
 	}
 	audit.AddAuditAnnotation(ctx, auditVersion, version.Name)
 	if seconds := min(ptr.Deref(body.Spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds); seconds > 0 && !dryrun.IsDryRun(options.DryRun) {
-		version = r.versions.await(ctx, version, time.Duration(seconds)*time.Second)
+		ended := func(v *sandbox.ProjectVersion) bool { return v.Status.EndedAt != nil }
+		version = await(ctx, r.versions.REST, r.versions.waits, version, time.Duration(seconds)*time.Second, ended)
 	}
 	body.ManagedFields, body.Status = nil, sandbox.SandboxSyncStatus{Version: version.Name, ProjectVersionStatus: version.Status}
 	if version.Status.EndedAt == nil {
@@ -172,44 +170,6 @@ func (v *Versions) startedFrom(ctx context.Context, source Source, name string) 
 		return nil, apierrors.NewNotFound(v.DefaultQualifiedResource, name)
 	}
 	return version, err
-}
-
-// await gives the version when it has ended, or as it was last seen if the call may wait no longer. It never fails, because the caller must learn the name
-// of what it has started.
-func (v *Versions) await(ctx context.Context, version *sandbox.ProjectVersion, longest time.Duration) *sandbox.ProjectVersion {
-	if version.Status.EndedAt != nil || !v.waiting.Take(version.Namespace) {
-		return version
-	}
-	defer v.waiting.Return(version.Namespace)
-	return v.watchUntil(ctx, version, longest, func(v *sandbox.ProjectVersion) bool { return v.Status.EndedAt != nil })
-}
-
-// watchUntil returns the version once it is as wanted, or as it was last seen.
-func (v *Versions) watchUntil(
-	ctx context.Context, version *sandbox.ProjectVersion, longest time.Duration, wanted func(*sandbox.ProjectVersion) bool,
-) *sandbox.ProjectVersion {
-	events, err := watching.Objects(v, fields.OneTermEqualSelector("metadata.name", version.Name)).WatchWithContext(v.own(ctx), metav1.ListOptions{ResourceVersion: "0"})
-	if err != nil {
-		return version
-	}
-	defer watching.Stop(events)
-	timer := v.clock.NewTimer(longest)
-	defer timer.Stop()
-	for !wanted(version) {
-		select {
-		case event := <-events.ResultChan(): // it is closed when ctx ends
-			changed, ok := event.Object.(*sandbox.ProjectVersion)
-			if !ok || changed.UID != version.UID || event.Type == watch.Deleted {
-				return version
-			}
-			version = changed
-		case <-timer.C():
-			return version
-		case <-v.closing:
-			return version
-		}
-	}
-	return version
 }
 
 // refuse makes a refusal about a ProjectVersion.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
 )
 
@@ -58,15 +57,10 @@ func claimOf(v *sandbox.ProjectVersion) sandbox.ClaimReference {
 	return ptr.Deref(v.Spec.ClaimRef, sandbox.ClaimReference{})
 }
 
-// maxWaiting is how many calls may wait for a promotion in one replica. Further ones are told when to ask again.
-const maxWaiting = 40
-
 // Versions serves ProjectVersions, and creates them for the actions.
 type Versions struct {
 	*REST
-	clock   clock.Clock
-	waiting *fairshare.Limit[string] // by namespace
-	closing chan struct{}
+	waits
 }
 
 func NewVersions(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, clock clock.Clock) (*Versions, error) {
@@ -74,11 +68,8 @@ func NewVersions(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, clock
 	if err != nil {
 		return nil, err
 	}
-	return &Versions{served, clock, fairshare.New[string](maxWaiting), make(chan struct{})}, nil
+	return &Versions{served, newWaits(clock)}, nil
 }
-
-// Close ends every wait, so that its caller asks another replica. It is called once.
-func (v *Versions) Close() { close(v.closing) }
 
 func (v *Versions) get(ctx context.Context, name string) (*sandbox.ProjectVersion, error) {
 	obj, err := v.Get(v.own(ctx), name, &metav1.GetOptions{})

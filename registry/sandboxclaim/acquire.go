@@ -27,6 +27,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -49,6 +50,7 @@ type AcquireREST struct {
 	waiters     *Waiters
 	clock       clock.Clock
 	workspaces  Workspaces
+	snapshots   *records.Snapshots
 	variables   *variables
 	grants      *grants
 	maxKeep     time.Duration
@@ -183,6 +185,7 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 			replacesSession: ptr.Deref(spec.Declaration, sandbox.Declaration{}).ReplacesSession,
 			waitSeconds:     min(ptr.Deref(spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
 			keepWaiting:     spec.KeepWaiting,
+			fork:            spec.Fork,
 			options:         options,
 			dryRun:          dryrun.IsDryRun(options.DryRun),
 		},

@@ -33,6 +33,7 @@ type acquireRequest struct {
 	replacesSession string            // empty if the declaration names none
 	waitSeconds     int32
 	keepWaiting     bool
+	fork            bool
 	uid             types.UID // empty if any claim of the handle will do
 	replaces        types.UID // of a Failed claim that the caller wants replaced
 	keepSuspended   bool
@@ -59,6 +60,7 @@ type terms struct {
 	mount       mounts.Wanted
 	requestedBy *sandbox.RequestedBy
 	settings    v1alpha1.SandboxSettings
+	snapshot    *v1alpha1.SnapshotReference // what settings.snapshot means; nil until that is known
 }
 
 // history is what the call has done so far.

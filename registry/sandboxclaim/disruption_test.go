@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
@@ -56,16 +55,4 @@ func TestAcquire_AfterAClaimThatWasBound_SaysHowThatEnded(t *testing.T) {
 	}
 	assert.Nil(t, next(false))
 	assert.Equal(t, "The earlier sandbox of this conversation was deleted.", next(true).Message)
-}
-
-func TestPod_IsNotReached_UntilItsClaimRecordsItsRestart(t *testing.T) {
-	claim, s, pod := &v1alpha1.SandboxClaim{}, &v1alpha1.Sandbox{}, &corev1.Pod{}
-	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: v1alpha1.SandboxContainer, RestartCount: 1}}
-	assert.False(t, disruptionPending(claim, s, pod), "a Sandbox of an earlier release")
-	s.Status.Restarts = new(int32(0))
-	assert.True(t, disruptionPending(claim, s, pod))
-	s.Status.Restarts, s.Status.LastDisruption = new(int32(1)), &v1alpha1.Disruption{}
-	assert.True(t, disruptionPending(claim, s, pod))
-	claim.Status.LastDisruption = s.Status.LastDisruption
-	assert.False(t, disruptionPending(claim, s, pod))
 }

@@ -85,7 +85,7 @@ func withEachField[T any](base T) map[string]T {
 // newPermissiveWorld has a class that permits every setting, and with which each makes a difference.
 func newPermissiveWorld(t *testing.T) *world {
 	w := newWorld(t, 10)
-	class := &v1alpha1.SandboxClassSpec{Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true}}
+	class := &v1alpha1.SandboxClassSpec{Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true}, Snapshots: true}
 	class.AllowedSettings = &v1alpha1.AllowedSettings{
 		Images: []string{"example.com"}, MaxCPU: new(resource.MustParse("4")),
 		MaxMemory: new(resource.MustParse("4Gi")), MaxDisk: new(resource.MustParse("4Gi")),
@@ -124,6 +124,12 @@ func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testin
 	for name, settings := range cases {
 		t.Run(name, func(t *testing.T) {
 			w := newPermissiveWorld(t)
+			if settings.Snapshot != "" { // which brings its image
+				settings.Image = fieldSamples["Image"].(string)
+				w = withSnapshotOrigin(t, sandbox.SandboxSettings{Image: settings.Image})
+				w.taken("one", settings.Snapshot)
+				require.NoError(t, w.writes.delete(w.agent(), w.get(shellClaim)))
+			}
 			acquire := func(body *sandbox.SandboxAcquire) *sandbox.SandboxAcquireStatus {
 				t.Helper()
 				got, err := w.acquire(w.agent(), anyClaim, body)

@@ -35,6 +35,7 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 	info.ToolPort = port.Name
 	info.Image = class.Image
 	info.FullRoot = class.FullRoot
+	info.Snapshots = class.Snapshots
 	info.User = class.UserName()
 	if class.ToolServer != nil {
 		info.PreviewAddress = class.ToolServer.PreviewAddress

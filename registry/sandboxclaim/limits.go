@@ -69,7 +69,7 @@ type prerequisites struct {
 	want   *v1alpha1.SandboxSpec       // nil if the class does not exist
 	// revision is when the session's claims were counted.
 	revision int64
-	// sameRecord and sameSpec are true while record and want are up to date.
+	// sameRecord and sameSpec are true while record, and want and the claim's snapshot, are up to date.
 	sameRecord, sameSpec []txn.Condition
 }
 
@@ -90,6 +90,11 @@ func (a *acquisition) check(ctx context.Context, fresh *sandbox.SandboxClaim, ve
 	if read.want, read.sameSpec, err = a.bind(ctx, fresh, version); err != nil {
 		return read, err
 	}
+	sameSnapshot, err := a.checkSnapshot(ctx, fresh, read.want, version)
+	if err != nil {
+		return read, err
+	}
+	read.sameSpec = append(read.sameSpec, sameSnapshot...)
 	return read, a.applySettings(fresh, read.want)
 }
 

@@ -99,6 +99,8 @@ func acquireOnly(spec *sandbox.SandboxClaimSpec) string {
 		return "spec.requireNoEgress"
 	case spec.Settings != nil:
 		return "spec.settings"
+	case spec.SnapshotRef != nil:
+		return "spec.snapshotRef"
 	case spec.Enrolment != nil:
 		return "spec.enrolment"
 	}

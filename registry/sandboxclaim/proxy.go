@@ -202,16 +202,11 @@ func (find PodFinder) addresses(ctx context.Context, claim *sandbox.SandboxClaim
 	if err != nil && !apierrors.IsNotFound(err) {
 		return nil, nil, fmt.Errorf("finding the pod of claim %s: %w", claim.Name, err)
 	}
-	if err != nil || !s.IsFor(versionedClaim(claim)) || !hostobjects.Serves(s, pod) || disruptionPending(versionedClaim(claim), s, pod) {
+	versioned := versionedClaim(claim)
+	if err != nil || !s.IsFor(versioned) || !hostobjects.Serves(s, pod) || hostobjects.DisruptionPending(versioned, s, pod) {
 		return nil, nil, refusal.New(v1alpha1.StatusReasonNotBound, claim.Name, "the pod of claim %s is no longer ready; acquire it and wait", claim.Name)
 	}
 	return s, hostobjects.Addresses(s, pod.Status.PodIP), nil
-}
-
-// disruptionPending reports whether the pod has lost something that its claim does not record yet. A call that reached it would not be told.
-func disruptionPending(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
-	restarted := s.Status.Restarts != nil && hostobjects.Restarts(pod) > *s.Status.Restarts
-	return restarted || !lifecycle.KnowsDisruption(claim, s)
 }
 
 func (r *ProxyREST) forward(w http.ResponseWriter, request *http.Request, claim *sandbox.SandboxClaim, port, path string) error {

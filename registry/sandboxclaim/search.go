@@ -91,7 +91,8 @@ func matches(claim *v1alpha1.SandboxClaim, spec *sandbox.SandboxSearchSpec) bool
 		(spec.CreatedAfter == nil || !createdAt(claim).Time.Before(spec.CreatedAfter.Time))
 }
 
-// position is a claim's place in the order of a search. It never changes, so pages neither repeat nor skip a claim that exists all along.
+// position is an object's place in the order of a search. It never changes, so pages neither repeat nor skip an object
+// that exists all along.
 type position struct {
 	createdAt int64
 	uid       types.UID
@@ -111,25 +112,39 @@ func (p position) compare(other position, oldestFirst bool) int {
 	return -order
 }
 
-func (r *SearchREST) page(ctx context.Context, found []*v1alpha1.SandboxClaim, spec *sandbox.SandboxSearchSpec) (out sandbox.SandboxSearchStatus, _ error) {
-	if spec.Continue != "" {
-		micros, uid, _ := strings.Cut(spec.Continue, "_")
+// paging is what a search says about its page.
+type paging struct {
+	after       string // spec.continue
+	limit       int32
+	oldestFirst bool
+}
+
+// pageOf returns a page of what was found, and what continues the search; empty on the last page.
+func pageOf[T any](found []T, positionOf func(T) position, asked paging) (page []T, next string, _ error) {
+	if asked.after != "" {
+		micros, uid, _ := strings.Cut(asked.after, "_")
 		at, err := strconv.ParseInt(micros, 10, 64)
 		if err != nil {
-			return out, apierrors.NewBadRequest("spec.continue is not valid: send status.continue of the previous page")
+			return nil, "", apierrors.NewBadRequest("spec.continue is not valid: send status.continue of the previous page")
 		}
 		last := position{at, types.UID(uid)}
-		found = slices.DeleteFunc(found, func(claim *v1alpha1.SandboxClaim) bool { return positionOf(claim).compare(last, spec.OldestFirst) <= 0 })
+		found = slices.DeleteFunc(found, func(item T) bool { return positionOf(item).compare(last, asked.oldestFirst) <= 0 })
 	}
-	slices.SortFunc(found, func(a, b *v1alpha1.SandboxClaim) int { return positionOf(a).compare(positionOf(b), spec.OldestFirst) })
-	if limit := int(cmp.Or(spec.Limit, v1alpha1.MaxSearchLimit)); len(found) > limit {
-		found = found[:limit]
-		out.Continue = positionOf(found[limit-1]).String()
+	slices.SortFunc(found, func(a, b T) int { return positionOf(a).compare(positionOf(b), asked.oldestFirst) })
+	if limit := int(cmp.Or(asked.limit, v1alpha1.MaxSearchLimit)); len(found) > limit {
+		return found[:limit], positionOf(found[limit-1]).String(), nil
+	}
+	return found, "", nil
+}
+
+func (r *SearchREST) page(ctx context.Context, found []*v1alpha1.SandboxClaim, spec *sandbox.SandboxSearchSpec) (out sandbox.SandboxSearchStatus, err error) {
+	found, out.Continue, err = pageOf(found, positionOf, paging{spec.Continue, spec.Limit, spec.OldestFirst})
+	if err != nil {
+		return out, err
 	}
 	for _, claim := range found {
 		var s *v1alpha1.Sandbox
 		if claim.Status.SandboxName != "" {
-			var err error
 			if s, err = r.sandboxes(ctx, claim.Status.SandboxName); err != nil && !apierrors.IsNotFound(err) {
 				return out, err
 			}

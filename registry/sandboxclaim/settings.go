@@ -87,5 +87,6 @@ func (a *acquisition) adoptSettings(claim *sandbox.SandboxClaim) error {
 				"leave them out, or use a new session", claim.Name, setting)
 	}
 	a.terms.settings = has
+	a.terms.snapshot = (*v1alpha1.SnapshotReference)(claim.Spec.SnapshotRef)
 	return nil
 }

@@ -192,6 +192,9 @@ func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) 
 
 // create creates the handle's claim.
 func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) (progress, error) {
+	if err := a.resolveSnapshot(ctx); err != nil {
+		return a.notCreated(ctx, err)
+	}
 	fresh := a.newClaim()
 	if traceparent := spans.Traceparent(ctx); traceparent != "" {
 		fresh.Annotations = map[string]string{v1alpha1.AnnotationTraceparent: traceparent}
@@ -252,6 +255,7 @@ func (a *acquisition) newClaim() *sandbox.SandboxClaim {
 			DeclaredBy:      a.terms.mount.DeclaredBy,
 			RequestedBy:     (*v1alpha1.RequestedBy)(a.terms.requestedBy),
 			MaxInstances:    ptr.To(a.req.sandbox.Instances()),
+			SnapshotRef:     a.terms.snapshot,
 		},
 	}
 	lifecycle.SetSettings(&claim.Spec, a.terms.settings)

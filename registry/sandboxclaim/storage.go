@@ -47,6 +47,7 @@ type Config struct {
 	Pods           PodFinder
 	Sandboxes      SandboxFinder
 	Workspaces     Workspaces
+	Snapshots      *records.Snapshots
 	MaxKeep        time.Duration // how far ahead keepUntil may be
 	PreviewDomain  preview.Domain
 	// SendVariables gives the tool server at an address the variables of its claim.
@@ -70,6 +71,10 @@ type Storage struct {
 	Search  *SearchREST
 	Preview *PreviewREST
 	Waiters *Waiters // must run while the server serves
+
+	TakeSnapshot    *SnapshotTakeREST
+	SearchSnapshots *SnapshotSearchREST
+	RemoveSnapshot  *SnapshotRemoveREST
 
 	writes *claims
 }
@@ -136,13 +141,14 @@ func NewStorage(cfg Config) (*Storage, error) {
 	touch := &TouchREST{
 		claims: writes, callers: callers, pods: cfg.Pods, finding: fairshare.New[string](maxFinding), variables: variables, grants: grants, maxKeep: cfg.MaxKeep,
 	}
+	snapshots := snapshotActions{claims: writes, callers: callers, sandboxes: cfg.Sandboxes, snapshots: cfg.Snapshots}
 	return &Storage{
 		Claims: &REST{store},
 		Status: &status.REST{Store: &statusStore},
 		Acquire: &AcquireREST{
 			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
 			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, sessions: cfg.Sessions, keys: cfg.Keys,
-			variables: variables, grants: grants, maxKeep: cfg.MaxKeep, namespaces: cfg.Namespaces,
+			variables: variables, grants: grants, maxKeep: cfg.MaxKeep, namespaces: cfg.Namespaces, snapshots: cfg.Snapshots,
 		},
 		Enrol: &EnrolREST{
 			claims: writes, callers: callers, classes: cfg.Classes, connections: cfg.Connections, keys: cfg.Keys, waiters: waiters, defaultClass: cfg.EnrolmentClass,
@@ -155,8 +161,11 @@ func NewStorage(cfg Config) (*Storage, error) {
 		Proxy: &ProxyREST{
 			claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing, keys: cfg.Keys, variables: variables,
 		},
-		Waiters: waiters,
-		writes:  writes,
+		TakeSnapshot:    &SnapshotTakeREST{snapshots},
+		SearchSnapshots: &SnapshotSearchREST{snapshots},
+		RemoveSnapshot:  &SnapshotRemoveREST{snapshots},
+		Waiters:         waiters,
+		writes:          writes,
 	}, nil
 }
 

@@ -85,7 +85,7 @@ func bindTo(claim *sandbox.SandboxClaim, ready *v1alpha1.Sandbox, now metav1.Mic
 	lifecycle.NameSandbox(versioned, ready)
 	lifecycle.NoteDisruption(versioned, ready, now.Time)
 	lifecycle.CopyIsolation(versioned, ready)
-	lifecycle.SetStatus(versioned, lifecycle.Follow(ready), now)
+	lifecycle.SetStatus(versioned, lifecycle.FollowFor(versioned, ready), now)
 	copyStatus(versioned, claim)
 }
 
@@ -98,7 +98,12 @@ func (strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	claim, before := obj.(*sandbox.SandboxClaim), old.(*sandbox.SandboxClaim)
 	claim.Status = before.Status
 	claim.Generation = before.Generation
-	if claim.Spec.Settings == nil { // a client that does not know the field must still be able to update the claim
+	// A client that does not know these fields must still be able to update the claim.
+	if claim.Spec.Settings == nil {
+		claim.Spec.Settings = before.Spec.Settings
+	}
+	if claim.Spec.SnapshotRef == nil && before.Spec.SnapshotRef != nil {
+		claim.Spec.SnapshotRef = before.Spec.SnapshotRef
 		claim.Spec.Settings = before.Spec.Settings
 	}
 	if !apiequality.Semantic.DeepEqual(claim.Spec, before.Spec) {

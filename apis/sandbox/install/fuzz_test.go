@@ -41,6 +41,11 @@ func FuzzProjectVersion(f *testing.F) {
 	fuzzKind(f, "ProjectVersion")
 }
 
+func FuzzSandboxSnapshot(f *testing.F) {
+	f.Add([]byte(`{"spec":{"name":"a","settings":{"cpu":"2"},"keep":true},"status":{"phase":"Ready","bytes":1}}`))
+	fuzzKind(f, "SandboxSnapshot")
+}
+
 func FuzzWorkspaceDirectory(f *testing.F) {
 	f.Add([]byte(`{"spec":{"mount":{"role":"session"}},"status":{"previous":{"mount":{"role":"scratch"}},"missing":{"count":1}}}`))
 	fuzzKind(f, "WorkspaceDirectory")

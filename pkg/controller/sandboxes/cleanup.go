@@ -66,6 +66,7 @@ func (w *work) isNeededBy(owner client.Object) bool {
 	switch owner := owner.(type) {
 	case *v1alpha1.SandboxClaim:
 		w.boundAt = ptr.Deref(owner.Status.BoundAt, metav1.MicroTime{}).Time
+		w.snapshot = owner.Spec.SnapshotRef
 		if (s.Spec.PoolName != "" || lifecycle.Admitted(owner)) && owner.Status.SandboxName != s.Name {
 			w.requeueAfter = setup.Recheck // if the claim ends before it names this Sandbox, no event leads here
 		}

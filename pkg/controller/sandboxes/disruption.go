@@ -12,27 +12,36 @@ import (
 )
 
 // noteRestarts counts the restarts of a pod from when it is first ready. Those of a free Sandbox cost nobody anything.
-func (r *Reconciler) noteRestarts(s *v1alpha1.Sandbox, pod *corev1.Pod) {
+func (r *Reconciler) noteRestarts(w *work, pod *corev1.Pod) {
+	s := w.sandbox
 	counted, restarts := s.Status.Restarts, hostobjects.Restarts(pod)
 	switch {
 	case s.RunsOnce(), counted == nil && !hostobjects.PodReady(pod), counted != nil && restarts <= *counted:
 		return
-	case counted != nil && s.Spec.ClaimRef != nil:
+	case counted != nil && s.Spec.ClaimRef != nil && !w.awaitsFirstRestore():
 		s.Status.LastDisruption = hostobjects.Restart(s, pod, r.Clock.Now())
 	}
 	s.Status.Restarts = ptr.To(restarts)
 }
 
 // noteLoss records why a pod is replaced; lost is nil if it no longer exists. Nothing is lost with a pod that was never ready.
-func (r *Reconciler) noteLoss(ctx context.Context, s *v1alpha1.Sandbox, lost *corev1.Pod) {
+func (r *Reconciler) noteLoss(ctx context.Context, w *work, lost *corev1.Pod) {
+	s := w.sandbox
 	if s.RunsOnce() || s.Status.Restarts == nil && s.Status.Phase != v1alpha1.SandboxReady {
 		return
 	}
 	if remembered, known := r.lastStates.Get(podKey(s)); known && lost == nil {
 		lost = remembered.(*corev1.Pod)
 	}
-	s.Status.LastDisruption = hostobjects.Loss(s, r.withEviction(ctx, lost), r.Clock.Now())
+	if !w.awaitsFirstRestore() {
+		s.Status.LastDisruption = hostobjects.Loss(s, r.withEviction(ctx, lost), r.Clock.Now())
+	}
 	s.Status.Restarts = nil
+}
+
+// awaitsFirstRestore reports whether the Sandbox has never had its claim's snapshot, so that nobody has used it.
+func (w *work) awaitsFirstRestore() bool {
+	return w.snapshot != nil && w.sandbox.Status.Restored == nil
 }
 
 // withEviction returns a pod that has ended with the eviction that its status leaves out. If the container of an evicted pod exits with 0,

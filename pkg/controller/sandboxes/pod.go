@@ -74,6 +74,9 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 	if err := r.awaitVariables(ctx, w.sandbox, pod); err != nil {
 		return nil, lifecycle.Obstacle{}, err
 	}
+	if w.snapshot != nil && w.sandbox.Spec.Class.Snapshots { // otherwise the restore fails the Sandbox
+		hostobjects.AwaitSnapshot(pod, w.snapshot)
+	}
 	if obstacle, err := r.connect(ctx, w, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
 	}
@@ -188,7 +191,7 @@ func (r *Reconciler) replacePod(ctx context.Context, w *work, lost *corev1.Pod) 
 	if ended, err := r.endRun(ctx, s, lost); ended {
 		return nil, lifecycle.Obstacle{}, err
 	}
-	r.noteLoss(ctx, s, lost)
+	r.noteLoss(ctx, w, lost)
 	if err := r.deleteSlices(ctx, s); err != nil { // the Service must not send requests to the lost pod
 		return nil, lifecycle.Obstacle{}, err
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
@@ -66,6 +67,8 @@ type Reconciler struct {
 	failedMounts *expiring.Expiring
 	// toolServers asks new pods whether they are ready.
 	toolServers *toolServers
+	// restores has the snapshots that are being restored.
+	restores transfers.Table
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -77,6 +80,8 @@ type work struct {
 	egress          *egress
 	// boundAt is when the Sandbox's claim was first Bound; zero if it never was.
 	boundAt time.Time
+	// snapshot is what the Sandbox's claim starts from; nil if nothing.
+	snapshot *v1alpha1.SnapshotReference
 	// resumes says that the Sandbox was suspended, so that it lacks its NetworkPolicy.
 	resumes bool
 	// clusterIP is the address of the Sandbox's Service; empty until there is one.
@@ -91,10 +96,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	err = r.Own.Get(ctx, request.NamespacedName, s)
 	switch {
 	case apierrors.IsNotFound(err):
+		r.restores.Forget(request.NamespacedName)
 		return reconcile.Result{}, r.removeLeftovers(ctx, request.NamespacedName)
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("reading a Sandbox: %w", err)
 	case s.DeletionTimestamp != nil:
+		r.restores.Forget(request.NamespacedName)
 		return r.remove(ctx, s)
 	}
 	w := &work{sandbox: s, before: s.DeepCopy()}
@@ -165,12 +172,17 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 		seen.Pod = hostobjects.ObservePod(pod)
 		pod = r.withOwnReadiness(w, pod)
 		r.learnUserFiles(ctx, s, pod)
-		r.noteRestarts(s, pod)
+		r.noteRestarts(w, pod)
 		if seen.Routed, seen.Obstacle, err = r.route(ctx, w, pod); err != nil {
 			return seen, err
 		}
 		s.Status.NodeName = pod.Spec.NodeName
 		seen.VolumeFailure = r.volumeFailure(ctx, w, pod)
+	}
+	if seen.Routed {
+		if seen.Obstacle, err = r.restoreSnapshot(ctx, w, pod); err != nil {
+			return seen, err
+		}
 	}
 	err = errors.Join(r.reportAddresses(ctx, w, pod), r.reportIsolation(ctx, w, policy, &seen))
 	return seen, err

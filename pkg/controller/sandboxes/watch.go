@@ -63,6 +63,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 	err := builder.ControllerManagedBy(to.Manager).Named("sandbox").WithOptions(to.Options(workers)).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, setup.Itself, notReadyFirst, notOwnStatus(), predicate.Not(setup.Taken()))).
 		WatchesRawSource(setup.WatchBatched(own, &v1alpha1.Sandbox{}, setup.Itself, setup.TakenDelay, setup.Taken())).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ifSnapshots, nil, setup.Taken())).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.SandboxClaim{}, sandboxOfClaim, nil, claimEnds())).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentSession{}, sandboxOfSession, nil, sessionGoes())).
 		WatchesRawSource(setup.Watch(host, &corev1.Pod{}, sandboxOf, podPriority, r.rememberLastState(), podStateChanged())).
@@ -75,6 +76,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		WatchesRawSource(setup.Watch[client.Object](host, &appsv1.Deployment{}, r.usingProxy, nil)).
 		WatchesRawSource(setup.Watch[client.Object](host, &corev1.Service{}, r.usingProxy, nil)).
 		WatchesRawSource(source.Func(r.toolServers.start)).
+		WatchesRawSource(&r.restores).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("building the controller of Sandboxes: %w", err)
@@ -134,6 +136,14 @@ func sandboxOfClaim(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile
 		return setup.Named(claim.Namespace, claim.Status.SandboxName)
 	}
 	return setup.Named(claim.Namespace, hostobjects.Name(claim.RuntimeName(), claim.UID)) // its status may not have the name yet
+}
+
+// ifSnapshots returns the request for a Sandbox whose new claim may be waiting for a restore, which must not be put off.
+func ifSnapshots(ctx context.Context, s *v1alpha1.Sandbox) []reconcile.Request {
+	if !s.Spec.Class.Snapshots {
+		return nil
+	}
+	return setup.Itself(ctx, s)
 }
 
 func sandboxOfSession(_ context.Context, s *v1alpha1.AgentSession) []reconcile.Request {

@@ -70,6 +70,7 @@ type Clusters struct {
 	Network                     Network
 	Platform                    hostobjects.Platform
 	Sessions                    Sessions
+	Snapshots                   Snapshots
 	// Keys gives the server's own keys.
 	Keys func() keys.Ring
 }

@@ -79,7 +79,7 @@ func New(t *testing.T, objects ...client.Object) *World {
 			WithIndex(&corev1.Event{}, "involvedObject.uid", func(e client.Object) []string { return []string{string(e.(*corev1.Event).InvolvedObject.UID)} }).
 			WithIndex(&corev1.Event{}, "reason", func(e client.Object) []string { return []string{e.(*corev1.Event).Reason} }).
 			WithIndex(&corev1.Event{}, "involvedObject.name", func(e client.Object) []string { return []string{e.(*corev1.Event).InvolvedObject.Name} }).Build(),
-		own:  newStore(ownScheme).Build(),
+		own:  newStore(ownScheme).WithIndex(&v1alpha1.SandboxClaim{}, "spec.agentRuntimeRef.name", runtimeOfClaim).Build(),
 		told: events.NewFakeRecorder(100), indexes: map[string]client.IndexerFunc{},
 	}
 	w.Clusters = setup.Clusters{Host: w.cluster(w.host), Own: w.cluster(w.own), Events: setup.Events{Recorder: w.told}, Clock: w.Now,
@@ -100,6 +100,11 @@ func newStore(kinds *runtime.Scheme) *fake.ClientBuilder {
 // onHostNetwork implements a field selector that API servers support for pods.
 func onHostNetwork(pod client.Object) []string {
 	return []string{strconv.FormatBool(pod.(*corev1.Pod).Spec.HostNetwork)}
+}
+
+// runtimeOfClaim implements a field selector that our server supports for claims.
+func runtimeOfClaim(claim client.Object) []string {
+	return []string{claim.(*v1alpha1.SandboxClaim).RuntimeName()}
 }
 
 func (w *World) cluster(api client.WithWatch) setup.Cluster {

@@ -1,0 +1,127 @@
+package sandboxes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+)
+
+// errTagMoved ends the restore into a pooled pod whose image has the snapshot's tag, but another digest.
+var errTagMoved = &lifecycle.TransferFailure{Reason: v1alpha1.ReasonRestoring, Message: "it needs a pod with the snapshot's image"}
+
+// restoreSnapshot gives each new container of a Sandbox the snapshot of its claim, and returns an obstacle until that is done.
+func (r *Reconciler) restoreSnapshot(ctx context.Context, w *work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
+	s, key := w.sandbox, client.ObjectKeyFromObject(w.sandbox)
+	container := v1alpha1.RestoredContainer{PodUID: pod.UID, Restarts: hostobjects.Restarts(pod)}
+	if w.snapshot == nil || ptr.Equal(s.Status.Restored, &container) {
+		r.restores.Forget(key)
+		return lifecycle.Obstacle{}, nil
+	}
+	transfer := r.restores.Get(key, container)
+	switch {
+	case transfer == nil:
+		order := restoreOrder{Clusters: r.Clusters, sandbox: s.DeepCopy(), snapshot: *w.snapshot, container: container}
+		r.restores.Run(key, container, order.attempt)
+		return lifecycle.Restoring(lifecycle.Transfer{}), nil
+	case transfer.Done:
+		s.Status.Restored = &container
+		return lifecycle.Obstacle{}, nil
+	case transfer.Failure == errTagMoved:
+		if _, obstacle, err := r.replacePod(ctx, w, pod); err != nil || obstacle.Exists() {
+			return obstacle, err
+		}
+	}
+	return lifecycle.Restoring(*transfer), nil
+}
+
+// restoreOrder restores a snapshot into one container.
+type restoreOrder struct {
+	setup.Clusters
+	sandbox   *v1alpha1.Sandbox
+	snapshot  v1alpha1.SnapshotReference
+	container v1alpha1.RestoredContainer
+}
+
+// attempt may be repeated, because the tool server can unpack an archive over a part of itself. If it never succeeds,
+// the claim expires as any Pending one does.
+func (o restoreOrder) attempt(ctx context.Context, progress func(int64)) (lifecycle.Transfer, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.Snapshots.Timeout)
+	defer cancel()
+	snapshot, err := o.readSnapshot(ctx)
+	if err != nil {
+		return lifecycle.Transfer{}, err
+	}
+	store, err := o.SnapshotStore(ctx)
+	if err != nil {
+		return lifecycle.Transfer{}, err
+	}
+	pod, err := o.findPod(ctx, snapshot)
+	if err != nil {
+		return lifecycle.Transfer{}, err
+	}
+	earlier := o.sandbox.Status.Restored
+	err = store.Restore(ctx, snapshotapi.Restore{
+		Key:            setup.ArchiveOf(snapshot),
+		Pod:            pod,
+		Archive:        snapshotapi.Archive{Bytes: snapshot.Status.Bytes, SHA256: snapshot.Status.Hash},
+		KeepVolumes:    earlier != nil && earlier.PodUID == o.container.PodUID,
+		TimeoutSeconds: int64(o.Snapshots.Timeout.Seconds()),
+	}, progress)
+	switch snapshotapi.CauseOf(err) {
+	case snapshotapi.Damaged, snapshotapi.RefusedByPod, snapshotapi.TimedOut:
+		err = o.failure(v1alpha1.ReasonRestoreFailed, err.Error())
+	default:
+	}
+	return lifecycle.Transfer{}, err
+}
+
+// readSnapshot also checks the class, which may have changed since the claim was created.
+func (o restoreOrder) readSnapshot(ctx context.Context) (*v1alpha1.SandboxSnapshot, error) {
+	snapshot := &v1alpha1.SandboxSnapshot{}
+	err := o.Own.Live.Get(ctx, client.ObjectKey{Namespace: o.sandbox.Namespace, Name: o.snapshot.Name}, snapshot)
+	switch {
+	case client.IgnoreNotFound(err) != nil:
+		return nil, err
+	case snapshot.UID != o.snapshot.UID:
+		return nil, o.failure(v1alpha1.ReasonRestoreFailed, "it no longer exists")
+	}
+	if why := lifecycle.NotRestorable(snapshot, &o.sandbox.Spec); why != "" {
+		return nil, o.failure(v1alpha1.ReasonSnapshotNotRestorable, why)
+	}
+	return snapshot, nil
+}
+
+// findPod reads live, because the pod's address must not be stale, and the cache drops its image.
+func (o restoreOrder) findPod(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (snapshotapi.Pod, error) {
+	pod := &corev1.Pod{}
+	if err := o.Host.Live.Get(ctx, podKey(o.sandbox), pod); client.IgnoreNotFound(err) != nil {
+		return snapshotapi.Pod{}, err
+	}
+	target, image, runs := hostobjects.SnapshotTarget(o.sandbox, pod)
+	if !runs || pod.UID != o.container.PodUID || hostobjects.Restarts(pod) != o.container.Restarts {
+		return target, errors.New("its container is not running")
+	}
+	switch lifecycle.CompareImage(image, snapshot) {
+	case lifecycle.ImageReplaceable:
+		return target, errTagMoved
+	case lifecycle.ImageUnavailable:
+		return target, o.failure(v1alpha1.ReasonSnapshotNotRestorable, fmt.Sprintf("it needs the image %s, but %s is now %s: "+
+			"give the nodes the earlier image, or take a new snapshot", snapshot.Status.ImageID, image.Name, image.ID))
+	default:
+		return target, nil
+	}
+}
+
+func (o restoreOrder) failure(reason, why string) error {
+	return &lifecycle.TransferFailure{Reason: reason, Message: fmt.Sprintf("snapshot %s cannot be restored: %s", o.snapshot.Name, why)}
+}

@@ -1,0 +1,169 @@
+package sandboxes
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+)
+
+var (
+	restored     = snapshotapi.Report{Done: true}
+	movedImageID = strings.ReplaceAll(setuptest.ImageID, "1111", "2222")
+)
+
+// restoreWorld has a Sandbox of a class with snapshots, and a snapshot.
+type restoreWorld struct {
+	*world
+	store       *setuptest.Store
+	snapshot    *v1alpha1.SandboxSnapshot
+	awaitQueued func()
+}
+
+func newRestoreWorld(t *testing.T) restoreWorld {
+	w := restoreWorld{world: newWorld(t, setuptest.WithSnapshots), snapshot: setuptest.ReadySnapshot("base")}
+	w.store = w.InstallStore()
+	w.r.Snapshots = w.Snapshots
+	w.awaitQueued = w.StartTransfers(&w.r.restores)
+	return w
+}
+
+// claimsSnapshot makes the claim one that starts from the snapshot. If the pod exists already, it is like a pooled one.
+func (w restoreWorld) claimsSnapshot() {
+	w.Create(w.snapshot)
+	setuptest.Update(w.World, "a", &v1alpha1.SandboxClaim{}, func(claim *v1alpha1.SandboxClaim) {
+		claim.Spec.SnapshotRef = lifecycle.ReferenceTo(w.snapshot)
+	})
+}
+
+func (w restoreWorld) runs(number, imageID string, restarts int32) {
+	w.pod(number, func(pod *corev1.Pod) { setuptest.Running(pod, imageID, restarts) })
+}
+
+// restores starts a restore, has the store answer its orders, and returns the last of them.
+func (w restoreWorld) restores(answers ...snapshotapi.Report) (order snapshotapi.Restore) {
+	w.Helper()
+	_, err := w.r.Reconcile(w.Context(), setup.Named(setuptest.Namespace, w.name)[0])
+	require.NoError(w, err)
+	require.Equal(w, v1alpha1.SandboxPending, w.status().Phase)
+	require.Equal(w, v1alpha1.ReasonRestoring, w.ready().Reason)
+	for _, answer := range answers {
+		w.store.Answer(&order, answer)
+	}
+	w.awaitQueued()
+	w.settle()
+	return order
+}
+
+func (w restoreWorld) container(number string) corev1.Container {
+	return w.pod(number, func(*corev1.Pod) {}).Spec.Containers[0]
+}
+
+func TestSnapshots_OnlyTheToolServersPortIsOpenToTheStore(t *testing.T) {
+	admitsStore := func(w *world) (ports []networkingv1.NetworkPolicyPort) {
+		w.settle()
+		policy := &networkingv1.NetworkPolicy{}
+		require.True(t, w.Read(w.name, policy))
+		for _, rule := range policy.Spec.Ingress {
+			if strings.Contains(rule.String(), snapshotapi.StoreName) {
+				ports = append(ports, rule.Ports...)
+			}
+		}
+		return ports
+	}
+	assert.Empty(t, admitsStore(newWorld(t)))
+	ports := admitsStore(newWorld(t, setuptest.WithSnapshots, func(s *v1alpha1.Sandbox) {
+		s.Spec.Class.Ports = append(s.Spec.Class.Ports, v1alpha1.ClassPort{Name: "web", Port: 3000})
+	}))
+	require.Len(t, ports, 1)
+	assert.Equal(t, 8080, ports[0].Port.IntValue())
+}
+
+func TestRestore_ANewPodHasTheImagesDigest_AndIsReadyOnlyWithTheWholeArchive(t *testing.T) {
+	w := newRestoreWorld(t)
+	w.claimsSnapshot()
+	w.settle()
+	assert.Equal(t, setuptest.ImageID, w.container("-0").Image)
+	assert.Subset(t, w.container("-0").Command, []string{"--await-snapshot", "--snapshot-volume=/tmp"})
+
+	w.runs("-0", setuptest.ImageID, 0)
+	order := w.restores(snapshotapi.Report{Error: snapshotapi.Errorf(snapshotapi.Interrupted, "broken")}, restored)
+	assert.Equal(t, snapshotapi.Archive{Bytes: 100, SHA256: "abc"}, order.Archive)
+	assert.Equal(t, "uid-of-base", order.Key.UID)
+	assert.False(t, order.KeepVolumes)
+	assert.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
+}
+
+func TestRestore_ARestartKeepsTheVolumes_AndANewPodGetsEverything(t *testing.T) {
+	w := newRestoreWorld(t)
+	w.claimsSnapshot()
+	w.settle()
+	w.runs("-0", setuptest.ImageID, 0)
+	w.restores(restored)
+
+	w.runs("-0", setuptest.ImageID, 1)
+	assert.True(t, w.restores(restored).KeepVolumes)
+	assert.Equal(t, v1alpha1.ReasonRestarted, w.status().LastDisruption.Reason)
+
+	w.Delete(w.name+"-0", &corev1.Pod{})
+	w.settle()
+	w.runs("-1", setuptest.ImageID, 0)
+	assert.False(t, w.restores(restored).KeepVolumes)
+	assert.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
+}
+
+func TestRestore_APooledPodWhoseTagHasMoved_IsReplacedWithoutANotice(t *testing.T) {
+	w := newRestoreWorld(t)
+	w.settle()
+	w.runs("-0", movedImageID, 0)
+	w.settle()
+	w.claimsSnapshot()
+	w.restores()
+	assert.Equal(t, setuptest.ImageID, w.container("-1").Image)
+
+	w.runs("-1", setuptest.ImageID, 0)
+	w.restores(restored)
+	assert.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
+	assert.Nil(t, w.status().LastDisruption)
+}
+
+func TestRestore_ThatCannotSucceed_FailsTheSandbox(t *testing.T) {
+	for name, test := range map[string]struct {
+		change       func(*v1alpha1.SandboxSnapshot)
+		answers      []snapshotapi.Report
+		reason, says string
+	}{
+		"a corrupt archive": {
+			change:  func(*v1alpha1.SandboxSnapshot) {},
+			answers: []snapshotapi.Report{{Error: snapshotapi.Errorf(snapshotapi.Damaged, "its hash is wrong")}},
+			reason:  v1alpha1.ReasonRestoreFailed, says: "its hash is wrong",
+		},
+		"an image without a digest has changed": {
+			change: func(s *v1alpha1.SandboxSnapshot) { s.Status.ImageID = "sha256:" + strings.Repeat("3", 64) },
+			reason: v1alpha1.ReasonSnapshotNotRestorable, says: "it needs the image sha256:333",
+		},
+		"the class has changed": {
+			change: func(s *v1alpha1.SandboxSnapshot) { s.Spec.FullRoot = true },
+			reason: v1alpha1.ReasonSnapshotNotRestorable, says: "fullRoot",
+		},
+	} {
+		w := newRestoreWorld(t)
+		test.change(w.snapshot)
+		w.claimsSnapshot()
+		w.settle()
+		w.runs("-0", setuptest.ImageID, 0)
+		w.restores(test.answers...)
+		assert.Equal(t, v1alpha1.SandboxFailed, w.status().Phase, name)
+		assert.Equal(t, test.reason, w.ready().Reason, name)
+		assert.Contains(t, w.ready().Message, test.says, name)
+	}
+}

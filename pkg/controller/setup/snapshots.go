@@ -1,0 +1,45 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+)
+
+// Snapshots has what the server's flags say about snapshots.
+type Snapshots struct {
+	lifecycle.SnapshotLimits
+	// TokenFile has the token that the server shows to the store.
+	TokenFile string
+}
+
+// ErrNoSnapshotStore means that the store's Service does not exist.
+var ErrNoSnapshotStore = errors.New("the snapshot store is not installed: an administrator can add it with the chart's " +
+	"value snapshots.enabled, or by applying this release's install.yaml")
+
+// SnapshotStore returns a client of the store. It dials the Service's address, because a cluster need not have DNS.
+func (c Clusters) SnapshotStore(ctx context.Context) (snapshotapi.Client, error) {
+	service := &corev1.Service{}
+	err := c.Host.Get(ctx, client.ObjectKey{Namespace: c.ServerNamespace, Name: snapshotapi.StoreName}, service)
+	if client.IgnoreNotFound(err) != nil {
+		return snapshotapi.Client{}, fmt.Errorf("reading the Service of the snapshot store: %w", err)
+	}
+	if net.ParseIP(service.Spec.ClusterIP) == nil || len(service.Spec.Ports) == 0 {
+		return snapshotapi.Client{}, ErrNoSnapshotStore
+	}
+	address := net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(service.Spec.Ports[0].Port)))
+	return snapshotapi.Client{Address: address, TokenFile: c.Snapshots.TokenFile}, nil
+}
+
+// ArchiveOf returns the store's key for a SandboxSnapshot.
+func ArchiveOf(snapshot client.Object) snapshotapi.Key {
+	return snapshotapi.Key{Namespace: snapshot.GetNamespace(), UID: string(snapshot.GetUID())}
+}

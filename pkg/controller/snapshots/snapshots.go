@@ -1,0 +1,250 @@
+// Package snapshots has the store take each SandboxSnapshot, deletes those that have expired or lost their name, and
+// removes an archive once no claim needs it. It does not restore them: controller/sandboxes does.
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/klog/v2"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
+)
+
+const (
+	workers = 8
+	// bySnapshot indexes claims by the UID of the snapshot that they started from, and byName snapshots by their name.
+	bySnapshot = "snapshot"
+	byName     = "name"
+)
+
+// Reconciler reconciles SandboxSnapshots.
+type Reconciler struct {
+	setup.Clusters
+	transfers transfers.Table
+	// accounting keeps two snapshots from both getting the last bytes of their namespace.
+	accounting sync.Mutex
+}
+
+var _ reconcile.Reconciler = &Reconciler{}
+
+// Add adds the controller to the manager.
+func Add(ctx context.Context, to setup.Clusters) error {
+	if err := addIndexes(ctx, to); err != nil {
+		return fmt.Errorf("indexing claims and snapshots: %w", err)
+	}
+	r := &Reconciler{Clusters: to}
+	comesOrGoes := predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
+		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool { return e.ObjectOld.UID != e.ObjectNew.UID },
+	}
+	err := builder.ControllerManagedBy(to.Manager).Named("snapshots").WithOptions(to.Options(workers)).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxSnapshot{}, setup.Itself, nil)).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, snapshotOf, nil, comesOrGoes)).
+		WatchesRawSource(&r.transfers).
+		Complete(r)
+	if err != nil {
+		return fmt.Errorf("building the controller of snapshots: %w", err)
+	}
+	return nil
+}
+
+func addIndexes(ctx context.Context, to setup.Clusters) error {
+	ofClaim := func(o client.Object) []string {
+		if ref := o.(*v1alpha1.SandboxClaim).Spec.SnapshotRef; ref != nil {
+			return []string{string(ref.UID)}
+		}
+		return nil
+	}
+	ofSnapshot := func(o client.Object) []string { return []string{o.(*v1alpha1.SandboxSnapshot).Spec.Name} }
+	return errors.Join(
+		to.Own.Cache.IndexField(ctx, &v1alpha1.SandboxClaim{}, bySnapshot, ofClaim),
+		to.Own.Cache.IndexField(ctx, &v1alpha1.SandboxSnapshot{}, byName, ofSnapshot))
+}
+
+func snapshotOf(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile.Request {
+	if claim.Spec.SnapshotRef == nil {
+		return nil
+	}
+	return setup.Named(claim.Namespace, claim.Spec.SnapshotRef.Name)
+}
+
+// Reconcile reconciles one snapshot.
+func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (result reconcile.Result, err error) {
+	snapshot := &v1alpha1.SandboxSnapshot{}
+	switch err = r.Own.Get(ctx, request.NamespacedName, snapshot); {
+	case apierrors.IsNotFound(err):
+		r.transfers.Forget(request.NamespacedName)
+		return result, nil
+	case err != nil:
+		return result, fmt.Errorf("reading a snapshot: %w", err)
+	case snapshot.DeletionTimestamp != nil:
+		r.transfers.Forget(request.NamespacedName)
+		result, err = r.finalize(ctx, snapshot)
+	case snapshot.Status.Phase.Ended():
+		r.transfers.Forget(request.NamespacedName)
+		result, err = r.retain(ctx, snapshot)
+	default:
+		err = r.advance(ctx, snapshot)
+	}
+	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+		return reconcile.Result{RequeueAfter: setup.Soon}, nil
+	}
+	return result, err
+}
+
+// advance starts a snapshot's transfer, or reports how that goes.
+func (r *Reconciler) advance(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) error {
+	key, before := client.ObjectKeyFromObject(snapshot), snapshot.Status.Phase
+	if err := r.account(ctx, snapshot); err != nil {
+		return err
+	}
+	if snapshot.Status.Phase.Ended() {
+		metrics.Snapshots.WithLabelValues(snapshot.Status.Reason).Inc()
+	}
+	switch phase := snapshot.Status.Phase; {
+	case phase == v1alpha1.SnapshotRunning && before != phase:
+		r.transfers.Run(key, snapshot.UID, r.take(snapshot))
+	case phase == v1alpha1.SnapshotFailed && before == v1alpha1.SnapshotRunning:
+		r.transfers.Forget(key)
+		if err := r.removeArchive(ctx, snapshot); err != nil { // its expiry tries again
+			klog.FromContext(ctx).Error(err, "The archive of a failed snapshot was not removed", "snapshot", klog.KObj(snapshot))
+		}
+	}
+	return nil
+}
+
+// account writes the status of an unfinished snapshot, which depends on the size of the others.
+func (r *Reconciler) account(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) error {
+	r.accounting.Lock()
+	defer r.accounting.Unlock()
+	var all v1alpha1.SandboxSnapshotList
+	if err := r.Own.List(ctx, &all, client.InNamespace(snapshot.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return fmt.Errorf("listing the snapshots of namespace %s: %w", snapshot.Namespace, err)
+	}
+	facts := r.facts(snapshot)
+	facts.Transfer = r.transfers.Get(client.ObjectKeyFromObject(snapshot), snapshot.UID)
+	for _, other := range setup.Pointers(all.Items) {
+		if other.UID != snapshot.UID {
+			facts.OtherBytes += other.Status.Bytes
+		}
+	}
+	return r.write(ctx, snapshot, facts.NextStatus())
+}
+
+func (r *Reconciler) facts(snapshot *v1alpha1.SandboxSnapshot) lifecycle.SnapshotFacts {
+	return lifecycle.SnapshotFacts{Snapshot: snapshot, Limits: r.Snapshots.SnapshotLimits, Now: r.Clock.Now()}
+}
+
+func (r *Reconciler) write(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot, status v1alpha1.SandboxSnapshotStatus) error {
+	if equality.Semantic.DeepEqual(snapshot.Status, status) {
+		return nil
+	}
+	patch := client.MergeFromWithOptions(snapshot.DeepCopy(), client.MergeFromWithOptimisticLock{})
+	snapshot.Status = status
+	return r.Own.Patch(ctx, snapshot, patch)
+}
+
+// retain postpones the expiry of a finished snapshot that is in use, and deletes what has expired or lost its name.
+func (r *Reconciler) retain(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (_ reconcile.Result, err error) {
+	if err := r.deleteSuperseded(ctx, snapshot); err != nil {
+		return reconcile.Result{}, err
+	}
+	facts := r.facts(snapshot)
+	if facts.InUse, err = r.inUse(ctx, snapshot); err != nil {
+		return reconcile.Result{}, err
+	}
+	next := facts.NextStatus()
+	expired, after := facts.Expired(next)
+	if expired {
+		klog.FromContext(ctx).Info("Deleting a snapshot that has expired", "snapshot", klog.KObj(snapshot))
+		return reconcile.Result{}, r.Own.Delete(ctx, snapshot, setup.AsRead(snapshot))
+	}
+	return reconcile.Result{RequeueAfter: after}, r.write(ctx, snapshot, next)
+}
+
+func (r *Reconciler) deleteSuperseded(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) error {
+	if snapshot.Spec.Name == "" {
+		return nil
+	}
+	var named v1alpha1.SandboxSnapshotList
+	err := r.Own.List(ctx, &named, client.InNamespace(snapshot.Namespace), client.MatchingFields{byName: snapshot.Spec.Name})
+	_, superseded := lifecycle.SplitSuperseded(setup.Pointers(named.Items))
+	for _, older := range superseded {
+		err = errors.Join(err, client.IgnoreNotFound(r.Own.Delete(ctx, older, client.Preconditions{UID: &older.UID})))
+	}
+	return err
+}
+
+func (r *Reconciler) inUse(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (bool, error) {
+	var claims v1alpha1.SandboxClaimList
+	err := r.Own.List(ctx, &claims, client.InNamespace(snapshot.Namespace),
+		client.MatchingFields{bySnapshot: string(snapshot.UID)}, client.Limit(1), client.UnsafeDisableDeepCopy)
+	return len(claims.Items) > 0, err
+}
+
+// isNeeded reports whether a claim needs the archive of a snapshot that is being deleted. No claim is created after the
+// deletion, but the cache may still lack one from just before it.
+func (r *Reconciler) isNeeded(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (bool, error) {
+	if snapshot.Status.Phase != v1alpha1.SnapshotReady {
+		return false, nil
+	}
+	if used, err := r.inUse(ctx, snapshot); used || err != nil {
+		return used, err
+	}
+	var claims v1alpha1.SandboxClaimList
+	err := r.Own.Live.List(ctx, &claims, client.InNamespace(snapshot.Namespace),
+		client.MatchingFields{"spec.agentRuntimeRef.name": snapshot.RuntimeName()})
+	uses := func(claim v1alpha1.SandboxClaim) bool {
+		return claim.Spec.SnapshotRef != nil && claim.Spec.SnapshotRef.UID == snapshot.UID
+	}
+	return slices.ContainsFunc(claims.Items, uses), err
+}
+
+// finalize removes the archive of a snapshot that is being deleted, and then its finalizer.
+func (r *Reconciler) finalize(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (reconcile.Result, error) {
+	if !controllerutil.ContainsFinalizer(snapshot, v1alpha1.FinalizerArchive) {
+		return reconcile.Result{}, nil
+	}
+	if needed, err := r.isNeeded(ctx, snapshot); needed || err != nil {
+		return reconcile.Result{}, err // the end of the claim queues the snapshot again
+	}
+	if wait := lifecycle.UntilArchiveSettles(snapshot, r.Clock.Now()); wait > 0 {
+		return reconcile.Result{RequeueAfter: wait}, nil
+	}
+	err := r.removeArchive(ctx, snapshot)
+	if errors.Is(err, setup.ErrNoSnapshotStore) && snapshot.Status.Phase != v1alpha1.SnapshotReady {
+		err = nil // an attempt without a store must not keep its namespace from being deleted
+	}
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	patch := client.MergeFromWithOptions(snapshot.DeepCopy(), client.MergeFromWithOptimisticLock{})
+	controllerutil.RemoveFinalizer(snapshot, v1alpha1.FinalizerArchive)
+	return reconcile.Result{}, r.Own.Patch(ctx, snapshot, patch)
+}
+
+func (r *Reconciler) removeArchive(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) error {
+	store, err := r.SnapshotStore(ctx)
+	if err == nil {
+		err = store.Delete(ctx, setup.ArchiveOf(snapshot))
+	}
+	if err != nil {
+		return fmt.Errorf("removing the archive of snapshot %s/%s: %w", snapshot.Namespace, snapshot.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,110 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+)
+
+var errPodLost = &lifecycle.TransferFailure{
+	Reason: v1alpha1.ReasonOriginLost, Message: "the sandbox's pod ended or was restarted before the snapshot began",
+}
+
+// take returns the attempt to take a snapshot. It is repeated only while the store has not started it.
+func (r *Reconciler) take(snapshot *v1alpha1.SandboxSnapshot) transfers.Attempt {
+	deadline := time.Now().Add(r.Snapshots.Timeout) // the machine's clock, as for the connections
+	return func(ctx context.Context, progress func(int64)) (lifecycle.Transfer, error) {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		taken, err := r.order(ctx, snapshot, time.Until(deadline), progress)
+		if err == nil {
+			return taken, nil
+		}
+		return taken, r.explain(err, ctx.Err() != nil)
+	}
+}
+
+func (r *Reconciler) order(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot, timeout time.Duration,
+	progress func(int64)) (lifecycle.Transfer, error) {
+	store, err := r.SnapshotStore(ctx)
+	if err != nil {
+		return lifecycle.Transfer{}, err
+	}
+	pod, imageID, err := r.findOrigin(ctx, snapshot)
+	if err != nil {
+		return lifecycle.Transfer{}, err
+	}
+	startedAt := r.Clock.Now()
+	archive, err := store.Take(ctx, snapshotapi.Take{
+		Key: setup.ArchiveOf(snapshot), Pod: pod, MaxBytes: r.Snapshots.MaxBytes, TimeoutSeconds: int64(timeout.Seconds()) + 1,
+	}, progress)
+	return lifecycle.Transfer{Bytes: archive.Bytes, SHA256: archive.SHA256, ImageID: imageID, StartedAt: startedAt}, err
+}
+
+// findOrigin returns the pod that a snapshot is taken from, and its image. It reads live, because the pod's address must
+// not be stale.
+func (r *Reconciler) findOrigin(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (snapshotapi.Pod, string, error) {
+	named := func(name string) client.ObjectKey { return client.ObjectKey{Namespace: snapshot.Namespace, Name: name} }
+	claim := &v1alpha1.SandboxClaim{}
+	if err := r.Own.Live.Get(ctx, named(snapshot.Spec.Origin.ClaimName), claim); client.IgnoreNotFound(err) != nil {
+		return snapshotapi.Pod{}, "", err
+	}
+	if loss := lifecycle.OriginLoss(snapshot, claim); loss != "" {
+		return snapshotapi.Pod{}, "", &lifecycle.TransferFailure{Reason: v1alpha1.ReasonOriginLost, Message: loss}
+	}
+	s, pod := &v1alpha1.Sandbox{}, &corev1.Pod{}
+	err := r.Own.Live.Get(ctx, named(claim.Status.SandboxName), s)
+	if err == nil {
+		err = r.Host.Live.Get(ctx, named(s.Status.PodName), pod)
+	}
+	if err != nil && !apierrors.IsNotFound(err) {
+		return snapshotapi.Pod{}, "", err
+	}
+	target, image, runs := hostobjects.SnapshotTarget(s, pod)
+	if !runs || !s.IsFor(claim) || hostobjects.DisruptionPending(claim, s, pod) {
+		return snapshotapi.Pod{}, "", errPodLost
+	}
+	if ref := claim.Spec.SnapshotRef; ref != nil { // the same image, and perhaps a better name for it
+		image.ID = ref.ImageID
+	}
+	return target, image.ID, nil
+}
+
+// explain turns an error into the failure of the snapshot, unless the order may be given again.
+func (r *Reconciler) explain(err error, overdue bool) error {
+	fail := func(reason, format string, args ...any) error {
+		return &lifecycle.TransferFailure{Reason: reason, Message: fmt.Sprintf(format, args...)}
+	}
+	cause := snapshotapi.CauseOf(err)
+	switch {
+	case overdue, cause == snapshotapi.TimedOut:
+		return fail(v1alpha1.ReasonTimedOut, "the snapshot was not finished within %s (the server's --snapshot-timeout): "+
+			"remove files that it does not need, or check the snapshot store", r.Snapshots.Timeout)
+	case errors.Is(err, setup.ErrNoSnapshotStore), cause == snapshotapi.StoreFailed:
+		return fail(v1alpha1.ReasonStoreUnavailable, "%v", err)
+	case cause == snapshotapi.TooLarge:
+		return fail(v1alpha1.ReasonTooLarge, "the compressed changes of the sandbox exceed %s (the server's "+
+			"--snapshot-max-size): remove files that it does not need, or put them into an image", units.FormatSize(r.Snapshots.MaxBytes))
+	case cause == snapshotapi.Full:
+		return fail(v1alpha1.ReasonStoreFull, "the snapshot store has no space left: delete snapshots, or ask an "+
+			"administrator to enlarge its volume")
+	case cause == snapshotapi.RefusedByPod:
+		return fail(v1alpha1.ReasonArchiveFailed, "%v", err)
+	case cause != "" && cause != snapshotapi.Busy:
+		return fail(v1alpha1.ReasonInterrupted, "%v: take the snapshot again", err)
+	}
+	return err
+}

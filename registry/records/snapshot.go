@@ -1,0 +1,163 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apiserver/pkg/registry/generic"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+)
+
+var snapshotKind = kind[*sandbox.SandboxSnapshot]{
+	plural: "sandboxsnapshots", singular: "sandboxsnapshot", shortName: "sbsnap",
+	newObject: func() *sandbox.SandboxSnapshot { return &sandbox.SandboxSnapshot{} },
+	newList:   func() runtime.Object { return &sandbox.SandboxSnapshotList{} },
+	parts: func(s *sandbox.SandboxSnapshot) (*metav1.ObjectMeta, any, any) {
+		return &s.ObjectMeta, &s.Spec, &s.Status
+	},
+	validateUpdate: validation.ValidateSandboxSnapshotUpdate,
+	instead:        "take one with kubectl sandbox snapshot, or through sandboxclaims/{name}/snapshot",
+	selectable: func(s *sandbox.SandboxSnapshot) fields.Set {
+		return fields.Set{
+			"spec.agentRuntimeRef.name": s.Spec.AgentRuntimeRef.Name, "spec.name": s.Spec.Name,
+			"status.phase": string(s.Status.Phase),
+		}
+	},
+	columns: []metav1.TableColumnDefinition{
+		printing.NameColumn,
+		{Name: "Known-As", Type: "string", Description: "The name that the caller gave it."},
+		{Name: "Runtime", Type: "string", Description: "The AgentRuntime that it belongs to."},
+		{Name: "Origin", Type: "string", Description: "The session of the sandbox that it was taken from."},
+		{Name: "Phase", Type: "string", Description: "Pending, Running, Ready or Failed."},
+		{Name: "Size", Type: "string", Description: "The size of its compressed archive."},
+		printing.AgeColumn,
+		{Name: "Expires", Type: "string", Priority: 1, Description: "When it is deleted, unless it is used."},
+		{Name: "Image", Type: "string", Priority: 1, Description: "The image that it fits."},
+		{Name: "Message", Type: "string", Priority: 1, Description: "What it waits for, or why it failed."},
+	},
+	cells: func(s *sandbox.SandboxSnapshot, age string) []any {
+		expires := "<never>"
+		if at := s.Status.ExpiresAt; at != nil {
+			expires = at.UTC().Format(time.RFC3339)
+		}
+		return []any{
+			s.Name, s.Spec.Name, s.Spec.AgentRuntimeRef.Name, s.Spec.Origin.SessionID,
+			printing.Phase(string(s.Status.Phase), s.DeletionTimestamp), units.FormatSize(s.Status.Bytes), age,
+			expires, s.Spec.Settings.Image, s.Status.Message,
+		}
+	},
+}
+
+// Snapshots serves SandboxSnapshots. Its own methods are for the actions, and work in the namespace of their context.
+type Snapshots struct {
+	*REST
+	waits
+	reader *txn.Reader
+	// maxCount is how many snapshots a namespace may have.
+	maxCount int
+}
+
+// NewSnapshots builds the storage.
+func NewSnapshots(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, clock clock.Clock, maxCount int) (*Snapshots, error) {
+	served, err := newREST(scheme, getter, snapshotKind)
+	if err != nil {
+		return nil, err
+	}
+	reader, err := txn.NewReader(served.Store, getter)
+	return &Snapshots{REST: served, waits: newWaits(clock), reader: reader, maxCount: maxCount}, err
+}
+
+// Find reads a snapshot by its ID, as txn.Reader does; nil if there is none.
+func (s *Snapshots) Find(ctx context.Context, id, version string) (*v1alpha1.SandboxSnapshot, []txn.Condition, error) {
+	found, unchanged, err := s.reader.Read(s.own(ctx), id, version)
+	stored, exists := found.(*sandbox.SandboxSnapshot)
+	if !exists {
+		return nil, unchanged, err
+	}
+	return versionedSnapshot(stored), unchanged, nil
+}
+
+// OfRuntime returns all snapshots of the AgentRuntime with this UID, as etcd has them now.
+func (s *Snapshots) OfRuntime(ctx context.Context, uid types.UID) ([]*v1alpha1.SandboxSnapshot, error) {
+	all, err := s.list(ctx, txn.FromStore)
+	var out []*v1alpha1.SandboxSnapshot
+	for i := range all {
+		if all[i].Spec.AgentRuntimeUID == uid {
+			out = append(out, versionedSnapshot(&all[i]))
+		}
+	}
+	return out, err
+}
+
+func (s *Snapshots) list(ctx context.Context, version string) ([]sandbox.SandboxSnapshot, error) {
+	list, err := s.List(s.own(ctx), &internalversion.ListOptions{ResourceVersion: version})
+	if err != nil {
+		return nil, fmt.Errorf("listing the namespace's snapshots: %w", err)
+	}
+	return list.(*sandbox.SandboxSnapshotList).Items, nil
+}
+
+// Add creates a snapshot unless it exists, or its namespace has too many. Creates that race may exceed the limit.
+func (s *Snapshots) Add(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot, options *metav1.CreateOptions) error {
+	existing, err := s.list(ctx, txn.FromStore)
+	if err != nil {
+		return err
+	}
+	if len(existing) >= s.maxCount {
+		return refusal.New(v1alpha1.StatusReasonMaxSnapshots, snapshot.Spec.Origin.ClaimName,
+			"a namespace may have %d snapshots (the server's --snapshot-namespace-count): delete some, and end the "+
+				"sandboxes that started from them", s.maxCount)
+	}
+	hub := &sandbox.SandboxSnapshot{}
+	if err := v1alpha1.Convert_v1alpha1_SandboxSnapshot_To_sandbox_SandboxSnapshot(snapshot, hub, nil); err != nil {
+		return fmt.Errorf("converting a snapshot: %w", err)
+	}
+	if _, err = s.Create(s.own(ctx), hub, rest.ValidateAllObjectFunc, options); apierrors.IsAlreadyExists(err) {
+		return nil
+	}
+	return err
+}
+
+// Await returns a snapshot when it has ended or is being deleted, or as it was last seen if the call may wait no longer.
+func (s *Snapshots) Await(ctx context.Context, id string, longest time.Duration) (*v1alpha1.SandboxSnapshot, error) {
+	found, err := s.Get(s.own(ctx), id, &metav1.GetOptions{})
+	if err != nil {
+		return nil, err
+	}
+	over := func(s *sandbox.SandboxSnapshot) bool {
+		return v1alpha1.SnapshotPhase(s.Status.Phase).Ended() || s.DeletionTimestamp != nil
+	}
+	return versionedSnapshot(await(ctx, s.REST, s.waits, found.(*sandbox.SandboxSnapshot), longest, over)), nil
+}
+
+// Remove deletes a snapshot, unless it has gone already.
+func (s *Snapshots) Remove(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot, dryRun []string) error {
+	options := &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(snapshot.UID)), DryRun: dryRun}
+	_, _, err := s.Delete(s.own(ctx), snapshot.Name, rest.ValidateAllObjectFunc, options)
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+func versionedSnapshot(in *sandbox.SandboxSnapshot) *v1alpha1.SandboxSnapshot {
+	out := &v1alpha1.SandboxSnapshot{}
+	_ = v1alpha1.Convert_sandbox_SandboxSnapshot_To_v1alpha1_SandboxSnapshot(in, out, nil) // both have the same fields
+	return out
+}
