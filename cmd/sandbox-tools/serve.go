@@ -36,8 +36,8 @@ func serveCommand(flags *flag.FlagSet) func() error {
 		return err
 	})
 	flags.BoolVar(&o.Sudo, "sudo", false, "let the default user run sudo without a password; needs --full-root")
-	flags.StringVar(&o.Snapshots, "snapshots", "", "UID of the Sandbox; lets the snapshot store take and restore snapshots")
-	flags.Func("snapshot-volume", "mount path of a volume that snapshots cover; may be repeated", func(path string) error {
+	flags.StringVar(&o.Snapshots, "snapshots", "", "UID of the Sandbox; enables taking and restoring snapshots")
+	flags.Func("snapshot-volume", "path of a volume that snapshots cover; may be repeated", func(path string) error {
 		o.SnapshotVolumes = append(o.SnapshotVolumes, path)
 		return nil
 	})

@@ -22,7 +22,7 @@ func (o Options) newSnapshots() (*snapshot.Service, error) {
 	case o.Snapshots == "":
 		return nil, nil
 	case onlyInSandbox(stateFolder) == "":
-		return nil, errors.New("--snapshots overwrites the root file system: run it as the first process of a container")
+		return nil, errors.New("--snapshots changes the root file system: run it as the first process of a container")
 	}
 	tree, err := archive.NewTree("/", o.SnapshotVolumes, notInSnapshots)
 	if err != nil {

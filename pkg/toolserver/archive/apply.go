@@ -57,7 +57,7 @@ type source struct {
 
 func (s *source) Read(data []byte) (int, error) {
 	n, err := s.reader.Read(data)
-	if err != io.EOF { //nolint:errorlint // only this very value is the regular end
+	if err != io.EOF {
 		s.err = cmp.Or(s.err, err)
 	}
 	return n, err
@@ -204,7 +204,8 @@ func (a *applier) enter(name string) error {
 	if err != nil {
 		return err
 	}
-	a.open = append(a.open, &openDirectory{handle: h, fd: fd, at: parent.at.child(name), areas: parent.areas.child(name)})
+	dir := &openDirectory{handle: h, fd: fd, at: parent.at.child(name), areas: parent.areas.child(name)}
+	a.open = append(a.open, dir)
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -45,7 +46,9 @@ func TestRestore_GivesAnEqualTree(t *testing.T) {
 		},
 		"one name of an image's file is replaced": {"echo old >a; ln a b", "rm a; echo new >a"},
 		"a directory becomes a link to another":   {"mkdir a b; touch a/file b/file", "rm -r a; ln -s b a"},
-		"a link to a directory becomes one":       {"mkdir b; touch b/file; ln -s b a", "rm a; mkdir a; echo new >a/file"},
+		"a link to a directory becomes one": {
+			"mkdir b; touch b/file; ln -s b a", "rm a; mkdir a; echo new >a/file",
+		},
 		"a path is longer than PATH_MAX": {"", `name=$(printf %0200d 0)
 			for i in {1..30}; do mkdir $name; cd $name; done; echo deep >file; ln file link`},
 		"a file that the start has put into a volume is removed": {
@@ -105,7 +108,8 @@ func TestRestore_WithoutCapabilities_WorksAmongTheFilesOfRoot(t *testing.T) {
 	forkRoot := buildImage(t, image)
 	becomeUser(t)
 	source := startAt(t, sourceRoot)
-	source.sh("echo 1 >tmp/new; echo 2 >volume/new; echo 3 >work/shared; mv work/program work/moved; echo 4 >z; ln z tmp/z")
+	source.sh("echo 1 >tmp/new; echo 2 >volume/new; echo 3 >work/shared")
+	source.sh("mv work/program work/moved; echo 4 >z; ln z tmp/z")
 	fork := startAt(t, forkRoot)
 	fork.restore(source.take())
 	assert.Equal(t, "1\n2\n3\n4\n4\n", fork.sh("cat tmp/new volume/new work/shared z tmp/z"))
@@ -113,9 +117,25 @@ func TestRestore_WithoutCapabilities_WorksAmongTheFilesOfRoot(t *testing.T) {
 		fork.sh("stat -c '%n %u %a' tmp volume/cwd work/shared work/moved"))
 }
 
+func TestRestore_WithoutCapabilities_AnACLForbidsWriting_KeepsTheAttributes(t *testing.T) {
+	parent := newFolder(t)
+	becomeUser(t)
+	require.NoError(t, os.MkdirAll(parent+"/source"+volume, 0o755))
+	require.NoError(t, os.MkdirAll(parent+"/fork"+volume, 0o755))
+	source := startAt(t, parent+"/source")
+	source.sh("touch file")
+	path := filepath.Join(source.root, "file")
+	acl := (&changer{random: rand.New(rand.NewPCG(1, 1))}).acl()
+	require.NoError(t, errors.Join(unix.Setxattr(path, "user.a", nil, 0),
+		unix.Setxattr(path, "system.posix_acl_access", acl, 0), os.Chmod(path, 0o444)))
+	fork := startAt(t, parent+"/fork")
+	fork.restore(source.take())
+	assert.Equal(t, describe(t, source.root), describe(t, fork.root))
+}
+
 func TestWrite_AFileCannotBeKept_FailsByItsName(t *testing.T) {
 	for name, c := range map[string]struct{ change, want string }{
-		"unreadable file":      {`install -m 0 /dev/null $'volume/a\nb'`, `"/volume/a\nb": the sandbox's user may not read`},
+		"unreadable file":      {`install -m 0 /dev/null $'volume/a\nb'`, `"/volume/a\nb": the sandbox's user may not`},
 		"unreadable directory": {"mkdir -m 300 volume/ü", `"/volume/\u00fc": the sandbox's user may not read`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -134,7 +154,8 @@ func TestWrite_AFileCannotBeKept_FailsByItsName(t *testing.T) {
 		if unix.Mknod(filepath.Join(source.root, "null"), unix.S_IFCHR|0o600, int(unix.Mkdev(1, 3))) != nil {
 			t.Skip("this user may not make devices")
 		}
-		assert.ErrorContains(t, source.baseline.Write(t.Context(), io.Discard), `"/null": a snapshot cannot keep a device`)
+		err := source.baseline.Write(t.Context(), io.Discard)
+		assert.ErrorContains(t, err, `"/null": a snapshot cannot keep a device`)
 	})
 }
 

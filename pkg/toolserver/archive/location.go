@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,7 +58,7 @@ type fileError struct {
 
 // failedAt adds a path to an error, unless it is nil or already has one.
 func failedAt(at *location, err error) error {
-	if _, named := err.(*fileError); named || err == nil { //nolint:errorlint // nothing here wraps one
+	if _, named := errors.AsType[*fileError](err); named || err == nil {
 		return err
 	}
 	return &fileError{names: at.names(), err: err}

@@ -3,6 +3,8 @@ package archive
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -147,7 +149,9 @@ func (h handle) setAttributes(want map[string]string) error {
 			return fmt.Errorf("removing its attribute %+.40q: %w", name, err)
 		}
 	}
-	for name, value := range want {
+	// In this order user.* precedes the ACL, which can take away the permission to set it.
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(want))) {
+		value := want[name]
 		if old, exists := have[name]; exists && old == value {
 			continue
 		}

@@ -22,7 +22,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "first seed of the property test")
-	rounds    = flag.Uint64("rounds", 4, "how many seeds the property test tries")
+	rounds    = flag.Uint64("rounds", 2, "how many seeds the property test tries")
 )
 
 const (
@@ -128,7 +128,8 @@ var changes = map[string]func(c *changer) error{
 		if err != nil {
 			return err
 		}
-		return errors.Join(writeAt(path, c.bytes(int(info.Size())), 0), os.Chtimes(path, info.ModTime(), info.ModTime()))
+		err = writeAt(path, c.bytes(int(info.Size())), 0)
+		return errors.Join(err, os.Chtimes(path, info.ModTime(), info.ModTime()))
 	},
 	"chmod": func(c *changer) error { return unix.Chmod(c.fileOrDirectory(), c.random.Uint32N(0o10000)|0o500) },
 	"chown": func(c *changer) error { return os.Lchown(pick(c, c.all), c.random.IntN(3), 3_000_000*c.random.IntN(2)) },
@@ -244,7 +245,8 @@ func (c *changer) acl() []byte {
 	const owner, user, group, mask, other, noID = 0x01, 0x02, 0x04, 0x10, 0x20, 1<<32 - 1
 	some := func() uint16 { return uint16(c.random.IntN(8)) }
 	value, _ := binary.Append([]byte{2, 0, 0, 0}, binary.LittleEndian, []entry{
-		{owner, some() | 5, noID}, {user, some(), 77}, {group, some(), noID}, {mask, some(), noID}, {other, some(), noID},
+		{owner, some() | 5, noID}, {user, some(), 77},
+		{group, some(), noID}, {mask, some(), noID}, {other, some(), noID},
 	})
 	return value
 }

@@ -16,8 +16,9 @@ const extentSize = 16
 
 // findExtents returns the parts of a file that are not holes, and whether there is any hole.
 func findExtents(file *os.File, size int64) (extents []extent, sparse bool, _ error) {
-	if hole, err := file.Seek(0, unix.SEEK_HOLE); err != nil || hole >= size {
-		return []extent{{Length: size}}, false, nil //nolint:nilerr // it is empty, or its file system shows no holes
+	hole, _ := unix.Seek(int(file.Fd()), 0, unix.SEEK_HOLE) // -1 if it is empty, or its file system shows no holes
+	if hole < 0 || hole >= size {
+		return []extent{{Length: size}}, false, nil
 	}
 	for end := int64(0); end < size; {
 		start, err := file.Seek(end, unix.SEEK_DATA)
@@ -47,7 +48,8 @@ func writeExtents(file *os.File, size int64, content io.Reader, buffer []byte) e
 		case e.Offset < 0 || e.Length < 0 || e.Offset > size || e.Length > size-e.Offset:
 			return errors.New("the archive has data beyond its end")
 		}
-		if _, err := io.CopyBuffer(io.NewOffsetWriter(file, e.Offset), io.LimitReader(content, e.Length), buffer); err != nil {
+		data := io.LimitReader(content, e.Length)
+		if _, err := io.CopyBuffer(io.NewOffsetWriter(file, e.Offset), data, buffer); err != nil {
 			return err
 		}
 	}
