@@ -237,7 +237,7 @@ func TestAFork_HasAllSettingsOfItsOrigin_AndAnyOtherClaimOnlyImageAndSize(t *tes
 	id := w.taken("one", "")
 
 	plain := w.startsFrom(acquireWith("plain", sandbox.SandboxSettings{Snapshot: id}))
-	assert.Equal(t, &sandbox.SandboxSettings{Snapshot: id, Image: "example.com/a", CPU: cpu}, plain.Spec.Settings)
+	assert.Equal(t, &sandbox.SandboxSettings{Snapshot: id, Image: "example.com/a:latest", CPU: cpu}, plain.Spec.Settings)
 	assert.Nil(t, plain.Status.Variables)
 
 	forking := func(session string, settings sandbox.SandboxSettings) *sandbox.SandboxAcquire {
