@@ -70,9 +70,7 @@ func hadAnother(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 
 // following returns a claim's next disruption, with what the agent has not yet been told of the earlier one.
 func following(claim *v1alpha1.SandboxClaim, next *v1alpha1.Disruption) *v1alpha1.Disruption {
-	if ref := claim.Spec.SnapshotRef; ref != nil {
-		next.RestoredTo = ref.TakenAt.DeepCopy()
-	}
+	next.RestoredTo = restoredTo(claim)
 	earlier := claim.Status.LastDisruption
 	if !earlier.Unreported() {
 		return next
@@ -84,6 +82,14 @@ func following(claim *v1alpha1.SandboxClaim, next *v1alpha1.Disruption) *v1alpha
 		next.Message = both
 	}
 	return next
+}
+
+// restoredTo returns the moment to which a claim's lost files return; nil if they are gone.
+func restoredTo(claim *v1alpha1.SandboxClaim) *metav1.Time {
+	if claim.Spec.SnapshotRef == nil {
+		return nil
+	}
+	return claim.Spec.SnapshotRef.TakenAt.DeepCopy()
 }
 
 // Ending is what is remembered of a claim that had a sandbox and is gone.
@@ -115,6 +121,6 @@ func (e Ending) Disruption(next *v1alpha1.SandboxClaim, class *v1alpha1.SandboxC
 	}
 	return &v1alpha1.Disruption{
 		Reason: v1alpha1.ReasonClaimEnded, Message: "The earlier sandbox of this conversation " + why + ".",
-		Kept: mountedFolders(next, class), At: metav1.MicroTime{Time: e.At},
+		Kept: mountedFolders(next, class), At: metav1.MicroTime{Time: e.At}, RestoredTo: restoredTo(next),
 	}
 }

@@ -230,16 +230,22 @@ func UntilArchiveSettles(snapshot *v1alpha1.SandboxSnapshot, now time.Time) time
 	return max(snapshot.DeletionTimestamp.Add(cancelTime).Sub(now), 0)
 }
 
+// NeverStored reports whether a snapshot has not got as far as a working store.
+func NeverStored(snapshot *v1alpha1.SandboxSnapshot) bool {
+	return snapshot.Status.Phase == v1alpha1.SnapshotPending ||
+		snapshot.Status.Reason == v1alpha1.ReasonWaitingForStore || snapshot.Status.Reason == v1alpha1.ReasonStoreUnavailable
+}
+
 // OriginLoss returns why a snapshot would not have the files that its origin had when it was requested; empty if it
 // would. The claim is empty if there is none of that name.
 func OriginLoss(snapshot *v1alpha1.SandboxSnapshot, claim *v1alpha1.SandboxClaim) string {
 	switch {
 	case claim.UID != snapshot.Spec.Origin.ClaimUID:
-		return "the sandbox ended before the snapshot began"
+		return "the sandbox ended before the snapshot was finished"
 	case claim.Status.LastDisruption != nil && claim.Status.LastDisruption.At.After(snapshot.Spec.RequestedAt.Time):
-		return "the sandbox lost its files before the snapshot began. " + claim.Status.LastDisruption.Message
+		return "the sandbox lost its files before the snapshot was finished. " + claim.Status.LastDisruption.Message
 	case claim.Status.Phase != v1alpha1.PhaseBound:
-		return "the sandbox stopped running before the snapshot began: " + v1alpha1.ReadyCondition(claim.Status.Conditions).Message
+		return "the sandbox stopped running before the snapshot was finished: " + v1alpha1.ReadyCondition(claim.Status.Conditions).Message
 	}
 	return ""
 }

@@ -77,7 +77,9 @@ func (a *acquisition) checkSnapshot(ctx context.Context, fresh *sandbox.SandboxC
 	switch {
 	case err != nil:
 		return nil, err
-	case snapshot == nil || snapshot.UID != ref.UID || !snapshot.Usable() && !isReplacement:
+	case !isReplacement && (snapshot == nil || !snapshot.Usable()):
+		return nil, changedMeanwhile(a.req.name) // its name may have moved to a newer one
+	case snapshot == nil || snapshot.UID != ref.UID:
 		return nil, a.snapshotNotFound()
 	case want == nil:
 		return unchanged, nil

@@ -217,6 +217,19 @@ func TestAcquire_WhileItsSnapshotIsDeleted_CreatesNoClaim(t *testing.T) {
 	refused{404, "SnapshotNotFound", id}.require(t, err)
 }
 
+func TestAcquire_WhileTheNameMoves_GetsTheNewerSnapshot(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	older := w.taken("one", "base")
+	var newer string
+	w.Acquire.keys = onCall(w.Acquire.keys, 3, func() {
+		_, err := w.removeSnapshot(w.agent(), "my-agent", older)
+		require.NoError(t, err)
+		newer = w.taken("two", "base")
+	})
+	claim := w.startsFrom(acquireWith("late", sandbox.SandboxSettings{Snapshot: "base"}))
+	assert.Equal(t, newer, claim.Spec.SnapshotRef.Name)
+}
+
 // onCall returns a function that is like wrapped, but first does something else when it is called for the nth time.
 func onCall[T any](wrapped func() T, n int, happens func()) func() T {
 	return func() T {

@@ -192,6 +192,7 @@ func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) 
 
 // create creates the handle's claim.
 func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) (progress, error) {
+	asked := a.terms
 	if err := a.resolveSnapshot(ctx); err != nil {
 		return a.notCreated(ctx, err)
 	}
@@ -201,6 +202,7 @@ func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) 
 	}
 	claim, err := a.createWithinLimits(ctx, fresh)
 	if err != nil {
+		a.terms = asked // the snapshot's name may mean another at the next attempt
 		return a.notCreated(ctx, err)
 	}
 	a.history.created = claim.UID

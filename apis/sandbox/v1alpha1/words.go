@@ -205,7 +205,7 @@ const (
 	ReasonWaitingForStore  = "WaitingForStore"  // Running: the store is busy or does not respond.
 	ReasonArchiving        = "Archiving"        // Running: the sandbox's processes are stopped, and its files are being copied.
 	ReasonStored           = "Stored"           // Ready: the archive is durable.
-	ReasonOriginLost       = "OriginLost"       // Failed: the sandbox ended or lost its files before the snapshot began.
+	ReasonOriginLost       = "OriginLost"       // Failed: the sandbox ended or lost its files before the snapshot was finished.
 	ReasonArchiveFailed    = "ArchiveFailed"    // Failed: the sandbox could not archive a file; the message names it.
 	ReasonStoreFull        = "StoreFull"        // Failed: the store, or the namespace's share of it, is full.
 	ReasonStoreUnavailable = "StoreUnavailable" // Failed: the store is not installed, or cannot be used.

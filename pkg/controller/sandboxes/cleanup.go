@@ -32,10 +32,16 @@ import (
 // claimEnded deletes the Sandbox if its claim or its session no longer needs it, and says whether it did.
 func (r *Reconciler) claimEnded(ctx context.Context, w *work) (bool, error) {
 	s := w.sandbox
-	if s.Spec.ClaimRef == nil || s.Annotations[v1alpha1.AnnotationKeep] != "" && s.Spec.Agent == nil {
+	if s.Spec.ClaimRef == nil {
 		return false, nil
 	}
 	owner, err := claimOf(ctx, r.Own, s)
+	if s.Annotations[v1alpha1.AnnotationKeep] != "" && s.Spec.Agent == nil {
+		if claim, exists := owner.(*v1alpha1.SandboxClaim); exists {
+			w.snapshot = claim.Spec.SnapshotRef
+		}
+		return false, err
+	}
 	if err == nil && owner == nil { // the cache may lag behind
 		owner, err = claimOf(ctx, r.Own.Live, s)
 		if err == nil && owner == nil {

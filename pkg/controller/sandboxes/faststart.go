@@ -25,13 +25,17 @@ const (
 
 // withFewerInitContainers returns a copy of a finished pod that has the tools as an image volume, or the files that add-user wrote in an earlier pod of
 // its class, or both. It returns nil if neither is possible.
-func (r *Reconciler) withFewerInitContainers(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) *corev1.Pod {
+func (r *Reconciler) withFewerInitContainers(ctx context.Context, w *work, pod *corev1.Pod) *corev1.Pod {
+	s := w.sandbox
 	var mounts bool
 	_, failed := r.failedMounts.Get(s.UID)
 	if r.Platform.ImageVolumes && hostobjects.MayMountTools(s) && !failed {
 		mounts, _ = r.found.ImageVolumes(hostobjects.Schedulable(pod, r.listedNodes(ctx)), ptr.Deref(pod.Spec.HostUsers, true))
 	}
 	user, _ := r.knownUserFiles(s)
+	if user != nil && w.snapshot != nil && user.ImageID != w.snapshot.ImageID { // the tag has moved since the snapshot
+		user = nil
+	}
 	if !mounts && user == nil {
 		return nil
 	}

@@ -89,7 +89,7 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 	if obstacle := r.Platform.AdaptSandbox(pod, &w.sandbox.Spec.Class); obstacle.Exists() {
 		return nil, obstacle, nil
 	}
-	if fast := r.withFewerInitContainers(ctx, w.sandbox, pod); fast != nil {
+	if fast := r.withFewerInitContainers(ctx, w, pod); fast != nil {
 		return r.createFirstAdmitted(ctx, w, fast, pod) // a policy of the cluster may refuse its kinds of volume
 	}
 	return r.createFirstAdmitted(ctx, w, pod)

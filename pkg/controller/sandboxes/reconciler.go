@@ -173,16 +173,15 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 		pod = r.withOwnReadiness(w, pod)
 		r.learnUserFiles(ctx, s, pod)
 		r.noteRestarts(w, pod)
-		if seen.Routed, seen.Obstacle, err = r.route(ctx, w, pod); err != nil {
+		seen.Obstacle, err = r.restoreSnapshot(ctx, w, pod)
+		if err == nil && !seen.Obstacle.Exists() {
+			seen.Routed, seen.Obstacle, err = r.route(ctx, w, pod)
+		}
+		if err != nil {
 			return seen, err
 		}
 		s.Status.NodeName = pod.Spec.NodeName
 		seen.VolumeFailure = r.volumeFailure(ctx, w, pod)
-	}
-	if seen.Routed {
-		if seen.Obstacle, err = r.restoreSnapshot(ctx, w, pod); err != nil {
-			return seen, err
-		}
 	}
 	err = errors.Join(r.reportAddresses(ctx, w, pod), r.reportIsolation(ctx, w, policy, &seen))
 	return seen, err

@@ -27,6 +27,15 @@ func (r *Reconciler) restoreSnapshot(ctx context.Context, w *work, pod *corev1.P
 		r.restores.Forget(key)
 		return lifecycle.Obstacle{}, nil
 	}
+	if !hostobjects.PodReady(pod) {
+		return lifecycle.Obstacle{}, nil
+	}
+	// After a reboot of its node, a pooled pod's tool server no longer knows that it must hold the calls of its Service.
+	if s.Status.Restored != nil {
+		if err := r.deleteSlices(ctx, s); err != nil {
+			return lifecycle.Obstacle{}, err
+		}
+	}
 	transfer := r.restores.Get(key, container)
 	switch {
 	case transfer == nil:

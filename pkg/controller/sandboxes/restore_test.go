@@ -7,7 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
@@ -111,9 +113,16 @@ func TestRestore_ARestartKeepsTheVolumes_AndANewPodGetsEverything(t *testing.T) 
 	w.restores(restored)
 
 	w.runs("-0", setuptest.ImageID, 1)
+	wasRouted := true
+	w.once("read SandboxSnapshot", func(client.Object) { wasRouted = w.Read(w.name+"-0", &discoveryv1.EndpointSlice{}) })
 	assert.True(t, w.restores(restored).KeepVolumes)
+	assert.False(t, wasRouted, "the Service must not lead to the bare image")
+	w.assertExist(true, true, true, true)
 	assert.Equal(t, v1alpha1.ReasonRestarted, w.status().LastDisruption.Reason)
 
+	setuptest.Update(w.World, w.name, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) {
+		s.Annotations = map[string]string{v1alpha1.AnnotationKeep: "to look at it later"}
+	})
 	w.Delete(w.name+"-0", &corev1.Pod{})
 	w.settle()
 	w.runs("-1", setuptest.ImageID, 0)

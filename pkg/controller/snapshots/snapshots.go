@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -24,10 +26,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 const (
 	workers = 8
+	// replacementTime is how long a Failed claim that has gone still keeps its archive. An acquire deletes such a claim
+	// just before it creates the replacement.
+	replacementTime = 30 * time.Second
 	// bySnapshot indexes claims by the UID of the snapshot that they started from, and byName snapshots by their name.
 	bySnapshot = "snapshot"
 	byName     = "name"
@@ -39,6 +45,8 @@ type Reconciler struct {
 	transfers transfers.Table
 	// accounting keeps two snapshots from both getting the last bytes of their namespace.
 	accounting sync.Mutex
+	// replaced has the UIDs of the snapshots that are kept for replacementTime.
+	replaced *expiring.Expiring
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -48,13 +56,13 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	if err := addIndexes(ctx, to); err != nil {
 		return fmt.Errorf("indexing claims and snapshots: %w", err)
 	}
-	r := &Reconciler{Clusters: to}
+	r := &Reconciler{Clusters: to, replaced: expiring.NewExpiringWithClock(to.Clock)}
 	comesOrGoes := predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool { return e.ObjectOld.UID != e.ObjectNew.UID },
 	}
 	err := builder.ControllerManagedBy(to.Manager).Named("snapshots").WithOptions(to.Options(workers)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxSnapshot{}, setup.Itself, nil)).
-		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, snapshotOf, nil, comesOrGoes)).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, r.snapshotOf, nil, comesOrGoes)).
 		WatchesRawSource(&r.transfers).
 		Complete(r)
 	if err != nil {
@@ -76,9 +84,13 @@ func addIndexes(ctx context.Context, to setup.Clusters) error {
 		to.Own.Cache.IndexField(ctx, &v1alpha1.SandboxSnapshot{}, byName, ofSnapshot))
 }
 
-func snapshotOf(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile.Request {
+// snapshotOf returns the request for the snapshot of a claim that has come or gone.
+func (r *Reconciler) snapshotOf(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile.Request {
 	if claim.Spec.SnapshotRef == nil {
 		return nil
+	}
+	if claim.Status.Phase == v1alpha1.PhaseFailed {
+		r.replaced.Set(claim.Spec.SnapshotRef.UID, nil, replacementTime)
 	}
 	return setup.Named(claim.Namespace, claim.Spec.SnapshotRef.Name)
 }
@@ -223,12 +235,16 @@ func (r *Reconciler) finalize(ctx context.Context, snapshot *v1alpha1.SandboxSna
 	if needed, err := r.isNeeded(ctx, snapshot); needed || err != nil {
 		return reconcile.Result{}, err // the end of the claim queues the snapshot again
 	}
+	if _, kept := r.replaced.Get(snapshot.UID); kept {
+		return reconcile.Result{RequeueAfter: replacementTime}, nil
+	}
 	if wait := lifecycle.UntilArchiveSettles(snapshot, r.Clock.Now()); wait > 0 {
 		return reconcile.Result{RequeueAfter: wait}, nil
 	}
 	err := r.removeArchive(ctx, snapshot)
-	if errors.Is(err, setup.ErrNoSnapshotStore) && snapshot.Status.Phase != v1alpha1.SnapshotReady {
-		err = nil // an attempt without a store must not keep its namespace from being deleted
+	unreachable := errors.Is(err, setup.ErrNoSnapshotStore) || snapshotapi.CauseOf(err) == snapshotapi.Busy
+	if unreachable && lifecycle.NeverStored(snapshot) {
+		err = nil // a store that has never worked must not keep a namespace from being deleted
 	}
 	if err != nil {
 		return reconcile.Result{}, err

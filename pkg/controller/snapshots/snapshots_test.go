@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -44,7 +45,7 @@ func newWorld(t *testing.T, objects ...client.Object) *world {
 }
 
 func (w *world) newLeader() {
-	w.r = &Reconciler{Clusters: w.Clusters}
+	w.r = &Reconciler{Clusters: w.Clusters, replaced: expiring.NewExpiringWithClock(w.Now)}
 	w.awaitQueued = w.StartTransfers(&w.r.transfers)
 }
 
@@ -187,6 +188,34 @@ func TestDelete_KeepsTheArchiveWhileAClaimNeedsIt_AlsoOneThatTheCacheLacks(t *te
 
 	w.Delete("fork", &v1alpha1.SandboxClaim{})
 	assert.Nil(t, w.reconciled("base"))
+	assert.Len(t, w.store.Deleted, 1)
+}
+
+func TestDelete_LeavesTimeToReplaceAFailedClaim(t *testing.T) {
+	snapshot := setuptest.ReadySnapshot("base")
+	w := newWorld(t, snapshot)
+	w.Delete("base", snapshot)
+	gone := claimFrom(snapshot)
+	gone.Status.Phase = v1alpha1.PhaseFailed
+	w.r.snapshotOf(t.Context(), gone)
+	assert.NotNil(t, w.reconciled("base"))
+	w.Now.Step(replacementTime)
+	assert.Nil(t, w.reconciled("base"))
+}
+
+func TestTake_OfAContainerThatTurnsOutToHaveRestarted_IsDiscarded(t *testing.T) {
+	w := newWorld(t, setuptest.Snapshot("new"))
+	setuptest.Update(w.World, w.sandbox.Name, w.sandbox, func(s *v1alpha1.Sandbox) { s.Status.Restarts = new(int32(0)) })
+	reads := 0
+	w.Before["read Pod"] = func(client.Object) {
+		if reads++; reads == 2 {
+			setuptest.Update(w.World, w.sandbox.Status.PodName, &corev1.Pod{}, func(pod *corev1.Pod) {
+				setuptest.Running(pod, setuptest.ImageID, 1)
+			})
+		}
+	}
+	status, _ := w.takes(snapshotapi.Report{Done: true})
+	assert.Equal(t, v1alpha1.ReasonOriginLost, status.Reason)
 	assert.Len(t, w.store.Deleted, 1)
 }
 

@@ -20,10 +20,11 @@ import (
 )
 
 var errPodLost = &lifecycle.TransferFailure{
-	Reason: v1alpha1.ReasonOriginLost, Message: "the sandbox's pod ended or was restarted before the snapshot began",
+	Reason: v1alpha1.ReasonOriginLost, Message: "the sandbox's pod ended or was restarted before the snapshot was finished",
 }
 
-// take returns the attempt to take a snapshot. It is repeated only while the store has not started it.
+// take returns the attempt to take a snapshot. It is repeated only if the store has not started it, or has
+// finished it and so answers with the same archive.
 func (r *Reconciler) take(snapshot *v1alpha1.SandboxSnapshot) transfers.Attempt {
 	deadline := time.Now().Add(r.Snapshots.Timeout) // the machine's clock, as for the connections
 	return func(ctx context.Context, progress func(int64)) (lifecycle.Transfer, error) {
@@ -51,6 +52,9 @@ func (r *Reconciler) order(ctx context.Context, snapshot *v1alpha1.SandboxSnapsh
 	archive, err := store.Take(ctx, snapshotapi.Take{
 		Key: setup.ArchiveOf(snapshot), Pod: pod, MaxBytes: r.Snapshots.MaxBytes, TimeoutSeconds: int64(timeout.Seconds()) + 1,
 	}, progress)
+	if err == nil { // the kubelet may only now have reported a restart, after which the archive would have the bare image
+		_, _, err = r.findOrigin(ctx, snapshot)
+	}
 	return lifecycle.Transfer{Bytes: archive.Bytes, SHA256: archive.SHA256, ImageID: imageID, StartedAt: startedAt}, err
 }
 
@@ -90,9 +94,12 @@ func (r *Reconciler) explain(err error, overdue bool) error {
 	}
 	cause := snapshotapi.CauseOf(err)
 	switch {
+	case overdue && (cause == "" || cause == snapshotapi.Busy):
+		return fail(v1alpha1.ReasonStoreUnavailable, "the snapshot store was busy or did not respond for %s: "+
+			"ask an administrator to run kubectl sandbox doctor", r.Snapshots.Timeout)
 	case overdue, cause == snapshotapi.TimedOut:
 		return fail(v1alpha1.ReasonTimedOut, "the snapshot was not finished within %s (the server's --snapshot-timeout): "+
-			"remove files that it does not need, or check the snapshot store", r.Snapshots.Timeout)
+			"remove files that it does not need, or give the sandbox more CPU", r.Snapshots.Timeout)
 	case errors.Is(err, setup.ErrNoSnapshotStore), cause == snapshotapi.StoreFailed:
 		return fail(v1alpha1.ReasonStoreUnavailable, "%v", err)
 	case cause == snapshotapi.TooLarge:
