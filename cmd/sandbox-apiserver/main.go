@@ -26,9 +26,11 @@ func main() {
 func newCommand() *cobra.Command {
 	options := apiserver.NewOptions()
 	cmd := &cobra.Command{
-		Use:           "sandbox-apiserver",
-		Short:         "Serves SandboxClaims and their classes, and turns claims into sandboxes",
-		Long:          "Serves SandboxClaims and their classes, and turns claims into sandboxes.\n\nThe commands snapshot and restore back up the embedded etcd.",
+		Use:   "sandbox-apiserver",
+		Short: "Serves SandboxClaims and their classes, and turns claims into sandboxes",
+		Long: "Serves SandboxClaims and their classes, and turns claims into sandboxes.\n\n" +
+			"The commands snapshot and restore back up the embedded etcd. The command snapshot-store keeps the\n" +
+			"archives of SandboxSnapshots.",
 		Version:       version.Version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -54,7 +56,7 @@ func newCommand() *cobra.Command {
 	cliflag.SetUsageAndHelpFunc(cmd, *sets, width)
 	cmd.SetFlagErrorFunc(flagerrors.Explain)
 	cmd.CompletionOptions.DisableDefaultCmd = true
-	cmd.AddCommand(newSnapshotCommand(), newRestoreCommand())
+	cmd.AddCommand(newSnapshotCommand(), newRestoreCommand(), newSnapshotStoreCommand())
 	cmd.SetContext(genericapiserver.SetupSignalContext())
 	return cmd
 }

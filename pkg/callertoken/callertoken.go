@@ -22,8 +22,15 @@ import (
 // NewReviewer returns an authenticator whose error means that the host did not answer, and never that the token is invalid.
 // remembered is how long a token that was accepted or refused is not reviewed again.
 func NewReviewer(reviews authenticationclient.TokenReviewInterface, remembered time.Duration) authenticator.Token {
+	return NewAudienceReviewer(reviews, v1alpha1.GatewayAudience, remembered)
+}
+
+// NewAudienceReviewer is like NewReviewer, for the tokens of any audience.
+func NewAudienceReviewer(
+	reviews authenticationclient.TokenReviewInterface, audience string, remembered time.Duration,
+) authenticator.Token {
 	return tokencache.New(authenticator.TokenFunc(func(ctx context.Context, token string) (*authenticator.Response, bool, error) {
-		asked := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token, Audiences: []string{v1alpha1.GatewayAudience}}}
+		asked := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token, Audiences: []string{audience}}}
 		var review *authenticationv1.TokenReview
 		err := webhook.WithExponentialBackoff(ctx, webhook.DefaultRetryBackoffWithInitialDelay(200*time.Millisecond), func() (err error) {
 			review, err = reviews.Create(ctx, asked, metav1.CreateOptions{})
@@ -33,7 +40,7 @@ func NewReviewer(reviews authenticationclient.TokenReviewInterface, remembered t
 			return nil, false, fmt.Errorf("reviewing the caller's token: %w", err)
 		}
 		// An authenticator that knows no audiences accepts the tokens of the Kubernetes API.
-		if !review.Status.Authenticated || !slices.Contains(review.Status.Audiences, v1alpha1.GatewayAudience) {
+		if !review.Status.Authenticated || !slices.Contains(review.Status.Audiences, audience) {
 			return nil, false, nil
 		}
 		found := review.Status.User

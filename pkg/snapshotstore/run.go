@@ -1,0 +1,135 @@
+package snapshotstore
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/util/wait"
+	authenticationclient "k8s.io/client-go/kubernetes/typed/authentication/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/klog/v2"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+)
+
+const (
+	// drainTimeout is how long running orders may go on when the store is stopped.
+	drainTimeout = 20 * time.Second
+	// reviewAge is how long the review of a token is remembered.
+	reviewAge = 10 * time.Second
+	// checkInterval is how often a store that has just started tries to reach its storage.
+	checkInterval  = 5 * time.Second
+	maxConnections = 1024
+)
+
+// Run serves until ctx ends.
+func (o *Options) Run(ctx context.Context) error {
+	if err := o.Validate(); err != nil {
+		return err
+	}
+	orders, err := net.Listen("tcp", o.Addr)
+	if err != nil {
+		return fmt.Errorf("listening on --addr: %w", err)
+	}
+	defer func() { _ = orders.Close() }()
+	status, err := net.Listen("tcp", o.StatusAddr)
+	if err != nil {
+		return fmt.Errorf("listening on --status-addr: %w", err)
+	}
+	defer func() { _ = status.Close() }()
+	return o.Serve(ctx, orders, status)
+}
+
+// Serve is Run for valid options, with listeners in place of their two addresses.
+func (o *Options) Serve(ctx context.Context, orders, status net.Listener) error {
+	s, err := o.newStore()
+	if err != nil {
+		return err
+	}
+	klog.FromContext(ctx).Info("Serving", "address", orders.Addr().String(), "version", version.Version)
+	running, ctx := errgroup.WithContext(ctx)
+	var ready atomic.Bool
+	running.Go(func() error {
+		ready.Store(awaitStorage(ctx, s.storage))
+		return nil
+	})
+	running.Go(func() error { return serve(ctx, orders, s.handler()) })
+	running.Go(func() error { return serve(ctx, status, statusHandler(s.metrics, &ready)) })
+	err = running.Wait()
+	s.writers.wait() // a take that was cut off is still removing its bytes
+	return err
+}
+
+func (o *Options) newStore() (*store, error) {
+	config, err := clientcmd.BuildConfigFromFlags("", o.Kubeconfig)
+	if err != nil {
+		return nil, fmt.Errorf("finding the cluster: %w: outside of a pod, give --kubeconfig", err)
+	}
+	config.QPS = -1 // or the reviews of other tokens could hold up that of the server's
+	host, err := authenticationclient.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	archives, err := o.newStorage()
+	if err != nil {
+		return nil, err
+	}
+	return &store{
+		storage:   archives,
+		tokens:    callertoken.NewAudienceReviewer(host.TokenReviews(), snapshotapi.Audience, reviewAge),
+		server:    o.serverUser(),
+		clock:     o.Clock,
+		transfers: fairshare.New[string](o.MaxTransfers),
+		writers:   newWriters(),
+		metrics:   newMetrics(),
+	}, nil
+}
+
+// awaitStorage reports whether the storage has answered before ctx ended. So a wrong setting stops a rollout. A later
+// outage leaves the store ready, because each order can then say what is wrong.
+func awaitStorage(ctx context.Context, archives storage) bool {
+	return wait.PollUntilContextCancel(ctx, checkInterval, true, func(ctx context.Context) (bool, error) {
+		bounded, cancel := context.WithTimeout(ctx, storageTimeout)
+		defer cancel()
+		err := archives.check(bounded)
+		if err != nil && ctx.Err() == nil {
+			klog.FromContext(ctx).Error(err, "The storage cannot be used; check the flags, the credentials, "+
+				"and that the NetworkPolicy sandbox-snapshot-store allows its port")
+		}
+		return err == nil, nil
+	}) == nil
+}
+
+func statusHandler(m *metrics, ready *atomic.Bool) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
+	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if !ready.Load() {
+			http.Error(w, "the storage has not answered yet: see the log", http.StatusServiceUnavailable)
+		}
+	})
+	return mux
+}
+
+func serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
+	web := &http.Server{
+		Handler:        handler,
+		BaseContext:    func(net.Listener) context.Context { return context.WithoutCancel(ctx) },
+		MaxHeaderBytes: 32 << 10,
+		ReadTimeout:    30 * time.Second,
+		IdleTimeout:    time.Minute,
+	}
+	limited := fairshare.Listener(listener, maxConnections, func(string) bool { return true })
+	return graceful.Serve(ctx, web, limited, drainTimeout)
+}
