@@ -1,7 +1,8 @@
 // Package harness runs the whole product without a cluster, for tests that drive it with real clients.
 //
-// sandbox-apiserver with its controllers and its etcd, and sandbox-gateway, run in the test's process. Each sandbox is
-// a real sandbox-tools process. Only Kubernetes is replaced, by the packages kubeapi and kubelet.
+// sandbox-apiserver with its controllers and its etcd, the snapshot store and sandbox-gateway run in the test's
+// process. Each sandbox is a real sandbox-tools process. Only Kubernetes is replaced, by the packages kubeapi and
+// kubelet.
 //
 // The tests run in network, mount and PID namespaces of their own. So no client can reach another host, and no process
 // or temporary file outlives them. That needs root with CAP_SYS_ADMIN and CAP_NET_ADMIN; otherwise they are skipped.

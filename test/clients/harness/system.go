@@ -73,7 +73,7 @@ type system struct {
 	kubeconfig string
 }
 
-// startSystem returns once the server and the gateway are ready.
+// startSystem returns once the server, the gateway and the snapshot store are ready.
 func startSystem(ctx context.Context, installed programs) (*system, error) {
 	output, err := os.OpenFile(installed.logFile(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o644)
 	if err != nil {
@@ -102,10 +102,13 @@ func startSystem(ctx context.Context, installed programs) (*system, error) {
 	}
 	node := &kubelet.Kubelet{Client: client, Dir: filepath.Join(tempDir, "kubelet"), Images: s.images(), Log: output}
 	go node.Run(ctx)
+	if err := s.startSnapshotStore(ctx, client, host.URL); err != nil {
+		return nil, fmt.Errorf("starting the snapshot store: %w", err)
+	}
 	go mustRun("sandbox-apiserver", func() error { return runServer(ctx, s.kubeconfig) })
 	go mustRun("sandbox-gateway", func() error { return runGateway(ctx, gatewayKubeconfig) })
 
-	for _, url := range []string{ServerURL + "/readyz", GatewayURL + "/v2/sandboxes"} {
+	for _, url := range []string{ServerURL + "/readyz", GatewayURL + "/v2/sandboxes", storeReadyURL} {
 		if err := awaitServing(ctx, url); err != nil {
 			return nil, err
 		}
@@ -162,7 +165,7 @@ func runServer(ctx context.Context, kubeconfig string) error {
 	err := flags.Parse([]string{
 		"--kubeconfig=" + kubeconfig, "--namespace=sandbox-system", "--bind-address=127.0.0.1", "--secure-port=8443",
 		"--cert-dir=" + filepath.Join(tempDir, "certs"), "--embedded-etcd-dir=" + filepath.Join(tempDir, "etcd"),
-		"--tools-image=" + toolsImage, previewsFlag(),
+		"--tools-image=" + toolsImage, previewsFlag(), "--snapshot-store-token-file=" + storeTokenFile,
 		// The stand-ins for Kubernetes lack these features.
 		"--authentication-skip-lookup", "--enable-priority-and-fairness=false",
 		"--await-network-policy=Never", "--image-volumes=false",

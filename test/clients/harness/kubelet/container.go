@@ -56,7 +56,7 @@ func onOwnThread(f func() error) error {
 
 // start starts a container, which is stopped when ctx ends.
 func (w *worker) start(ctx context.Context, container corev1.Container) (*process, error) {
-	image := w.Images[container.Image]
+	image, _ := w.findImage(container.Image)
 	if ptr.Deref(w.pod.Spec.SecurityContext.RunAsUser, 0) == 0 && !w.hasUserNamespace() {
 		return nil, errors.New("the test's kubelet runs a container as root only in a user namespace")
 	}
@@ -179,11 +179,12 @@ func (w *worker) buildRoot(root string, image Image) error {
 		errs = append(errs, os.Symlink(target, filepath.Join(root, "dev", name)))
 	}
 	terminals, message := filepath.Join(root, "dev/pts"), filepath.Join(root, corev1.TerminationMessagePathDefault)
+	sharedMemory := filepath.Join(w.dir, "shm") // it belongs to the pod, and outlives a container
 	hosts := fmt.Appendf(nil, "127.0.0.1 localhost\n%s %s\n", w.pod.Status.PodIP, w.pod.Name)
 	return errors.Join(append(errs,
 		os.Mkdir(filepath.Join(root, "proc"), 0o755),
 		os.Mkdir(terminals, 0o755), unix.Mount("devpts", terminals, "devpts", 0, "newinstance,ptmxmode=0666"),
-		makeWritableDir(filepath.Join(root, "dev/shm")),
+		makeWritableDir(sharedMemory), bind(sharedMemory, filepath.Join(root, "dev/shm"), false),
 		os.WriteFile(message, nil, 0o666), os.Chmod(message, 0o666),
 		os.WriteFile(filepath.Join(root, "etc/hosts"), hosts, 0o644))...)
 }

@@ -74,7 +74,9 @@ func (w *worker) run(ctx context.Context) error {
 		}
 	}
 	status.Phase = corev1.PodRunning
-	status.ContainerStatuses = []corev1.ContainerStatus{{Name: spec.Containers[0].Name}}
+	status.ContainerStatuses = []corev1.ContainerStatus{{
+		Name: spec.Containers[0].Name, Image: spec.Containers[0].Image, ImageID: imageID(spec.Containers[0].Image),
+	}}
 	for main := &status.ContainerStatuses[0]; ; main.RestartCount++ {
 		exit, err := w.runMain(ctx)
 		if err != nil {
@@ -113,7 +115,7 @@ func (w *worker) schedule(ctx context.Context) error {
 // lacksImage reports whether a container's image is unknown. The status then says so, as after a registry's 404.
 func (w *worker) lacksImage() bool {
 	for _, container := range slices.Concat(w.pod.Spec.InitContainers, w.pod.Spec.Containers) {
-		if _, found := w.Images[container.Image]; found {
+		if _, found := w.findImage(container.Image); found {
 			continue
 		}
 		waiting := &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: fmt.Sprintf(
