@@ -27,6 +27,11 @@ const (
 	gatewaySpec      = "Deployment/sandbox-system/sandbox-gateway.spec."
 	gatewayPod       = gatewaySpec + "template.spec."
 	gatewayContainer = gatewayPod + "containers.gateway."
+	storeSpec        = "Deployment/sandbox-system/sandbox-snapshot-store.spec."
+	storePod         = storeSpec + "template.spec."
+	storeContainer   = storePod + "containers.store."
+	storeVolume      = "PersistentVolumeClaim/sandbox-system/sandbox-snapshot-store"
+	storePolicy      = "NetworkPolicy/sandbox-system/sandbox-snapshot-store.spec."
 	toolsAnnotation  = embedded + "template.metadata.annotations.sandbox.omnia/tools-image"
 	egressAnnotation = embedded + "template.metadata.annotations.sandbox.omnia/egress-image"
 	podSecurity      = "Namespace/sandbox-system.metadata.labels.pod-security.kubernetes.io/enforce"
@@ -103,7 +108,8 @@ func TestChart_Defaults_EqualTheManifests(t *testing.T) {
 	for _, registry := range []string{"", "registry.example/omnia"} {
 		dist := packed(t, registry)
 		assert.Equal(t, objects(t, read(t, dist+"/install.yaml")), objects(t, render(t, dist, "--kube-version 1.34.1-vendor.1")))
-		assert.Equal(t, objects(t, read(t, dist+"/install-ha.yaml")), objects(t, render(t, dist, "--set etcd.external=true")))
+		assert.Equal(t, objects(t, read(t, dist+"/install-ha.yaml")),
+			objects(t, render(t, dist, "--set etcd.external=true,snapshots.enabled=true")))
 		out, err := helm(t, dist, "lint --strict")
 		assert.NoError(t, err, out)
 	}
@@ -114,13 +120,22 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 	dist := packed(t, "")
 	for values, changed := range map[string]map[string]string{
 		"replicas=1":                         {},
-		"images.server=a:1,images.tools=b:2": {serverContainer + "image": "a:1", toolsAnnotation: "b:2"},
+		"images.server=a:1,images.tools=b:2": {serverContainer + "image": "a:1", storeContainer + "image": "a:1", toolsAnnotation: "b:2"},
 		"podEndpointCIDRs={10.0.0.0/24}":     {serverContainer + "args.--pod-endpoint-cidr": "10.0.0.0/24"},
 		"images.egress=c:3":                  {egressAnnotation: "c:3"},
 		"extraArgs={--max-waiters=3}":        {serverContainer + "args.--max-waiters": "3"},
 		"storage.className=fast,storage.size=9Gi": {
 			embedded + "volumeClaimTemplates.0.spec.storageClassName":           "fast",
 			embedded + "volumeClaimTemplates.0.spec.resources.requests.storage": "9Gi",
+			storeVolume + ".spec.storageClassName":                              "fast",
+		},
+		"snapshots.className=slow,snapshots.size=1Ti,snapshots.extraArgs={--max-transfers=8}": {
+			storeVolume + ".spec.storageClassName": "slow", storeVolume + ".spec.resources.requests.storage": "1Ti",
+			storeContainer + "args.--max-transfers": "8",
+		},
+		"nodeSelector.pool=a,snapshots.nodeSelector.zone=b,snapshots.resources.limits.memory=1Gi": {
+			embeddedPod + "nodeSelector.pool": "a", storePod + "nodeSelector.zone": "b",
+			storeContainer + "resources.limits.memory": "1Gi", storeContainer + "env.GOMEMLIMIT.value": "900MiB",
 		},
 		"images.gateway=d:4,gateway.replicas=3,gateway.extraArgs={--wait=9s}": {
 			gatewayContainer + "image": "d:4", gatewaySpec + "replicas": "3", gatewayContainer + "args.--wait": "9s",
@@ -140,6 +155,7 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 		},
 		"nodeSelector.pool=a,tolerations[0].key=b,priorityClassName=c": {
 			embeddedPod + "nodeSelector.pool": "a", embeddedPod + "tolerations.0.key": "b", embeddedPod + "priorityClassName": "c",
+			storePod + "nodeSelector.pool": "a", storePod + "tolerations.0.key": "b",
 		},
 		"gateway.nodeSelector.pool=a,gateway.tolerations[0].key=b,gateway.priorityClassName=c": {
 			gatewayPod + "nodeSelector.pool": "a", gatewayPod + "tolerations.0.key": "b", gatewayPod + "priorityClassName": "c",
@@ -148,9 +164,11 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 			serverContainer + "args.--pod-label": "team=a", serverContainer + "args.--pod-annotation": "note=$$(POD_NAME)",
 			embedded + "template.metadata.labels.team": "b", embedded + "template.metadata.annotations.note": "$(POD_NAME)",
 			gatewaySpec + "template.metadata.labels.team": "a", gatewaySpec + "template.metadata.annotations.note": "d",
+			storeSpec + "template.metadata.labels.team": "a", storeSpec + "template.metadata.annotations.note": "$(POD_NAME)",
 		},
 		"imagePullSecrets[0].name=a": {
 			embeddedPod + "imagePullSecrets.a.name": "a", gatewayPod + "imagePullSecrets.a.name": "a", serverContainer + "args.--image-pull-secret": "a",
+			storePod + "imagePullSecrets.a.name": "a",
 		},
 		"classPodKeys={a,b/*},userNamespaces=Never,reserveDisk=true,ignoredWebhooks={c}": {
 			serverContainer + "args.--class-pod-keys": "a,b/*", serverContainer + "args.--user-namespaces": "Never",
@@ -158,6 +176,7 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 		},
 		"apiServerPorts={7443}": {
 			networkPolicy + ".spec.egress.0.ports.4.port": "7443", "NetworkPolicy/sandbox-system/sandbox-gateway.spec.egress.0.ports.4.port": "7443",
+			storePolicy + "egress.0.ports.4.port": "7443",
 		},
 		// As after `helm upgrade --reuse-values` from a release without these.
 		"bindAuthenticated=null,allPods=null,monitoring=null,resources=null,podLabels=null,userNamespaces=null," +
@@ -187,9 +206,13 @@ func TestChart_Values_ChangeTheirFieldsAndNoOthers(t *testing.T) {
 		manifest := "/install.yaml"
 		if strings.HasPrefix(values, "etcd.external") {
 			manifest = "/install-ha.yaml"
+			values += ",snapshots.enabled=true"
 		}
 		want := fields(t, read(t, dist+manifest))
 		maps.Copy(want, changed)
+		if strings.Contains(values, "hostNetwork") { // no selector matches the server then
+			delete(want, storePolicy+"ingress.0.from.0.podSelector.matchLabels.app.kubernetes.io/name")
+		}
 		assert.Equal(t, want, fields(t, render(t, dist, "--set "+values)), values)
 	}
 }
@@ -214,7 +237,8 @@ func TestChart_ComponentsOff_OnlyTheyAreMissing(t *testing.T) {
 		args := "--set images.server=sandbox-apiserver,images.tools=sandbox-tools,images.egress=sandbox-egress" + values
 		assert.Contains(t, objects(t, render(t, dist, args)), "ClusterRoleBinding/omnia-sandboxes:acquire")
 		assert.NotContains(t, objects(t, render(t, dist, args+",egressInAllNamespaces=false")), "ClusterRoleBinding/omnia-sandboxes:egress")
-		assert.Equal(t, objects(t, string(want)), objects(t, render(t, dist, args+",acquireForServiceAccounts=false,gateway.enabled=false")))
+		args += ",acquireForServiceAccounts=false,gateway.enabled=false,snapshots.enabled=false"
+		assert.Equal(t, objects(t, string(want)), objects(t, render(t, dist, args)))
 	}
 }
 
@@ -268,6 +292,12 @@ func TestChart_SenselessValues_Refused(t *testing.T) {
 		"--set images.tools=":                       "'/images/tools'",
 		"--set hostnetwork=true":                    "'hostnetwork' not allowed",
 		"--set-string crds=false":                   "want boolean",
+
+		"--set snapshots.replicas=2":              "only one snapshot store may use a volume",
+		"--set snapshots.s3.bucket=a":             "snapshots.s3.endpoint is empty",
+		"--set snapshots.s3.region=a":             "snapshots.s3.bucket is empty",
+		"--set snapshots.s3.endpoint=example.com": "'/snapshots/s3/endpoint'",
+		"--set snapshots.extraArgs={--dir=/a}":    "must not have --dir",
 
 		"--set gateway.replicas=0":                   "'/gateway/replicas': minimum",
 		"--set gateway.extraArgs={--tls-key-file=x}": "use the value gateway.tlsSecret",

@@ -21,7 +21,11 @@ func (r *release) writeManifests(images map[string]string) ([]file, error) {
 	for _, program := range imagePrograms {
 		renamed = append(renamed, types.Image{Name: program, NewName: images[program]})
 	}
-	components := []string{"manifests/components/acquire-for-serviceaccounts", "manifests/components/gateway"}
+	components := []string{
+		"manifests/components/acquire-for-serviceaccounts",
+		"manifests/components/gateway",
+		"manifests/components/snapshot-store",
+	}
 	var files []file
 	for name, kustomization := range map[string]types.Kustomization{
 		"install.yaml":    {Resources: []string{"manifests/overlays/embedded"}, Components: components, Images: renamed},

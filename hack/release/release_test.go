@@ -182,6 +182,7 @@ func TestManifests_NoRegistry_NameAllImagesByTag(t *testing.T) {
 	for tag, manifest := range map[string]string{"dev": string(local), "v0.2.0": read(t, packed(t, "")+"/install.yaml")} {
 		got := fields(t, manifest)
 		assert.Equal(t, "sandbox.omnia/sandbox-apiserver:"+tag, got[embeddedPod+"containers.server.image"])
+		assert.Equal(t, "sandbox.omnia/sandbox-apiserver:"+tag, got[storeContainer+"image"])
 		assert.Equal(t, "sandbox.omnia/sandbox-tools:"+tag, got[toolsAnnotation])
 		assert.Equal(t, "sandbox.omnia/sandbox-egress:"+tag, got[egressAnnotation])
 		assert.Equal(t, "sandbox.omnia/sandbox-gateway:"+tag, got[gatewayContainer+"image"])

@@ -23,6 +23,8 @@ const (
 
 	// gatewayWorkload runs the gateway, in the overlays that have one.
 	gatewayWorkload = "deployment/sandbox-gateway"
+	// SnapshotStoreWorkload runs the snapshot store, in the overlays that have one.
+	SnapshotStoreWorkload = "deployment/sandbox-snapshot-store"
 )
 
 // Installation is the server installed as people do it: by an overlay, as pods of the cluster.
@@ -160,6 +162,7 @@ func (c *Cluster) uninstall(ctx context.Context, overlay string) error {
 		{"delete", "connections.sandbox.omnia", "--all", "--all-namespaces"},
 		{"delete", "sandboxclaims.sandbox.omnia", "--all", "--all-namespaces", "--cascade=foreground"},
 		{"delete", "sandboxes.sandbox.omnia", "--all", "--all-namespaces"},
+		{"delete", "sandboxsnapshots.sandbox.omnia", "--all", "--all-namespaces"},
 	} {
 		if _, err := c.Kubectl(ctx, step...); err != nil {
 			return fmt.Errorf("uninstalling: %w", err)
@@ -184,7 +187,7 @@ func (c *Cluster) StopInstallation(ctx context.Context) error {
 	return errors.Join(c.stopInstallation(ctx), lock.Close())
 }
 
-// stopInstallation ends a server that runs as pods, with its data and its gateway: APIService first.
+// stopInstallation ends a server that runs as pods, with its data, its gateway and its snapshot store: APIService first.
 func (c *Cluster) stopInstallation(ctx context.Context) error {
 	if err := c.unregister(ctx); err != nil {
 		return err
@@ -197,7 +200,9 @@ func (c *Cluster) stopInstallation(ctx context.Context) error {
 		return c.forgetStore(ctx)
 	}
 	for _, args := range [][]string{
-		{"delete", "--cascade=foreground", "--ignore-not-found", workload, gatewayWorkload},
+		{"delete", "--cascade=foreground", "--ignore-not-found", workload, gatewayWorkload, SnapshotStoreWorkload},
+		// A server that finds this Service would offer snapshots.
+		{"delete", "--ignore-not-found", "service/sandbox-snapshot-store"},
 		{"delete", "persistentvolumeclaims", "--all"},
 	} {
 		if _, err := c.Kubectl(ctx, append([]string{"--namespace", SystemNamespace}, args...)...); err != nil {

@@ -2,7 +2,7 @@
 # The comment above each value is published in docs/reference-chart.md.
 
 images:
-  # The image of the API server.
+  # The image of the API server and the snapshot store.
   server: "@SERVER_IMAGE@"
   # The image of the gateway.
   gateway: "@GATEWAY_IMAGE@"
@@ -82,7 +82,7 @@ podLabels: {}
 # Additional annotations for the server's pods.
 podAnnotations: {}
 
-# Settings for every pod: the server, the gateway, sandboxes, egress proxies, workspace pods and probes.
+# Settings for every pod: the server, the gateway, the snapshot store, sandboxes, egress proxies, workspace pods and probes.
 allPods:
   # Additional labels for every pod.
   labels: {}
@@ -104,14 +104,16 @@ fullRootRuntimeClasses: []
 # Make sandboxes request as much ephemeral storage as their limit. GKE Autopilot requires this.
 reserveDisk: false
 
-# Let OpenShift choose the user of the server, the gateway and egress proxies, and let sandboxes run under the SCC `nonroot-v2`.
+# Let OpenShift choose the user of the server, the gateway, the snapshot store and egress proxies, and let sandboxes run
+# under the SCC `nonroot-v2`.
 openShift: false
 
 # Allow every authenticated user to read the ConfigMaps with the probe results and the issuer of session tokens. If false, only
 # ServiceAccounts may read them. Some GKE clusters refuse any binding to the group `system:authenticated`.
 bindAuthenticated: true
 
-# Additional ports on which the server and the gateway may reach the Kubernetes API server, besides 443, 6443, 8443 and 16443.
+# Additional ports on which the server, the gateway and the snapshot store may reach the Kubernetes API server,
+# besides 443, 6443, 8443 and 16443.
 apiServerPorts: []
 
 # The names of admission webhooks that the server should skip, such as those that only the control plane can reach.
@@ -131,6 +133,53 @@ monitoring:
 
 # Additional flags for the server, such as `--max-waiters=300`.
 extraArgs: []
+
+# The snapshot store keeps the archives of [snapshots](snapshots.md), on a volume or in S3. The limits on snapshots are
+# flags of the server, such as `--snapshot-max-size=2Gi`: put them in `extraArgs`.
+snapshots:
+  # Install the snapshot store. If null, it is installed unless `etcd.external` is true and neither `className` nor
+  # `s3.bucket` is set. Turning it off keeps its volume.
+  enabled: null
+  # The volume's StorageClass. If empty, it is `storage.className`, or else the cluster's default. Kubernetes does not
+  # allow it to change.
+  className: ""
+  # The volume's size. You can raise it later if the StorageClass allows expansion.
+  size: 20Gi
+  s3:
+    # An existing bucket in which to keep the archives, instead of a volume. Setting it later keeps the volume, but does
+    # not copy its archives.
+    bucket: ""
+    # The URL of the S3 service, such as `https://s3.eu-west-1.amazonaws.com`. The store's NetworkPolicy allows its port.
+    endpoint: ""
+    # The bucket's region. If empty, it is detected.
+    region: ""
+    # A folder in the bucket.
+    prefix: ""
+    # A Secret in `sandbox-system` with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. Leave it empty only if the pod
+    # gets a web identity, as by `serviceAccountAnnotations`.
+    credentialsSecret: ""
+    # A ConfigMap in `sandbox-system` with `ca.crt`, if a private CA has issued the endpoint's certificate.
+    caConfigMap: ""
+    # If the endpoint is a Service whose pods listen on another port, that port. The NetworkPolicy must allow it too.
+    podPort: null
+  # The number of store replicas. More than one needs S3.
+  replicas: 1
+  # Annotations for the store's ServiceAccount, such as `eks.amazonaws.com/role-arn`.
+  serviceAccountAnnotations: {}
+  # Additional flags for the store, such as `--max-transfers=32`.
+  extraArgs: []
+  # The store's requests and limits, which are merged into the defaults.
+  resources: {}
+  # The node selector of the store's pods. If empty, it is the server's.
+  nodeSelector: {}
+  # The tolerations of the store's pods. If empty, they are the server's.
+  tolerations: []
+  # The PriorityClass of the store's pods.
+  priorityClassName: ""
+  # Additional labels for the store's pods.
+  podLabels: {}
+  # Additional annotations for the store's pods.
+  podAnnotations: {}
 
 # The gateway serves sandboxes to MCP clients and to the Python and TypeScript packages at one URL. It never runs in the host's
 # network.

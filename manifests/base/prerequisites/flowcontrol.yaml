@@ -42,7 +42,13 @@ spec:
           group: {name: system:authenticated}
       resourceRules:
         - apiGroups: [sandbox.omnia]
-          resources: [sandboxclaims/acquire, sandboxclaims/enrol, sandboxclaims/sync, projectversions/undo, projectversions/retry]
+          resources:
+            - sandboxclaims/acquire
+            - sandboxclaims/enrol
+            - sandboxclaims/snapshot
+            - sandboxclaims/sync
+            - projectversions/undo
+            - projectversions/retry
           verbs: [create]
           namespaces: ["*"]
         - apiGroups: [sandbox.omnia]

@@ -16,7 +16,7 @@ rules:
     resources: [workspacedirectories, projectversions, connections, connections/status, connectionsessions, agents, agentsessions, agentsessions/status]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxkeys]
+    resources: [sandboxkeys, sandboxsnapshots]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxes/scale, sandboxpools/scale]
@@ -60,9 +60,12 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync, sandboxclaims/search]
     verbs: [create]
-  # Deleting a record removes the session's files, what is kept for an undo or a retry, or a person's sign-in.
   - apiGroups: [sandbox.omnia]
-    resources: [workspacedirectories, projectversions, connectionsessions]
+    resources: [sandboxclaims/snapshot, sandboxsnapshots/search, sandboxsnapshots/remove]
+    verbs: [create]
+  # Deleting a record removes the session's files, what is kept for an undo or a retry, a person's sign-in, or an archive.
+  - apiGroups: [sandbox.omnia]
+    resources: [workspacedirectories, projectversions, connectionsessions, sandboxsnapshots]
     verbs: [get, list, watch, delete]
   - apiGroups: [sandbox.omnia]
     resources: [projectversions/undo, projectversions/retry]
@@ -155,4 +158,7 @@ rules:
   # allowed the verb acquire on that AgentRuntime. Nothing here reads, lists or writes claims themselves.
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/sync, sandboxclaims/search]
+    verbs: [create]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/snapshot, sandboxsnapshots/search, sandboxsnapshots/remove]
     verbs: [create]

@@ -23,6 +23,9 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/acquire, sandboxclaims/touch, sandboxclaims/release, sandboxclaims/search]
     verbs: [create]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/snapshot, sandboxsnapshots/search, sandboxsnapshots/remove]
+    verbs: [create]
   # The only call in its own name. It finds the pod of a public preview, and of no other sandbox.
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/preview]

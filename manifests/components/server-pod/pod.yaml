@@ -94,6 +94,7 @@ spec:
             - {name: certs, mountPath: /certs}
             - {name: tmp, mountPath: /tmp}
             - {name: usage, mountPath: /var/run/secrets/omnia/usage, readOnly: true}
+            - {name: snapshot-store, mountPath: /var/run/secrets/sandbox.omnia/snapshot-store, readOnly: true}
       volumes:
         # The certificate as the Secret holds it: the server writes it here and reloads it. Never on a disk.
         - name: certs
@@ -105,3 +106,8 @@ spec:
           projected:
             sources:
               - serviceAccountToken: {path: token, audience: omnia-usage, expirationSeconds: 3600}
+        # The snapshot store takes orders only with this token.
+        - name: snapshot-store
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, audience: sandbox-snapshot-store, expirationSeconds: 3600}

@@ -1,4 +1,5 @@
-# The server and the gateway on the local cluster: the images are loaded on the node and never pulled, and every ServiceAccount may ask.
+# The server, the gateway and the snapshot store on the local cluster: the images are loaded on the node and never
+# pulled, and every ServiceAccount may ask.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -7,6 +8,7 @@ components:
   - ../../components/acquire-for-serviceaccounts
   - ../../components/agent-sessions
   - ../../components/gateway
+  - ../../components/snapshot-store
 images:
   - name: sandbox-apiserver
     newName: sandbox.omnia/sandbox-apiserver

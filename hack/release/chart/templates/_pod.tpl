@@ -1,5 +1,5 @@
 {{/*
-Sets what the server's and the gateway's pods have in common in .template. .own are the values of this workload, and .prefix is their path.
+Sets what the pods of all workloads have in common in .template. .own are the values of this workload, and .prefix is their path.
 After `helm upgrade --reuse-values`, values that the earlier release lacked are nil.
 */}}
 {{- define "omnia-sandboxes.pod" }}

@@ -3,6 +3,7 @@
   {{- if eq .Release.Namespace "sandbox-system" }}
     {{- fail "the chart creates and deletes the namespace sandbox-system, so Helm cannot keep the release there: use another, such as --namespace omnia-sandboxes --create-namespace" }}
   {{- end }}
+  {{- include "omnia-sandboxes.validateSnapshots" .Values }}
   {{- with .Values }}
     {{- if .etcd.external }}
       {{- if or .storage.className (ne .storage.size "5Gi") }}

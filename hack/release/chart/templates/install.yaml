@@ -1,13 +1,18 @@
 {{- /* The objects of the release's install.yaml or install-ha.yaml, with the values set in them. */}}
 {{- include "omnia-sandboxes.validate" . }}
 {{- $wanted := dict "ClusterRoleBinding/omnia-sandboxes:acquire" .Values.acquireForServiceAccounts "ClusterRoleBinding/omnia-sandboxes:egress" .Values.egressInAllNamespaces }}
+{{- $_ := set $wanted "PersistentVolumeClaim/sandbox-snapshot-store" (empty ((.Values.snapshots).s3).bucket) }}
+{{- $parts := dict "sandbox-gateway" .Values.gateway.enabled "sandbox-snapshot-store" (include "omnia-sandboxes.hasSnapshotStore" .Values) }}
 {{- range .Files.Get (empty .Values.etcd.external | ternary "install.yaml" "install-ha.yaml") | splitList "\n---\n" }}
   {{- $object := fromYaml . }}
   {{- $id := printf "%s/%s" $object.kind $object.metadata.name }}
+  {{- $part := dig "labels" "app.kubernetes.io/name" "" $object.metadata }}
   {{- if eq $id "StatefulSet/sandbox-apiserver" "Deployment/sandbox-apiserver" }}
     {{- include "omnia-sandboxes.workload" (dict "spec" $object.spec "values" $.Values) }}
   {{- else if eq $id "Deployment/sandbox-gateway" }}
     {{- include "omnia-sandboxes.gateway" (dict "spec" $object.spec "values" $.Values) }}
+  {{- else if eq $part "sandbox-snapshot-store" }}
+    {{- include "omnia-sandboxes.snapshotStore" (dict "object" $object "values" $.Values) }}
   {{- else if eq $id "Service/sandbox-gateway" }}
     {{- with include "omnia-sandboxes.annotations" (dict "root" $ "object" "service") | fromJson }}
       {{- $_ := set $object.metadata "annotations" . }}
@@ -29,14 +34,13 @@
   {{- else if and (eq $id "ResourceQuota/critical-pods") (ge (int $.Values.replicas) (int $object.spec.hard.pods)) }}
     {{- fail (printf "the namespace's quota allows %s pods, and an upgrade needs one of them: set fewer replicas" $object.spec.hard.pods) }}
   {{- end }}
-  {{- if eq $id "NetworkPolicy/sandbox-apiserver" "NetworkPolicy/sandbox-gateway" }}
+  {{- if eq $id "NetworkPolicy/sandbox-apiserver" "NetworkPolicy/sandbox-gateway" "NetworkPolicy/sandbox-snapshot-store" }}
     {{- $rule := first $object.spec.egress }}
     {{- range $.Values.apiServerPorts }}
       {{- $_ := set $rule "ports" (append $rule.ports (dict "port" .)) }}
     {{- end }}
   {{- end }}
-  {{- $ofGateway := eq (dig "labels" "app.kubernetes.io/name" "" $object.metadata) "sandbox-gateway" }}
-  {{- if and (dig $id true $wanted) (or $.Values.gateway.enabled (not $ofGateway)) }}
+  {{- if and (dig $id true $wanted) (dig $part true $parts) }}
 ---
 {{ toYaml $object }}
   {{- end }}
