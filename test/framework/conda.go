@@ -69,6 +69,12 @@ func (c *Cluster) InstallNewestPython(ctx context.Context) (string, error) {
 	return c.condaEnvironment(ctx, "python=3.14", "pip")
 }
 
+// InstallSeaweedFS installs a real S3 server, and returns the path of its program.
+func (c *Cluster) InstallSeaweedFS(ctx context.Context) (string, error) {
+	prefix, err := c.condaEnvironment(ctx, "seaweedfs=4.18")
+	return filepath.Join(prefix, "bin", "weed"), err
+}
+
 // packPython writes what the Python of the environment $1 needs to run into the archive $2, below /opt/python.
 const packPython = `tar -cf "$2" -C "$1" --transform='s,^,opt/python/,S' --owner=0 --group=0 --exclude=tests --exclude='*.a' bin lib`
 
