@@ -104,8 +104,9 @@ func TestSnapshotRoutes_BadInput_IsNamed(t *testing.T) {
 }
 
 func TestSnapshotRoutes_OnlyAServerWithoutThem_IsUnsupported(t *testing.T) {
-	notServed := apierrors.NewGenericServerResponse(http.StatusNotFound, "POST", v1alpha1.Resource("any"), "", "", 0, false)
-	forbidden := apierrors.NewForbidden(v1alpha1.Resource("any"), "", assert.AnError)
+	resource := v1alpha1.Resource("any")
+	notServed := apierrors.NewGenericServerResponse(http.StatusNotFound, http.MethodPost, resource, "", "", 0, false)
+	forbidden := apierrors.NewForbidden(resource, "", assert.AnError)
 	earlier := []metav1.APIResource{{Name: "sandboxclaims/acquire"}}
 	current := []metav1.APIResource{{Name: "sandboxclaims/snapshot"}, {Name: "sandboxsnapshots/remove"}}
 	for name, tc := range map[string]struct {
@@ -163,6 +164,16 @@ func TestAwaitSnapshot_FailedOne_IsExplainedAndDeleted(t *testing.T) {
 
 	assert.EqualError(t, err, "SnapshotFailed: the snapshot failed (StoreFull): delete some")
 	assert.Regexp(t, `remove .*"snapshot":"snap-1"`, w.heard())
+}
+
+func TestAwaitSnapshot_DeletedMeanwhile_IsAFailure(t *testing.T) {
+	w := newSnapshotWorld(t, v1alpha1.SnapshotPending)
+	notFound := metav1.Status{Status: metav1.StatusFailure, Code: 404, Reason: v1alpha1.StatusReasonSnapshotNotFound}
+	w.snapshot.onTake = func() { w.refusals["snapshot"] = &apierrors.StatusError{ErrStatus: notFound} }
+
+	_, err := w.awaitSnapshot(t.Context())
+
+	assert.EqualError(t, err, "SnapshotFailed: the snapshot was deleted while it was being taken")
 }
 
 func TestAwaitSnapshot_CallerLeaves_DeletesItUnlessItHasReplacedAnother(t *testing.T) {
