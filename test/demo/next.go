@@ -16,6 +16,7 @@ What to try next, in this folder. The cluster and the server keep running.
 
    kubectl sandbox run                                           # a shell in a new sandbox
    kubectl sandbox ls -A                                         # and then: kubectl sandbox why NAME -n NAMESPACE
+   kubectl sandbox fork CLAIM --count 3 -n %[8]s             # more forks of a claim in that namespace
    kubectl explain sandboxclaim.spec --api-version=sandbox.omnia/v1alpha1
    kubectl get sbclaim -n %[3]s --watch
    kubectl get sbx -n %[3]s --output wide
@@ -43,5 +44,5 @@ To see all of this in your browser, run the export line above, and then:
 
    kubectl sandbox ui -A
 `, c.Info.Kubeconfig(), strings.TrimSuffix(c.Info.Bin("kubectl"), "/kubectl"), namespace, acquirePath, requestFile,
-		runtimeName, facade)
+		runtimeName, facade, forkNamespace)
 }

@@ -24,9 +24,7 @@ func usePlugin(ctx context.Context, s *story, c *framework.Cluster) error {
 func askKubectl(ctx context.Context, s *story, c *framework.Cluster, lines ...string) error {
 	for _, line := range lines {
 		err := s.ask("kubectl "+line, func() (string, error) {
-			cmd := exec.CommandContext(ctx, c.Info.Bin("kubectl"), strings.Fields(line)...)
-			cmd.Env = append(os.Environ(), "KUBECONFIG="+c.Info.Kubeconfig(), "PATH="+c.Info.Bin(""))
-			out, err := cmd.CombinedOutput()
+			out, err := kubectlWithPlugin(ctx, c, strings.Fields(line)...).CombinedOutput()
 			if err != nil {
 				return "", fmt.Errorf("%w\n%s", err, out)
 			}
@@ -37,4 +35,10 @@ func askKubectl(ctx context.Context, s *story, c *framework.Cluster, lines ...st
 		}
 	}
 	return nil
+}
+
+func kubectlWithPlugin(ctx context.Context, c *framework.Cluster, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, c.Info.Bin("kubectl"), args...)
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+c.Info.Kubeconfig(), "PATH="+c.Info.Bin(""))
+	return cmd
 }

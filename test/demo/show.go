@@ -40,6 +40,7 @@ func show(ctx context.Context, out io.Writer) error {
 		{"A sandbox ends, and the next one in the same conversation still has its file", findFileAgain},
 		{"A sandbox calls an external service, with a key that it never holds", callOutside},
 		{"A person gets a shell in an unmodified image", usePlugin},
+		{"A fork starts with the files of its source, and then each has its own", forkSandbox},
 		{"Any MCP client gets a sandbox at one URL of the gateway", callGateway},
 		{"A coding agent fixes a test in a Debian image, and pushes with a key that it never sees", playCodingAgent},
 		{"An agent runs once with its own identity, and its usage is recorded", runSession},
