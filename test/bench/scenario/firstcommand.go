@@ -104,8 +104,11 @@ func (n installed) initClass(ctx context.Context) (*v1alpha1.SandboxClass, error
 }
 
 // initPool is the pool of init --pool.
-func (n installed) initPool() pool {
-	return pool{n.Bench, newObject(v1alpha1.SchemeGroupVersion.WithKind(v1alpha1.SandboxPoolKind), n.namespace, n.runtime+"-"+initSandbox, nil)}
+func (n installed) initPool() pool { return n.poolOf(n.runtime) }
+
+func (n installed) poolOf(runtime string) pool {
+	kind := v1alpha1.SchemeGroupVersion.WithKind(v1alpha1.SandboxPoolKind)
+	return pool{n.Bench, newObject(kind, n.namespace, runtime+"-"+initSandbox, nil)}
 }
 
 // addWorkspaceSandbox declares a copy of init's sandbox that has a workspace, and is suspended when it is idle.

@@ -50,18 +50,25 @@ func (n installed) loadTaskImages(ctx context.Context) error {
 	return n.LoadImage(ctx, filepath.Join(n.Info.Dir, "images", "task.tar"), spec)
 }
 
-// withFullRoot adds a runtime with a full-root class, and returns its caller.
+// withFullRoot adds a runtime with a full-root class that allows the task images, and returns its caller.
 func (n installed) withFullRoot(ctx context.Context) (runtimeCaller, error) {
+	if err := n.loadTaskImages(ctx); err != nil {
+		return runtimeCaller{}, err
+	}
+	return n.withMachines(ctx, fullRootRuntime, imageFlags...)
+}
+
+// withMachines adds a runtime with a full-root class and these further flags of init, and returns its caller.
+func (n installed) withMachines(ctx context.Context, runtime string, flags ...string) (runtimeCaller, error) {
 	_, err := n.Kubectl(ctx, "label", "--overwrite", "namespace", n.namespace, "pod-security.kubernetes.io/enforce=baseline")
 	if err != nil {
 		return runtimeCaller{}, err
 	}
-	flags := append([]string{"--full-root"}, imageFlags...)
-	if err := errors.Join(n.loadTaskImages(ctx), n.init(ctx, fullRootRuntime, flags...)); err != nil {
+	if err := n.init(ctx, runtime, append([]string{"--full-root"}, flags...)...); err != nil {
 		return runtimeCaller{}, err
 	}
-	caller, err := n.callerOf(ctx, fullRootRuntime)
-	return runtimeCaller{n, fullRootRuntime, caller}, err
+	caller, err := n.callerOf(ctx, runtime)
+	return runtimeCaller{n, runtime, caller}, err
 }
 
 // runtimeCaller calls the gateway for one runtime. A full-root sandbox would refuse a direct call from the node.

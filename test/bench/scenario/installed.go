@@ -60,14 +60,32 @@ func playInstalled(ctx context.Context, b *Bench, parts []part) (out []report.Se
 	if err != nil {
 		return nil, err
 	}
+	return installed{plugin: plugin, gateway: gateway}.playParts(ctx, b, parts)
+}
+
+// playParts goes on after a part has failed, and keeps the rows that it had by then. It logs the figures at once,
+// because the report is written only after the installation has been removed.
+func (n installed) playParts(ctx context.Context, b *Bench, parts []part) (out []report.Section, failures error) {
 	for _, part := range parts {
-		section, err := installed{plugin: plugin, gateway: gateway}.within(ctx, b, part)
+		section, err := n.within(ctx, b, part)
+		for _, row := range section.Rows {
+			figure := fmt.Sprintf("%.2f %s", row.Value, row.Unit)
+			if ratio, ok := row.Ratio(); ok {
+				figure += fmt.Sprintf(", ratio %.2f", ratio)
+			}
+			b.say("%s: %s, %s: %s", section.ID, row.What, row.Measure, figure)
+		}
 		if err != nil {
-			return out, fmt.Errorf("%s: %w", section.ID, err)
+			b.say("%s failed: %v", section.ID, err)
+			section.NotMeasured = "it failed before its end: " + err.Error()
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", section.ID, err))
+		}
+		if section.ID == "" { // its field could not be opened, so the next one would fail too
+			break
 		}
 		out = append(out, section)
 	}
-	return out, nil
+	return out, failures
 }
 
 // within plays a part in a new field.
@@ -90,7 +108,13 @@ func (n installed) within(ctx context.Context, b *Bench, part part) (_ report.Se
 
 // init runs kubectl sandbox init for a runtime.
 func (n installed) init(ctx context.Context, runtime string, flags ...string) error {
-	args := append([]string{"init", "--apply", "--namespace=" + n.namespace, "--name=" + runtime, "--image=" + framework.DebianImage}, flags...)
+	args := []string{"init", "--apply", "--name=" + runtime, "--image=" + framework.DebianImage}
+	return n.runPlugin(ctx, append(args, flags...)...)
+}
+
+// runPlugin runs kubectl sandbox in the field's namespace.
+func (n installed) runPlugin(ctx context.Context, args ...string) error {
+	args = append(args, "--namespace="+n.namespace)
 	cmd := exec.CommandContext(ctx, n.plugin, args...)
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+n.Info.Kubeconfig(), "PATH="+filepath.Dir(n.Info.Bin("kubectl"))+":"+os.Getenv("PATH"))
 	if output, err := cmd.CombinedOutput(); err != nil {

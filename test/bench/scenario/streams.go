@@ -146,19 +146,9 @@ func (s streamed) growth(ctx context.Context, what string, p *program, work func
 		}
 		programs[process.Pid] = "gateway"
 	}
-	before, grown := map[int]float64{}, map[string]float64{}
-	for pid := range programs {
-		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0o600); err != nil { // resets the peak
-			return nil, err
-		}
-		before[pid], _ = memoryMiB(pid, "VmRSS")
-	}
-	if err := work(); err != nil {
+	grown := growthMiB{}
+	if err := grown.during(programs, work); err != nil {
 		return nil, err
-	}
-	for pid, name := range programs {
-		peak, _ := memoryMiB(pid, "VmHWM")
-		grown[name] = max(grown[name], peak-before[pid])
 	}
 	for _, name := range []string{"gateway", "tool server", "package"} {
 		rows = append(rows, report.Row{What: what, Measure: name + " grows by", Unit: report.MiB, Value: grown[name], Target: report.AtMost(maxGrowthMiB)})
