@@ -115,6 +115,10 @@ test-browser: ## Test an enrolment's page and the browser's tools in real browse
 test-e2b-python: ## Test E2B's Python SDKs, and the frameworks that use them, without a cluster
 	$(SUITE) ./test/e2b/python
 
+.PHONY: test-snapshot-store
+test-snapshot-store: ## Test the snapshot store against a real S3 server, without a cluster
+	$(SUITE) ./test/snapshotstore
+
 .PHONY: test-webapps
 test-webapps: ## Test Next.js, Django and Starlette in Chromium behind a preview, without a cluster (SCREENSHOTS=folder keeps pictures)
 	$(SUITE) ./test/webapps -screenshots=$(abspath $(SCREENSHOTS))
@@ -150,6 +154,14 @@ test-coding-agent: test-cluster ## Work in a Debian sandbox through the gateway,
 test-full-root: test-cluster ## Install Debian's packages as full root, and choose a sandbox's image, size and network
 	$(SUITE) -parallel=4 ./test/install -run='^TestFullRoot$$'
 
+.PHONY: test-snapshots
+test-snapshots: test-cluster ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
+	$(SUITE) -parallel=4 ./test/install -run='^TestSnapshots$$'
+
+.PHONY: test-snapshot-faults
+test-snapshot-faults: test-cluster ## Kill the server, the store and pods during transfers, fill the store, and damage an archive
+	$(SUITE) ./test/install -run='^TestSnapshotFaults$$'
+
 .PHONY: test-evaluations
 test-evaluations: test-inspect test-inspect-batch test-harbor ## Test the providers for both evaluation harnesses
 
@@ -183,7 +195,7 @@ test-ha: test-cluster ## Roll three replicas out and back, and stop their leader
 
 .PHONY: test-install
 test-install: test-cluster ## Run the tests of test/install that have no target of their own, and test the monitoring
-	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
+	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Snapshots|SnapshotFaults|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
 
 .PHONY: test-upgrade
 test-upgrade: $(addprefix test-upgrade-format-,1 2 3) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)

@@ -42,6 +42,9 @@ jobs:
           - test-manual
           - test-nodes
           - test-release
+          - test-snapshot-faults
+          - test-snapshot-store
+          - test-snapshots
           - test-upgrade-format-1
           - test-upgrade-format-2
           - test-upgrade-format-3

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/hack/image"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -54,12 +53,8 @@ type coder struct {
 
 // newCoder installs the local overlay, and returns a coder with the plugin, the images and the mock hosts.
 func newCoder(t *testing.T) coder {
-	p := person{world: install(t, framework.LocalOverlay, nil), dir: t.TempDir()}
-	p.kubeconfig = p.Info.Kubeconfig()
+	p := installWithPlugin(t, framework.LocalOverlay)
 	ctx := t.Context()
-	plugin, err := image.Built(ctx, p.Root, "./cmd/kubectl-sandbox")
-	require.NoError(t, err)
-	p.does(`cp "$1" .`, plugin)
 	require.NoError(t, p.LoadDebianImage(ctx))
 	require.NoError(t, p.LoadBusyboxImage(ctx))
 	tracker, closeTracker, err := p.OpenTracker(ctx)

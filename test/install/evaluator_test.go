@@ -19,14 +19,20 @@ type evaluator struct {
 	registry localRegistry
 }
 
-// newEvaluator installs the local overlay, and returns an evaluator with the plugin and the images.
-func newEvaluator(t *testing.T) evaluator {
-	p := person{world: install(t, framework.LocalOverlay, nil), dir: t.TempDir()}
+// installWithPlugin installs an overlay, and returns a person who has the plugin.
+func installWithPlugin(t *testing.T, overlay string) person {
+	p := person{world: install(t, overlay, nil), dir: t.TempDir()}
 	p.kubeconfig = p.Info.Kubeconfig()
-	ctx := t.Context()
-	plugin, err := image.Built(ctx, p.Root, "./cmd/kubectl-sandbox")
+	plugin, err := image.Built(t.Context(), p.Root, "./cmd/kubectl-sandbox")
 	require.NoError(t, err)
 	p.does(`cp "$1" .`, plugin)
+	return p
+}
+
+// newEvaluator installs the local overlay, and returns an evaluator with the plugin and the images.
+func newEvaluator(t *testing.T) evaluator {
+	p := installWithPlugin(t, framework.LocalOverlay)
+	ctx := t.Context()
 	require.NoError(t, p.LoadTaskImages(ctx))
 	tracker, closeTracker, err := p.OpenTracker(ctx)
 	require.NoError(t, err)
@@ -41,6 +47,16 @@ func (e evaluator) in(t *testing.T) evaluator {
 	e.person = e.person.in(t)
 	e.does("kubectl label --overwrite namespace $NS pod-security.kubernetes.io/enforce=baseline")
 	return e
+}
+
+// runsInParallel runs each subtest in a namespace of its own.
+func (e evaluator) runsInParallel(subtests map[string]func(evaluator)) {
+	for name, subtest := range subtests {
+		e.t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			subtest(e.in(t))
+		})
+	}
 }
 
 // inits creates a runtime with full root, which permits the tasks' images and those of the registry.

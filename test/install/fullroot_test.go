@@ -3,7 +3,6 @@ package install
 import (
 	"bufio"
 	"io"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -25,7 +24,7 @@ func TestFullRoot(t *testing.T) { newEvaluator(t).usesFullRoot() }
 func (e evaluator) usesFullRoot() {
 	// E2B's create gives up within a minute, so it must not compete with the other subtests for the node.
 	e.t.Run("E2B's SDK", func(t *testing.T) { e.in(t).usesE2B() })
-	for name, subtest := range map[string]func(evaluator){
+	e.runsInParallel(map[string]func(evaluator){
 		"Debian's packages":     evaluator.installsPackages,
 		"images and users":      func(e evaluator) { e.inits(""); e.passesUnittest("test_images") },
 		"a lost sandbox":        func(e evaluator) { e.inits(""); e.passesUnittest("test_losses") },
@@ -35,12 +34,7 @@ func (e evaluator) usesFullRoot() {
 		"refused requests":      evaluator.isRefusedSettings,
 		"refused namespaces":    evaluator.isRefusedFullRoot,
 		"the plugin":            evaluator.usesThePlugin,
-	} {
-		e.t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			subtest(e.in(t))
-		})
-	}
+	})
 }
 
 func (e evaluator) passesUnittest(module string) {
@@ -105,7 +99,7 @@ func (e evaluator) givesUpTheNetwork() {
 func (e evaluator) waitsOutARateLimit() {
 	e.registry = e.runsRegistry("") // the other subtests must not meet its limit
 	require.NoError(e.t, e.LoadBusyboxImage(e.t.Context()))
-	limited := e.registry.push(filepath.Join(e.Info.Dir, "images", "busybox.tar"), "tasks/limited")
+	limited := e.registry.push(e.busyboxArchive(), "tasks/limited")
 	e.registry.rateLimited.Store(true)
 	e.inits("")
 

@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -114,6 +115,7 @@ func (w *world) showServer() {
 		{"get", "pods,events", "--output", "wide"},
 		{"logs", "--selector", "app.kubernetes.io/name=" + framework.ServerName, "--tail", "60"},
 		{"logs", "--selector", ofGateway, "--tail", "20"},
+		{"logs", "--selector", "app.kubernetes.io/name=" + snapshotapi.StoreName, "--tail", "20"},
 	} {
 		out, err := w.Kubectl(ctx, append([]string{"--namespace", framework.SystemNamespace}, args...)...)
 		w.t.Log(out, err)

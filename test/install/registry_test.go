@@ -56,14 +56,26 @@ func (p person) runsRegistry(password string) localRegistry {
 
 // push returns the image's new name. It gets another ID too, because the kubelet remembers by ID which images need a password.
 func (r localRegistry) push(archive, repository string) string {
+	tag := r.host + "/" + repository + ":" + rand.Text()
+	r.pushAs(archive, tag)
+	return tag
+}
+
+// pushAs sets or moves a tag.
+func (r localRegistry) pushAs(archive, tag string) {
+	reference, err := name.NewTag(tag)
+	require.NoError(r.t, err)
+	auth := remote.WithAuth(&authn.Basic{Username: "robot", Password: r.password})
+	require.NoError(r.t, remote.Write(reference, r.withNewID(archive), auth))
+}
+
+// withNewID returns an image that differs from the archive's only in its history.
+func (p person) withNewID(archive string) v1.Image {
 	image, err := tarball.ImageFromPath(archive, nil)
-	require.NoError(r.t, err)
+	require.NoError(p.t, err)
 	image, err = mutate.Append(image, mutate.Addendum{History: v1.History{Comment: rand.Text(), EmptyLayer: true}})
-	require.NoError(r.t, err)
-	tag, err := name.NewTag(r.host + "/" + repository + ":" + rand.Text())
-	require.NoError(r.t, err)
-	require.NoError(r.t, remote.Write(tag, image, remote.WithAuth(&authn.Basic{Username: "robot", Password: r.password})))
-	return tag.String()
+	require.NoError(p.t, err)
+	return image
 }
 
 func (r localRegistry) createSecret(namespace, secret string) {
@@ -95,7 +107,7 @@ func (p person) usesAPrivateRegistry() {
 
 	own.createSecret(p.namespace, "own")
 	tenants.createSecret(p.namespace, "tenant")
-	p.does("kubectl sandbox init -n $NS --apply --image $1", tenants.push(filepath.Join(p.Info.Dir, "images", "busybox.tar"), "shell"))
+	p.does("kubectl sandbox init -n $NS --apply --image $1", tenants.push(p.busyboxArchive(), "shell"))
 	const patch = `kubectl patch -n $NS sandboxclass my-agent-shell --type=merge -p "$1"`
 	refusal, _ := p.tries(p.t.Context(), patch, "spec: {podAnnotations: {k8s.v1.cni.cncf.io/networks: other}}")
 	assert.Contains(p.t, refusal, "--class-pod-keys (team)")

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -29,10 +28,7 @@ type connection struct {
 // startsSandbox returns the pod of a new busybox sandbox.
 func (c coder) startsSandbox() *corev1.Pod {
 	c.inits(framework.BusyboxImage, "")
-	claims := c.Sandbox.SandboxV1alpha1().SandboxClaims(c.namespace)
-	claim, err := claims.Get(c.t.Context(), c.keeps(), metav1.GetOptions{})
-	require.NoError(c.t, err)
-	return c.PodOf(c.t, c.namespace, claim.UID)
+	return c.podOfClaim(c.keeps())
 }
 
 // webServer returns an ordinary busybox pod that listens on port 8080.

@@ -22,6 +22,7 @@ func TestSmoke(t *testing.T) {
 		"a Connection":                 coder.usesAConnection,
 		"a promotion and its undo":     coder.promotesAndUndoes,
 		"an agent session":             coder.runsASession,
+		"a fork":                       coder.forks,
 		"E2B's SDK":                    coder.usesOlderE2B,
 	})
 }
@@ -99,6 +100,12 @@ func (c coder) promotesAndUndoes() {
 	version := c.does("kubectl get projectversions -n $NS -o name | tail -1 | cut -d/ -f2") // they are numbered
 	c.does("kubectl sandbox undo -n $NS $1", version)
 	assert.Equal(c.t, "kept", project())
+}
+
+func (c coder) forks() {
+	c.inits(framework.BusyboxImage, "--snapshots")
+	fork := regexp.MustCompile(`(?m)^my-agent\S+$`).FindString(c.does("kubectl sandbox fork -n $NS $1", c.keeps()))
+	assert.Equal(c.t, "kept", c.runsIn(fork, "cat file"))
 }
 
 func (c coder) runsASession() {
