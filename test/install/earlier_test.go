@@ -101,6 +101,7 @@ func (p person) upgradesEverySort() {
 	})
 	p.does(`kubectl apply --server-side --force-conflicts -f v0.0.2/omnia-crds.yaml; kubectl apply --server-side -f v0.0.2/install.yaml
 		for workload in statefulset/sandbox-apiserver deployment/sandbox-gateway; do kubectl rollout status -n sandbox-system $workload --timeout=5m; done`)
+	p.does(awaitStore)
 	p.sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
 	woken := p.acquires("suspended") // which takes the new leader
 	tally := stop()

@@ -152,6 +152,7 @@ func (p person) upgrades(command string) {
 	p.sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
 	p.sees("only some time after a pod has started", "kubectl sandbox version")
 	p.does("kubectl rollout status -n sandbox-system deployment/sandbox-gateway --timeout=3m")
+	p.does(awaitStore)
 	p.sees(claim, "kubectl sandbox ls -n $NS")
 	const pod = `kubectl get sbx -n $NS --field-selector spec.claimRef.name=$1 -o 'jsonpath={..status.podName} {..spec.toolsImage}'`
 	assert.Regexp(p.t, `sandbox-tools:v0\.0\.2$`, p.does(pod, p.keeps()), "a new sandbox")
@@ -161,7 +162,8 @@ func (p person) upgrades(command string) {
 
 // removes uninstalls a release by a command, to which its version is $1.
 func (p person) removes(version, command string) {
-	p.does("for kind in sbp ags sbclaim sbx; do kubectl delete $kind --all --all-namespaces; done; "+command+"; kubectl delete -f $1/omnia-crds.yaml", version)
+	p.does("for kind in sbp ags sbclaim sbx sbsnap; do kubectl delete $kind --all --all-namespaces; done")
+	p.does(command+"; kubectl delete -f $1/omnia-crds.yaml", version)
 	p.nothingLeft()
 	assert.Empty(p.t, p.does("kubectl get -f $1/install.yaml --ignore-not-found -o name", version))
 }
