@@ -92,6 +92,9 @@ func (res *resource) create(r *http.Request) (any, error) {
 func allocate(created *object, unique int) error {
 	switch created.GetKind() {
 	case "Service":
+		if given, _, _ := unstructured.NestedString(created.Object, "spec", "clusterIP"); given != "" {
+			return nil
+		}
 		address := fmt.Sprintf("172.16.%d.%d", byte(unique>>8), byte(unique))
 		return unstructured.SetNestedField(created.Object, address, "spec", "clusterIP")
 	case "PersistentVolumeClaim":
