@@ -14,7 +14,7 @@ after(() => source.kill());
 
 test("forks have the files and settings of their source, and diverge", async (t) => {
   await source.files.write("state", "shared");
-  const running = await source.commands.run("cat", { background: true, stdin: true });
+  const running = await source.commands.run("cat", { background: true, stdin: true, timeoutMs: 0 });
 
   const results = await source.fork({ ...patient, count: 3, timeoutMs: 3_600_000 });
 
