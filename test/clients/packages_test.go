@@ -37,9 +37,9 @@ spec:
   podOverrides: {serviceAccountName: my-agent-facade}
   sandbox: {enabled: true, maxConcurrent: 100}`
 
-func newPackageNamespace(t *testing.T) *harness.Namespace {
+func newPackageNamespace(t *testing.T, initFlags ...string) *harness.Namespace {
 	t.Helper()
-	ns := harness.NewNamespace(t)
+	ns := harness.NewNamespace(t, initFlags...)
 	ns.Run(`kubectl create -n $NS --validate=false -f - <<<"$1"`, secondRuntime)
 	return ns
 }
