@@ -125,6 +125,7 @@ export { CodeContexts } from "./code.js";
  * @property {string} message
  * @property {string[]} kept
  * @property {Date} at
+ * @property {Date} [restoredTo] If the sandbox started from a snapshot, the lost files are back as they were then.
  */
 /** @typedef {{path: string, type: "file" | "directory" | "symlink" | "other", size: number, mode: string, modified: Date, note?: string}} Entry */
 /** @typedef {{content: {type: string, text?: string, [field: string]: unknown}[], structuredContent?: any, _meta?: Record<string, any>}} ToolResult */
@@ -679,6 +680,10 @@ export type Disruption = {
     message: string;
     kept: string[];
     at: Date;
+    /**
+     * If the sandbox started from a snapshot, the lost files are back as they were then.
+     */
+    restoredTo?: Date | undefined;
 };
 export type Entry = {
     path: string;

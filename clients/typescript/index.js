@@ -179,6 +179,7 @@ const snapshotSeconds = 900;
  * @property {string} message
  * @property {string[]} kept
  * @property {Date} at
+ * @property {Date} [restoredTo] If the sandbox started from a snapshot, the lost files are back as they were then.
  */
 
 /** @typedef {{path: string, type: "file" | "directory" | "symlink" | "other", size: number, mode: string, modified: Date, note?: string}} Entry */
@@ -399,7 +400,8 @@ export class Sandbox {
       return gateway.request(transport, gateway.mustExist(url), "tools/list", {}, { signal });
     }));
     const last = listed._meta?.["sandbox.omnia/disruption"];
-    return last && { reason: last.reason, message: last.message, kept: last.kept ?? [], at: new Date(last.at) };
+    const restored = last?.restoredTo && { restoredTo: new Date(last.restoredTo) };
+    return last && { reason: last.reason, message: last.message, kept: last.kept ?? [], at: new Date(last.at), ...restored };
   }
 
   /**

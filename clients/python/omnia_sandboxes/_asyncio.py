@@ -232,7 +232,9 @@ class AsyncSandbox:
         last = listed.get("_meta", {}).get("sandbox.omnia/disruption")
         if not last:
             return None
-        return Disruption(last["reason"], last["message"], tuple(last.get("kept", ())), parse_time(last["at"]))
+        kept = tuple(last.get("kept", ()))
+        restored_to = parse_time(last["restoredTo"]) if "restoredTo" in last else None
+        return Disruption(last["reason"], last["message"], kept, parse_time(last["at"]), restored_to)
 
     async def kill(self, now: bool = False) -> None:
         """Releases the sandbox, which is deleted after a grace period. With now, it ends for good."""

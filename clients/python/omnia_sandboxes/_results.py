@@ -60,12 +60,16 @@ class FileEvent:
 
 @dataclass(frozen=True)
 class Disruption:
-    """An event that ended all processes of a sandbox, and removed its files except in the folders that were kept."""
+    """An event that ended all processes of a sandbox, and removed its files except in the folders that were kept.
+
+    If the sandbox started from a snapshot, the lost files are back as they were at restored_to.
+    """
 
     reason: str
     message: str
     kept: tuple[str, ...]
     at: datetime
+    restored_to: datetime | None = None
 
 
 def parse_time(text: str) -> datetime:

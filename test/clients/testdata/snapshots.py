@@ -90,6 +90,8 @@ class Snapshots(unittest.TestCase):
         result = fork.commands.run("cat /opt/version")
         self.assertEqual(result.stdout, "1")
         self.assertIn("snapshot", result.notice)
+        loss = fork.last_disruption()
+        self.assertLessEqual(loss.restored_to, loss.at)
 
     def test_another_runtime_has_no_access(self):
         snapshot = self.create().snapshot("private")

@@ -76,6 +76,8 @@ test("a fork with a new pod gets its files back", async (t) => {
   const { stdout, notice } = await fork.commands.run("cat version");
   assert.equal(stdout, "1");
   assert.match(notice, /snapshot/);
+  const { restoredTo, at } = await fork.lastDisruption();
+  assert.ok(restoredTo <= at);
 });
 
 test("another runtime has no access", async (t) => {
