@@ -80,6 +80,22 @@ class Snapshots(unittest.TestCase):
         self.assertEqual(Sandbox.kill_all(RUNTIME, metadata={"run": "forks"}), 5)
         kubectl("wait", "--for=delete", "--timeout=2m", f"sandboxsnapshot/{stored}")
 
+    def test_a_fork_that_is_interrupted_in_the_queue_leaves_nothing(self):
+        def limit_to(sandboxes):
+            patch = {"spec": {"sandbox": {"maxConcurrent": sandboxes}}}
+            kubectl("patch", f"agentruntime/{RUNTIME}", "--type=merge", "-p", json.dumps(patch))
+
+        def interrupt_if_queued(text):
+            if "Queued" in text:
+                raise KeyboardInterrupt
+
+        source = self.create()
+        limit_to(2)
+        self.addCleanup(limit_to, 20)
+        self.assertRaises(KeyboardInterrupt, source.fork, 3, on_progress=interrupt_if_queued)
+        self.assertEqual([info.session for info in Sandbox.list(RUNTIME)], [source.session])
+        self.assertEqual(self.listed(source), [])
+
     def test_a_restarted_fork_gets_its_files_back(self):
         source = self.create()
         source.files.write("/opt/version", "1")
