@@ -12,7 +12,8 @@ import (
 const stateFolder = "/dev/shm"
 
 // notInSnapshots has the tool server's own files, among them the claim's variables. /dev is usually a mount anyway.
-var notInSnapshots = []string{"/dev", stateFolder, savedOutputFolder}
+// The settings of sudo and apt follow from the new sandbox's class and Connections, and not from the snapshot's.
+var notInSnapshots = []string{"/dev", stateFolder, savedOutputFolder, sudoersFile, aptSettingsOfImage}
 
 // newSnapshots returns nil for a sandbox without snapshots.
 func (o Options) newSnapshots() (*snapshot.Service, error) {

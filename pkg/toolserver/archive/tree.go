@@ -23,7 +23,7 @@ type Tree struct {
 	volumes, ignored [][]string
 }
 
-// NewTree takes the paths of volumes, and of directories that no archive has, as seen from the root. A volume
+// NewTree takes the paths of volumes, and of files and directories that no archive has, as seen from the root. A volume
 // that is among the latter is left out.
 func NewTree(root string, volumes, ignored []string) (*Tree, error) {
 	root, err := filepath.EvalSymlinks(root)
@@ -105,15 +105,19 @@ func (t *Tree) readLayout() (*layout, error) {
 
 var octalEscape = regexp.MustCompile(`\\[0-3][0-7][0-7]`)
 
-// mountPoints parses the format of proc_pid_mountinfo(5).
+// imageVolume matches the directory that containerd mounts for a Dockerfile's VOLUME. It is a part of the image for our
+// purposes: it begins as a copy of the image's files, and is lost with its container.
+var imageVolume = regexp.MustCompile(`/containers/[0-9a-f]{64}/volumes/[0-9a-f]{64}$`)
+
+// mountPoints parses the format of proc_pid_mountinfo(5), and leaves out the image's volumes.
 func mountPoints(table string) (paths []string) {
-	const column = 4
+	const sourceColumn, column = 3, 4
 	unescape := func(escape string) string {
 		code, _ := strconv.ParseUint(escape[1:], 8, 8) // the pattern has checked it
 		return string([]byte{byte(code)})
 	}
 	for line := range strings.Lines(table) {
-		if fields := strings.Split(line, " "); len(fields) > column {
+		if fields := strings.Split(line, " "); len(fields) > column && !imageVolume.MatchString(fields[sourceColumn]) {
 			paths = append(paths, octalEscape.ReplaceAllStringFunc(fields[column], unescape))
 		}
 	}

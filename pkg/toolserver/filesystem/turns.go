@@ -18,9 +18,6 @@ const (
 
 var turns = make(chan struct{}, maxTurns)
 
-// pause keeps two calls of Pause from taking half of the turns each.
-var pause sync.Mutex
-
 // turn is the permission to work on files as a user. All work for a caller happens between awaitTurn and end, in one
 // goroutine, because only that has the user's permissions.
 type turn struct {
@@ -37,9 +34,9 @@ func awaitTurn(user *users.User) *turn {
 	return &turn{user: user, restore: sync.OnceFunc(user.Assume()), release: release, expiry: expiry}
 }
 
-// Pause waits for the work on files that is under way, and holds up all further work until resume is called.
+// Pause waits for the work on files that is under way, and holds up all further work until resume is called. Only
+// one caller may use it at a time.
 func Pause() (resume func()) {
-	pause.Lock()
 	for range maxTurns {
 		turns <- struct{}{}
 	}
@@ -47,7 +44,6 @@ func Pause() (resume func()) {
 		for range maxTurns {
 			<-turns
 		}
-		pause.Unlock()
 	}
 }
 
