@@ -167,6 +167,11 @@ class Snapshots(Case):
         self.cancel(lambda sandbox: sandbox.snapshot("base"))
         self.assertEqual(self.actions(), ["snapshot", "snapshot"])
 
+    def test_a_cancelled_snapshot_stays_if_it_may_have_taken_over_its_name(self):
+        self.script(snapshot=[snapshot(name="base", phase="Running"), HANG, refusal(410, "SandboxEnded", "ended")])
+        self.cancel(lambda sandbox: sandbox.snapshot("base"))
+        self.assertEqual(self.actions(), ["snapshot"] * 3)
+
     def test_with_fail_on_loss_no_snapshot_is_taken_after_a_restart(self):
         sandbox = self.create(fail_on_loss=True)
         self.script(health=[(410, b"", {})])

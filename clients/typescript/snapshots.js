@@ -127,7 +127,8 @@ export class Take {
   async #abandon() {
     // It has no name, so that it replaces nothing if it is the first request to arrive.
     const asking = within(cleanupSeconds, (signal) => this.#request({ waitSeconds: 0 }, signal));
-    const latest = await asking.catch(() => this.#latest);
+    // Without a new answer, a snapshot with a name may be Ready by now.
+    const latest = await asking.catch(() => (this.#latest?.name ? undefined : this.#latest));
     if (!latest) return;
     // It has already replaced the earlier snapshot of its name, and the caller must not lose both.
     if (latest.phase === "Ready" && latest.name) return;

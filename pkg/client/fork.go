@@ -18,8 +18,8 @@ import (
 const (
 	// MaxForks is the most forks that one call of Fork creates.
 	MaxForks = 100
-	// forkTTLSeconds lets the snapshot of a Fork expire soon if the caller dies before it deletes it.
-	forkTTLSeconds = 3600
+	// ForkTTLSeconds lets the snapshot of a Fork expire soon if the caller dies before it deletes it.
+	ForkTTLSeconds = 3600
 	// forkReleaseTimeout is enough to release MaxForks sandboxes at client-go's default rate limit.
 	forkReleaseTimeout = 30 * time.Second
 )
@@ -44,7 +44,7 @@ func (s *Sandbox) Fork(ctx context.Context, count int, opts ...SnapshotOption) (
 	if count < 1 || count > MaxForks {
 		return nil, fmt.Errorf("count is %d: ask for 1 to %d forks", count, MaxForks)
 	}
-	snapshot, err := s.Snapshot(ctx, v1alpha1.SnapshotTakeSpec{TTLSeconds: forkTTLSeconds}, opts...)
+	snapshot, err := s.Snapshot(ctx, v1alpha1.SnapshotTakeSpec{TTLSeconds: ForkTTLSeconds}, opts...)
 	if failed, ok := errors.AsType[*SnapshotError](err); ok {
 		s.discardSnapshot(ctx, failed.ID)
 	}

@@ -118,11 +118,11 @@ func (t *snapshotTake) send(ctx context.Context, wait time.Duration) error {
 func (t *snapshotTake) abandon(ctx context.Context, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	_ = t.send(ctx, 0) // the last answer is used instead
+	unknown := t.send(ctx, 0) != nil
 	if t.last.Phase.Ended() {
 		return nil
 	}
-	if t.last.ID == "" {
+	if t.last.ID == "" || unknown && t.spec.Name != "" { // it may be Ready by now
 		return cause
 	}
 	if _, err := t.sandbox.client.DeleteSnapshot(ctx, t.sandbox.runtime, t.last.ID); err != nil {

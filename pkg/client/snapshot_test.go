@@ -180,6 +180,24 @@ func TestSnapshot_CancelledBeforeItsIDIsKnown_IsDeletedUnlessItIsReady(t *testin
 	}
 }
 
+func TestSnapshot_Cancelled_WhoseStateCannotBeRead_StaysIfItMayHaveTakenAName(t *testing.T) {
+	for name, removed := range map[string][]string{"base": nil, "": {"r/snap-1"}} {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s := newSnapshotServer()
+		s.take = func(n int) (v1alpha1.SnapshotPhase, error) {
+			if n > 1 {
+				return "", errors.New("no answer")
+			}
+			cancel()
+			return v1alpha1.SnapshotRunning, nil
+		}
+		_, err := s.source.Snapshot(ctx, v1alpha1.SnapshotTakeSpec{Name: name})
+		assert.Error(t, err)
+		assert.Equal(t, removed, s.removed, name)
+	}
+}
+
 func TestListSnapshots_ReturnsAllPages(t *testing.T) {
 	all, err := newSnapshotServer().client.ListSnapshots(t.Context(), v1alpha1.SnapshotSearchSpec{AgentRuntime: "r"})
 	require.NoError(t, err)

@@ -119,7 +119,8 @@ class Take:
         return await self._front.api("snapshot", {"requestID": self._request_id, **body}, deadline=deadline)
 
     async def _abandon(self) -> None:
-        latest = self._latest
+        # Without a new answer, a snapshot with a name may be Ready by now.
+        latest = self._latest if self._latest and not self._latest.get("name") else None
         with suppress(SandboxError):
             # It has no name, so that it replaces nothing if it is the first request to arrive.
             latest = await self._request({"waitSeconds": 0}, after(CLEANUP_SECONDS / 2))

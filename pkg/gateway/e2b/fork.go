@@ -10,13 +10,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
-)
-
-const (
-	maxForks = 100
-	// forkTTLSeconds makes the snapshot of a fork expire if the gateway cannot delete it.
-	forkTTLSeconds = 3600
 )
 
 // fork is one of the sandboxes that a request asks for.
@@ -42,10 +37,10 @@ func (x exchange) fork() error {
 		return err
 	}
 	count := ptr.Deref(in.Count, 1)
-	if count < 1 || count > maxForks {
-		return refuse(http.StatusBadRequest, "count is %d: give a number from 1 to %d", count, maxForks)
+	if count < 1 || count > sandboxclient.MaxForks {
+		return refuse(http.StatusBadRequest, "count is %d: give a number from 1 to %d", count, sandboxclient.MaxForks)
 	}
-	snapshot, err := x.takeSnapshot(v1alpha1.SnapshotTakeSpec{TTLSeconds: forkTTLSeconds})
+	snapshot, err := x.takeSnapshot(v1alpha1.SnapshotTakeSpec{TTLSeconds: sandboxclient.ForkTTLSeconds})
 	if err != nil {
 		return err
 	}

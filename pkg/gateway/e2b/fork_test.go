@@ -50,7 +50,7 @@ func TestFork_StartsAllAtOnceFromOneSnapshot_AndTheirTimeoutsCountFromTheLast(t 
 
 	waittest.Call(t, func() { f.send(forkRoute, `{"count": 3, "timeout": 5}`, idempotencyHeader, "same") })
 
-	assert.Equal(t, []v1alpha1.SnapshotTakeSpec{{TTLSeconds: forkTTLSeconds}}, f.takes)
+	assert.Equal(t, []v1alpha1.SnapshotTakeSpec{{TTLSeconds: 3600}}, f.takes)
 	assert.Equal(t, []string{"snap-1"}, f.deleted)
 	sessions := map[string]bool{}
 	for _, spec := range f.acquires {

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
@@ -158,7 +160,8 @@ func (x exchange) findSnapshot(template string) (*v1alpha1.SnapshotInfo, error) 
 		return nil, nil
 	}
 	page, err := x.runtime.SearchSnapshots(x.r.Context(), v1alpha1.SnapshotSearchSpec{Snapshot: snapshot})
-	if err != nil && core.Classify(err).Reason != core.ReasonUnsupported { // an earlier release has no snapshots
+	// An earlier release has no snapshots, and a Role that was written for it does not allow them.
+	if err != nil && core.Classify(err).Reason != core.ReasonUnsupported && !apierrors.IsForbidden(err) {
 		return nil, err
 	}
 	if len(page.Items) == 0 {
