@@ -22,7 +22,7 @@ func TestSmoke(t *testing.T) {
 		"a Connection":                 coder.usesAConnection,
 		"a promotion and its undo":     coder.promotesAndUndoes,
 		"an agent session":             coder.runsASession,
-		"a fork":                       coder.forks,
+		"a fork":                       coder.forksASandbox,
 		"E2B's SDK":                    coder.usesOlderE2B,
 	})
 }
@@ -102,10 +102,9 @@ func (c coder) promotesAndUndoes() {
 	assert.Equal(c.t, "kept", project())
 }
 
-func (c coder) forks() {
+func (c coder) forksASandbox() {
 	c.inits(framework.BusyboxImage, "--snapshots")
-	fork := regexp.MustCompile(`(?m)^my-agent\S+$`).FindString(c.does("kubectl sandbox fork -n $NS $1", c.keeps()))
-	assert.Equal(c.t, "kept", c.runsIn(fork, "cat file"))
+	assert.Equal(c.t, "kept", c.runsIn(c.forks(c.keeps()), "cat file"))
 }
 
 func (c coder) runsASession() {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/stretchr/testify/assert"
@@ -65,4 +66,22 @@ func (e evaluator) losesALocalImage() {
 	loadsAnother()
 	refusal := e.fails("kubectl sandbox run -n $NS --snapshot base -- true")
 	assert.Regexp(e.t, "(?m)^error: .*it needs the image .*, but "+tag.String()+" is now ", refusal)
+}
+
+// forksAnImagesVolume has an image with a Dockerfile's VOLUME, which the container runtime mounts by itself.
+func (e evaluator) forksAnImagesVolume() {
+	image := e.withNewID(e.busyboxArchive())
+	file, err := image.ConfigFile()
+	require.NoError(e.t, err)
+	file.Config.Volumes = map[string]struct{}{"/var/lib/data": {}}
+	image, err = mutate.Config(image, file.Config)
+	require.NoError(e.t, err)
+	tag, err := name.NewTag(e.registry.host + "/tasks/volume:1")
+	require.NoError(e.t, err)
+	require.NoError(e.t, remote.Write(tag, image))
+
+	e.inits("--snapshots --image " + tag.String())
+	source := e.keeps()
+	e.runsIn(source, "grep ' /var/lib/data ' /proc/mounts; echo row >/var/lib/data/table")
+	assert.Equal(e.t, "row", e.runsIn(e.forks(source), "cat /var/lib/data/table"))
 }

@@ -2,6 +2,7 @@ package install
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -29,6 +30,8 @@ func TestSnapshots(t *testing.T) {
 		"a lost container and pod":  evaluator.returnsToASnapshot,
 		"a tag that has moved":      evaluator.restoresByDigest,
 		"a replaced local image":    evaluator.losesALocalImage,
+		"an image's VOLUME":         evaluator.forksAnImagesVolume,
+		"the manual's example":      evaluator.runsTheSnapshotExample,
 		"the plugin":                evaluator.usesThePluginForSnapshots,
 		"the store is out of reach": evaluator.cannotReachTheStore,
 	})
@@ -94,6 +97,19 @@ func (e evaluator) returnsToASnapshot() {
 	e.inits("--snapshots")
 	e.patchesClass("spec: {filesystem: {scratch: [{name: scratch, mountPath: /scratch, sizeLimit: 64Mi}]}}")
 	e.passesSnapshotTest("test_returns")
+}
+
+func (e evaluator) runsTheSnapshotExample() {
+	e.inits("--snapshots --image " + framework.BusyboxImage)
+	const block = `sed -n '/^...python$/,/^...$/p' "$ROOT/docs/snapshots.md" | sed '1d;$d'`
+	printed := e.does(e.exports()+inFullRoot+`python3 -c "$1"`, e.does(block))
+	assert.Equal(e.t, "prepared\nfork 0\n\nprepared\nfork 1\n\nprepared\nfork 2\n\nprepared", printed)
+}
+
+// forks returns the claim of a new fork.
+func (p person) forks(claim string) string {
+	p.t.Helper()
+	return regexp.MustCompile(`(?m)^my-agent\S+$`).FindString(p.does("kubectl sandbox fork -n $NS $1", claim))
 }
 
 func (e evaluator) usesThePluginForSnapshots() {
