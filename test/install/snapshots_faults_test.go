@@ -61,8 +61,8 @@ func (e evaluator) startsWithData(mebibytes int) string {
 // writesData replaces /data.
 func (p person) writesData(claim string, mebibytes int) {
 	p.t.Helper()
-	const write = "rm -rf /data; mkdir /data; head -c %d /dev/urandom | split -b %d -a 3 - /data/"
-	p.runsIn(claim, fmt.Sprintf(write, mebibytes<<20, dataFileBytes))
+	const write = "rm -rf /data; mkdir /data; for n in $(seq %d); do head -c %d /dev/urandom >/data/$n; done"
+	p.runsIn(claim, fmt.Sprintf(write, mebibytes<<20/dataFileBytes, dataFileBytes))
 }
 
 func (p person) runsIn(claim, script string) string {
