@@ -132,7 +132,7 @@ func (e evaluator) usesThePluginForSnapshots() {
 		assert.Equal(e.t, "later", e.does(shell, fork, "cat file; echo fork >file"))
 	}
 	assert.Equal(e.t, "later", e.does(shell, source, "cat file"))
-	assert.Contains(e.t, e.prints("kubectl sandbox why -n $NS $1", forks[0]), "snapshot snap-")
+	assert.Contains(e.t, e.prints("kubectl sandbox why -n $NS $1", forks[0]), "snapshot=snap-")
 
 	assert.Equal(e.t, "snapshot base is deleted", e.does("kubectl sandbox snapshots delete -n $NS base"))
 	assert.Contains(e.t, e.fails("kubectl sandbox run -n $NS --snapshot base -- true"), `has no snapshot "base"`)
