@@ -59,7 +59,7 @@ func (c Client) send(ctx context.Context, path string, order any, progress func(
 	if err != nil {
 		return Report{}, err
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
 		return Report{}, refusal(response)
 	}

@@ -63,9 +63,16 @@ func (a *acquisition) withdrawImage(ctx context.Context, claim *sandbox.SandboxC
 	if err := a.claims.delete(ctx, claim); err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
+	settings, cause := a.terms.settings, v1alpha1.ReadyCondition(claim.Status.Conditions).Message
+	if ref := claim.Spec.SnapshotRef; ref != nil {
+		return refusal.New(v1alpha1.StatusReasonImageNotFound, claim.Name,
+			"snapshot %s needs the image %s, which does not exist any more, or the registry denies access to it: "+
+				"put that image back, or take a new snapshot (%s)",
+			settings.Snapshot, lifecycle.PinnedImage(settings.Image, ref.ImageID), cause)
+	}
 	return refusal.New(v1alpha1.StatusReasonImageNotFound, claim.Name,
 		"the image %s does not exist, or the registry denies access to it: check its name and the class's imagePullSecrets (%s)",
-		a.terms.settings.Image, v1alpha1.ReadyCondition(claim.Status.Conditions).Message)
+		settings.Image, cause)
 }
 
 func noToolServer(claim *sandbox.SandboxClaim) error {

@@ -292,6 +292,15 @@ func TestASnapshot_GrantsNothingThatTodaysClassDenies(t *testing.T) {
 	refused{403, "SettingNotPermitted", "allowedSettings.images"}.require(t, restore(sandbox.SandboxSettings{}))
 }
 
+func TestASnapshot_WhoseImageHasGone_SaysThatItNeedsIt(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	w.taken("one", "base")
+	body := acquireWith("new", sandbox.SandboxSettings{Snapshot: "base"})
+	w.becomes(w.startsFrom(body).Name, sandbox.PhaseFailed, v1alpha1.ReasonImageNotFound, "manifest unknown")
+	_, err := w.acquire(w.agent(), anyClaim, body)
+	refused{422, "ImageNotFound", "snapshot base needs the image " + image}.require(t, err)
+}
+
 func TestAFreeSandbox_IsTakenForASnapshot_ButTheClaimWaitsForTheRestore(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	id := w.taken("one", "")
