@@ -47,6 +47,7 @@ func (d *describer) add(path, name string) {
 		var data []byte
 		data, err = os.ReadFile(path)
 		content = fmt.Sprintf("%d bytes %x", len(data), sha256.Sum256(data))
+	default: // a FIFO has no content
 	}
 	require.NoError(d.t, err)
 	d.lines[name] = fmt.Sprintf("%v %d:%d %d.%09d %q %q, same as %q", info.Mode(), stat.Uid, stat.Gid,
