@@ -42,9 +42,10 @@ type Dialer interface {
 
 // Client acquires sandboxes in one namespace. New creates it.
 type Client struct {
-	claims    sandboxv1alpha1.SandboxClaimInterface
-	versions  sandboxv1alpha1.ProjectVersionInterface
-	snapshots sandboxv1alpha1.SandboxSnapshotInterface
+	claims   sandboxv1alpha1.SandboxClaimInterface
+	versions sandboxv1alpha1.ProjectVersionInterface
+	// snapshots is asked only when it is needed, because a program's own fake clientset may lack it.
+	snapshots sandboxv1alpha1.SandboxSnapshotsGetter
 	// rest makes the calls that the generated methods cannot: with a header, or without retries. A fake clientset has none.
 	rest      *rest.RESTClient
 	namespace string
@@ -66,7 +67,7 @@ func New(clientset sandboxv1alpha1.SandboxV1alpha1Interface, namespace string) *
 	return &Client{
 		claims: clientset.SandboxClaims(namespace), versions: clientset.ProjectVersions(namespace), rest: restClient, namespace: namespace,
 		Deadline: DefaultDeadline, DialTimeout: DefaultDialTimeout, Dialer: &net.Dialer{Timeout: dialAttemptTimeout}, Clock: clock.RealClock{},
-		snapshots: clientset.SandboxSnapshots(namespace), callSlack: callSlack,
+		snapshots: clientset, callSlack: callSlack,
 	}
 }
 

@@ -140,7 +140,7 @@ func (c *Client) ListSnapshots(ctx context.Context, spec v1alpha1.SnapshotSearch
 		body := &v1alpha1.SnapshotSearch{Spec: spec}
 		var page *v1alpha1.SnapshotSearch
 		err := c.retrySnapshotCall(ctx, deadline, func(ctx context.Context) (err error) {
-			page, err = c.snapshots.Search(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
+			page, err = c.snapshots.SandboxSnapshots(c.namespace).Search(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
 			return err
 		})
 		if err != nil {
@@ -160,7 +160,7 @@ func (c *Client) DeleteSnapshot(ctx context.Context, agentRuntime, snapshot stri
 	body := &v1alpha1.SnapshotRemove{Spec: v1alpha1.SnapshotRemoveSpec{AgentRuntime: agentRuntime, Snapshot: snapshot}}
 	var answer *v1alpha1.SnapshotRemove
 	err := c.retrySnapshotCall(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) (err error) {
-		answer, err = c.snapshots.Remove(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
+		answer, err = c.snapshots.SandboxSnapshots(c.namespace).Remove(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
 		return err
 	})
 	return err == nil && answer.Status.Deleted, err
