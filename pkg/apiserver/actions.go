@@ -78,8 +78,8 @@ func limitCallers(next http.Handler) http.Handler {
 				return
 			}
 			defer open.Return(user.GetName())
-		case isOf(info, "sandboxclaims", "sandboxpools", "sandboxkeys", "projectversions", "agentsessions", "agents", "sandboxsnapshots") &&
-			!isProxied(info) && r.Body != nil:
+		case isOf(info, "sandboxclaims", "sandboxpools", "sandboxkeys", "projectversions", "agentsessions", "agents",
+			"sandboxsnapshots") && !isProxied(info) && r.Body != nil:
 			if err := limitBody(r, info); err != nil {
 				refuse(w, r, err)
 				return

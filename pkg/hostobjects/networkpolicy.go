@@ -14,7 +14,8 @@ import (
 )
 
 // NetworkPolicy allows ingress to the class's ports from the pods of the Sandbox's AgentRuntime, from this server's for its subresource proxy, and
-// from the gateway's; with snapshots also from the store's. It allows egress by these rules. Without rules the sandbox can reach nothing, not even DNS.
+// from the gateway's; with snapshots also from the store's. It allows egress by these rules.
+// Without rules the sandbox can reach nothing, not even DNS.
 func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []networkingv1.NetworkPolicyEgressRule) *networkingv1.NetworkPolicy {
 	out := denyAll(meta(s, s.Name))
 	if out.Spec.Egress = egress; len(s.Spec.Class.Ports) == 0 { // a rule without ports would allow all

@@ -112,7 +112,8 @@ type Assessment struct {
 
 // finalObstacles are the reasons of the obstacles that fail a Sandbox with their own message.
 var finalObstacles = []string{
-	v1alpha1.ReasonPodNotReady, v1alpha1.ReasonNoUserNamespace, v1alpha1.ReasonRestoreFailed, v1alpha1.ReasonSnapshotNotRestorable,
+	v1alpha1.ReasonPodNotReady, v1alpha1.ReasonNoUserNamespace,
+	v1alpha1.ReasonRestoreFailed, v1alpha1.ReasonSnapshotNotRestorable,
 }
 
 // terminalWaiting has the kubelet's reasons for which a container will never run.
@@ -267,7 +268,8 @@ func Follow(s *v1alpha1.Sandbox) Verdict {
 // other changes may have an Event, which only the claim's controller records.
 func BoundWith(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 	waits := claim.Status.Phase == v1alpha1.PhasePending && claim.Status.BoundAt == nil && claim.DeletionTimestamp == nil && claim.Spec.Enrolment == nil
-	if !waits || !s.IsFor(claim) || claim.Status.SandboxName != s.Name || !Follows(claim, s) || FollowFor(claim, s).Phase != v1alpha1.PhaseBound {
+	if !waits || !s.IsFor(claim) || claim.Status.SandboxName != s.Name || !Follows(claim, s) ||
+		FollowFor(claim, s).Phase != v1alpha1.PhaseBound {
 		return false
 	}
 	copied := slices.Clone(claim.Status.Conditions)

@@ -245,7 +245,8 @@ func OriginLoss(snapshot *v1alpha1.SandboxSnapshot, claim *v1alpha1.SandboxClaim
 	case claim.Status.LastDisruption != nil && claim.Status.LastDisruption.At.After(snapshot.Spec.RequestedAt.Time):
 		return "the sandbox lost its files before the snapshot was finished. " + claim.Status.LastDisruption.Message
 	case claim.Status.Phase != v1alpha1.PhaseBound:
-		return "the sandbox stopped running before the snapshot was finished: " + v1alpha1.ReadyCondition(claim.Status.Conditions).Message
+		return "the sandbox stopped running before the snapshot was finished: " +
+			v1alpha1.ReadyCondition(claim.Status.Conditions).Message
 	}
 	return ""
 }

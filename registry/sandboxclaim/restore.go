@@ -46,7 +46,8 @@ func (a *acquisition) resolveSnapshot(ctx context.Context) error {
 
 // settingsOfOrigin returns the settings of a fork. The caller learns nothing by the variables, because it may run
 // commands in the origin.
-func (a *acquisition) settingsOfOrigin(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (v1alpha1.SandboxSettings, error) {
+func (a *acquisition) settingsOfOrigin(ctx context.Context,
+	snapshot *v1alpha1.SandboxSnapshot) (v1alpha1.SandboxSettings, error) {
 	origin, err := a.claims.get(ctx, snapshot.Spec.Origin.ClaimName)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return v1alpha1.SandboxSettings{}, err

@@ -137,7 +137,8 @@ func pageOf[T any](found []T, positionOf func(T) position, asked paging) (page [
 	return found, "", nil
 }
 
-func (r *SearchREST) page(ctx context.Context, found []*v1alpha1.SandboxClaim, spec *sandbox.SandboxSearchSpec) (out sandbox.SandboxSearchStatus, err error) {
+func (r *SearchREST) page(ctx context.Context, found []*v1alpha1.SandboxClaim,
+	spec *sandbox.SandboxSearchSpec) (out sandbox.SandboxSearchStatus, err error) {
 	found, out.Continue, err = pageOf(found, positionOf, paging{spec.Continue, spec.Limit, spec.OldestFirst})
 	if err != nil {
 		return out, err

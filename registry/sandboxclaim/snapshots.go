@@ -53,7 +53,8 @@ func (r *SnapshotTakeREST) Create(ctx context.Context, name string, obj runtime.
 	options *metav1.CreateOptions) (runtime.Object, error) {
 	body, ok := obj.(*sandbox.SnapshotTake)
 	if !ok || name == v1alpha1.AnyClaim {
-		return nil, apierrors.NewBadRequest("send a SnapshotTake, and put the claim's name (status.claimName of the acquire) in the URL")
+		return nil, apierrors.NewBadRequest(
+			"send a SnapshotTake, and put the claim's name (status.claimName of the acquire) in the URL")
 	}
 	if err := checkBody(ctx, "SnapshotTake", name, body, validation.ValidateSnapshotTake(body), admit); err != nil {
 		return nil, err

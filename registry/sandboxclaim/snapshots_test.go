@@ -280,7 +280,8 @@ func TestASnapshot_GrantsNothingThatTodaysClassDenies(t *testing.T) {
 		_, err := w.acquire(w.agent(), anyClaim, acquireWith("new", settings))
 		return err
 	}
-	refused{422, "SnapshotNotRestorable", "fits only the image example.com/a"}.require(t, restore(sandbox.SandboxSettings{Image: "example.com/b"}))
+	otherImage := sandbox.SandboxSettings{Image: "example.com/b"}
+	refused{422, "SnapshotNotRestorable", "fits only the image example.com/a"}.require(t, restore(otherImage))
 
 	class, _, _ := w.Acquire.classes(t.Context(), namespace, v1alpha1.ClassReference{}, txn.FromStore)
 	class.Snapshots = false

@@ -17,7 +17,9 @@ import (
 )
 
 // errTagMoved ends the restore into a pooled pod whose image has the snapshot's tag, but another digest.
-var errTagMoved = &lifecycle.TransferFailure{Reason: v1alpha1.ReasonRestoring, Message: "it needs a pod with the snapshot's image"}
+var errTagMoved = &lifecycle.TransferFailure{
+	Reason: v1alpha1.ReasonRestoring, Message: "it needs a pod with the snapshot's image",
+}
 
 // restoreSnapshot gives each new container of a Sandbox the snapshot of its claim, and returns an obstacle until that is done.
 func (r *Reconciler) restoreSnapshot(ctx context.Context, w *work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
@@ -132,5 +134,6 @@ func (o restoreOrder) findPod(ctx context.Context, snapshot *v1alpha1.SandboxSna
 }
 
 func (o restoreOrder) failure(reason, why string) error {
-	return &lifecycle.TransferFailure{Reason: reason, Message: fmt.Sprintf("snapshot %s cannot be restored: %s", o.snapshot.Name, why)}
+	message := fmt.Sprintf("snapshot %s cannot be restored: %s", o.snapshot.Name, why)
+	return &lifecycle.TransferFailure{Reason: reason, Message: message}
 }

@@ -104,7 +104,8 @@ func (r *Reconciler) explain(err error, overdue bool) error {
 		return fail(v1alpha1.ReasonStoreUnavailable, "%v", err)
 	case cause == snapshotapi.TooLarge:
 		return fail(v1alpha1.ReasonTooLarge, "the compressed changes of the sandbox exceed %s (the server's "+
-			"--snapshot-max-size): remove files that it does not need, or put them into an image", units.FormatSize(r.Snapshots.MaxBytes))
+			"--snapshot-max-size): remove files that it does not need, or put them into an image",
+			units.FormatSize(r.Snapshots.MaxBytes))
 	case cause == snapshotapi.Full:
 		return fail(v1alpha1.ReasonStoreFull, "the snapshot store has no space left: delete snapshots, or ask an "+
 			"administrator to enlarge its volume")

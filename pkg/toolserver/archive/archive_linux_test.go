@@ -280,7 +280,8 @@ func TestMountPoints_UndoesTheEscapes(t *testing.T) {
 
 func TestMountPoints_TreatAnImagesVolumeAsAPartOfTheImage(t *testing.T) {
 	id := strings.Repeat("a", 64)
-	table := "1 0 8:1 /var/lib/containerd/io.containerd.grpc.v1.cri/containers/" + id + "/volumes/" + id + " /data rw - ext4 /dev/sda1 rw\n" +
+	table := "1 0 8:1 /var/lib/containerd/io.containerd.grpc.v1.cri/containers/" + id + "/volumes/" + id +
+		" /data rw - ext4 /dev/sda1 rw\n" +
 		"2 0 8:1 /var/lib/kubelet/pods/1/volumes/kubernetes.io~csi/shared/mount /shared rw - ext4 /dev/sda1 rw\n"
 	assert.Equal(t, []string{"/shared"}, mountPoints(table))
 }

@@ -86,7 +86,9 @@ func (w *World) InstallStore() *Store {
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.ServerNamespace, Name: snapshotapi.StoreName},
 		Spec:       corev1.ServiceSpec{ClusterIP: address.IP.String(), Ports: []corev1.ServicePort{{Port: int32(address.Port)}}},
 	})
-	w.Snapshots.SnapshotLimits = lifecycle.SnapshotLimits{MaxBytes: 500, NamespaceBytes: 1000, Timeout: time.Hour, TTL: 100 * time.Hour}
+	w.Snapshots.SnapshotLimits = lifecycle.SnapshotLimits{
+		MaxBytes: 500, NamespaceBytes: 1000, Timeout: time.Hour, TTL: 100 * time.Hour,
+	}
 	w.Snapshots.TokenFile = filepath.Join(w.TempDir(), "token")
 	require.NoError(w, os.WriteFile(w.Snapshots.TokenFile, []byte("token"), 0o600))
 	return store
