@@ -17,6 +17,8 @@ GO_TEST := go test -vet=off
 SUITE := $(GO_TEST) -count=1 -v -timeout 30m
 # TestRecord is a tool that writes a fixture, so it should not show as a skipped test.
 NO_RECORD := -skip='^TestRecord$$'
+# The tests of test/clients that make test leaves to test-snapshot-store, because they are slow.
+SNAPSHOT_CLIENTS := '^Test(Snapshots_Python|Snapshots_TypeScript|E2B_Snapshots)$$'
 PROPERTY_TIMEOUT := 60m
 CHAOS_ROUND_TIMEOUT := 170m
 ABUSE_DURATION ?= 10m
@@ -95,7 +97,7 @@ test-release-tool: ## Test what writes a release, and its chart
 .PHONY: test-clients
 test-clients: ## Test the Python and TypeScript packages and E2B's SDK against the gateway and the tool server, without a cluster
 	clients/test/run.sh
-	$(SUITE) ./test/clients/...
+	$(SUITE) ./test/clients/... -skip=$(SNAPSHOT_CLIENTS)
 
 .PHONY: test-smoke
 test-smoke: test-cluster ## Make one pass through the installed product, in real pods
@@ -116,8 +118,9 @@ test-e2b-python: ## Test E2B's Python SDKs, and the frameworks that use them, wi
 	$(SUITE) ./test/e2b/python
 
 .PHONY: test-snapshot-store
-test-snapshot-store: ## Test the snapshot store against a real S3 server, without a cluster
+test-snapshot-store: ## Test the snapshot store against a real S3 server, and with the packages and E2B's SDK, without a cluster
 	$(SUITE) ./test/snapshotstore
+	$(SUITE) ./test/clients -run=$(SNAPSHOT_CLIENTS)
 
 .PHONY: test-webapps
 test-webapps: ## Test Next.js, Django and Starlette in Chromium behind a preview, without a cluster (SCREENSHOTS=folder keeps pictures)
