@@ -52,10 +52,12 @@ class Scripted(BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
-    def do_POST(self):
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+    def answer_for(self, body):
         self.server.requests.append((self.path, body))
-        answer = self.server.answers.pop(0) if self.server.answers else ok(result={})
+        return self.server.answers.pop(0) if self.server.answers else ok(result={})
+
+    def do_POST(self):
+        answer = self.answer_for(self.rfile.read(int(self.headers.get("Content-Length", 0))))
         if answer == HANG:
             self.server.hanging.set()
             self.rfile.read(1)

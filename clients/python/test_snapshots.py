@@ -5,7 +5,6 @@ import json
 import threading
 import unittest
 from datetime import datetime, timezone
-from http.server import BaseHTTPRequestHandler
 from unittest import mock
 
 from omnia_sandboxes import (
@@ -20,7 +19,7 @@ from omnia_sandboxes import (
     SnapshotFailed,
     SnapshotNotFound,
 )
-from test_create import END, HANG, HANG_UP, NO_ROUTE, START, UNKNOWN_FIELD, Server, events, ok, refusal
+from test_create import END, HANG, HANG_UP, NO_ROUTE, START, UNKNOWN_FIELD, Scripted, Server, events, ok, refusal
 
 ITEM = {
     "id": "snap-1", "phase": "Ready", "origin": {"sessionID": "source"}, "image": "debian", "bytes": 3 << 20,
@@ -38,31 +37,15 @@ def snapshot(**fields):
     return ok(**{**ITEM, **fields})
 
 
-class ByAction(BaseHTTPRequestHandler):
+class ByAction(Scripted):
     """Each action has its own answers, because the requests of forks arrive in any order."""
 
-    def log_message(self, *_):
-        pass
-
-    def do_POST(self):
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+    def answer_for(self, body):
         action = self.path.removeprefix("/api").split("?")[0].split("/")[1]
         with self.server.lock:
             self.server.requests.append((action, self.path, body))
             scripted = self.server.answers.get(action)
-            answer = scripted.pop(0) if scripted else DEFAULTS.get(action, ok(result={}))
-        if answer == HANG:
-            self.server.hanging.set()
-            self.rfile.read(1)
-        elif answer != HANG_UP:
-            status, body, headers = answer
-            self.send_response(status)
-            for name, value in headers.items():
-                self.send_header(name, value)
-            self.end_headers()
-            self.wfile.write(body)
-
-    do_GET = do_DELETE = do_POST
+            return scripted.pop(0) if scripted else DEFAULTS.get(action, ok(result={}))
 
 
 class Case(unittest.TestCase):

@@ -10,9 +10,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
-
-const snapshotStoreName = "sandbox-snapshot-store"
 
 // snapshots checks the store if a class needs it. It takes no snapshot.
 func (d *doctor) snapshots(ctx context.Context) (Check, error) {
@@ -20,7 +19,7 @@ func (d *doctor) snapshots(ctx context.Context) (Check, error) {
 	if err != nil || class == "" {
 		return passed("no class asks for them"), err
 	}
-	store := inSystem(snapshotStoreName)
+	store := inSystem(snapshotapi.StoreName)
 	err = cmp.Or(d.Objects.Get(ctx, store, &appsv1.Deployment{}), d.Objects.Get(ctx, store, &corev1.Service{}))
 	if apierrors.IsNotFound(err) {
 		return failed(fmt.Sprintf("%s has snapshots, but the store is not installed: %v", class, err),
@@ -29,7 +28,7 @@ func (d *doctor) snapshots(ctx context.Context) (Check, error) {
 	if err != nil {
 		return Check{}, err
 	}
-	_, check, err := d.awaitPods(ctx, snapshotStoreName)
+	_, check, err := d.awaitPods(ctx, snapshotapi.StoreName)
 	if check.Result == Passed {
 		check.Message = "the store's " + check.Message
 	}

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 func TestSnapshots_AClassNeedsTheStore_SaysWhatIsMissing(t *testing.T) {
@@ -22,7 +23,7 @@ func TestSnapshots_AClassNeedsTheStore_SaysWhatIsMissing(t *testing.T) {
 	shared := &v1alpha1.ClusterSandboxClass{ObjectMeta: metav1.ObjectMeta{Name: "shared"}}
 	shared.Spec.Snapshots = true
 	store := metav1.ObjectMeta{
-		Namespace: systemNamespace, Name: snapshotStoreName, Labels: map[string]string{labelName: snapshotStoreName},
+		Namespace: systemNamespace, Name: snapshotapi.StoreName, Labels: map[string]string{labelName: snapshotapi.StoreName},
 	}
 	deployment := &appsv1.Deployment{ObjectMeta: store}
 	service := &corev1.Service{ObjectMeta: store}
