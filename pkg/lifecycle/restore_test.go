@@ -20,17 +20,19 @@ func TestCompareImage_TrustsOnlyADigest(t *testing.T) {
 		pinned         string
 		want           ImageVerdict
 	}{
-		"unchanged":            {tag, repository + taken, ContainerImage{tag, repository + taken}, repository + taken, ImageSame},
-		"the tag has moved":    {tag, repository + taken, ContainerImage{tag, repository + moved}, repository + taken, ImageReplaceable},
-		"reported by Docker":   {tag, "docker-pullable://python@" + taken, ContainerImage{tag, taken}, repository + taken, ImageSame},
-		"has a second digest":  {tag, repository + taken, ContainerImage{repository + taken, repository + moved}, repository + taken, ImageSame},
-		"changed by a webhook": {tag, repository + taken, ContainerImage{repository + moved, repository + moved}, repository + taken, ImageUnavailable},
-		"named by digest":      {"python@" + taken, moved, ContainerImage{"python@" + taken, taken}, "python@" + taken, ImageSame},
-		"loaded":               {tag, taken, ContainerImage{tag, taken}, tag, ImageSame},
-		"loaded again":         {tag, taken, ContainerImage{tag, moved}, tag, ImageUnavailable},
-		"bare hashes":          {tag, taken[7:], ContainerImage{tag, moved[7:]}, tag, ImageUnavailable},
-		"unknown IDs":          {tag, "one", ContainerImage{tag, "another"}, tag, ImageUnavailable},
-		"another repository":   {tag, "example.com/private@" + taken, ContainerImage{tag, repository + moved}, tag, ImageUnavailable},
+		"unchanged":           {tag, repository + taken, ContainerImage{tag, repository + taken}, repository + taken, ImageSame},
+		"the tag has moved":   {tag, repository + taken, ContainerImage{tag, repository + moved}, repository + taken, ImageReplaceable},
+		"reported by Docker":  {tag, "docker-pullable://python@" + taken, ContainerImage{tag, taken}, repository + taken, ImageSame},
+		"has a second digest": {tag, repository + taken, ContainerImage{repository + taken, repository + moved}, repository + taken, ImageSame},
+		"changed by a webhook": {
+			tag, repository + taken, ContainerImage{repository + moved, repository + moved}, repository + taken, ImageUnavailable,
+		},
+		"named by digest":    {"python@" + taken, moved, ContainerImage{"python@" + taken, taken}, "python@" + taken, ImageSame},
+		"loaded":             {tag, taken, ContainerImage{tag, taken}, tag, ImageSame},
+		"loaded again":       {tag, taken, ContainerImage{tag, moved}, tag, ImageUnavailable},
+		"bare hashes":        {tag, taken[7:], ContainerImage{tag, moved[7:]}, tag, ImageUnavailable},
+		"unknown IDs":        {tag, "one", ContainerImage{tag, "another"}, tag, ImageUnavailable},
+		"another repository": {tag, "example.com/private@" + taken, ContainerImage{tag, repository + moved}, tag, ImageUnavailable},
 	} {
 		snapshot := &v1alpha1.SandboxSnapshot{}
 		snapshot.Spec.Settings.Image = test.image

@@ -16,7 +16,7 @@ const forkNamespace = "fork-demo"
 // forkSandbox writes a file, forks the sandbox, and has each of the two add a line of its own.
 func forkSandbox(ctx context.Context, s *story, c *framework.Cluster) error {
 	const in = " -n " + forkNamespace
-	// An earlier run has left its sandboxes running.
+	// The demo leaves its sandboxes running, so the namespace may exist.
 	if _, err := c.Kubectl(ctx, "delete", "namespace", forkNamespace, "--ignore-not-found"); err != nil {
 		return err
 	}
