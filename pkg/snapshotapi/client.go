@@ -20,6 +20,9 @@ var transport = &http.Transport{
 	DisableKeepAlives: true,
 }
 
+// ErrStoreDown means that the store has accepted no connection.
+var ErrStoreDown = Errorf(Busy, "the snapshot store does not respond: check the pods of Deployment %s", StoreName)
+
 // Client gives orders to the store. Every error of its methods is an *Error.
 type Client struct {
 	// Address is the store's host:port.
@@ -90,7 +93,7 @@ func (c Client) post(ctx context.Context, path string, order any) (*http.Respons
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	response, err := transport.RoundTrip(request)
 	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" {
-		return nil, Errorf(Busy, "the snapshot store does not respond: check the pods of Deployment %s", StoreName)
+		return nil, ErrStoreDown
 	}
 	if err != nil {
 		return nil, broken(ctx, err)

@@ -41,11 +41,21 @@ type Archive struct {
 
 // Take orders the store to fetch an archive from a pod. It stores all of it or nothing.
 type Take struct {
-	Key      Key   `json:"key"`
-	Pod      Pod   `json:"pod"`
-	MaxBytes int64 `json:"maxBytes"`
+	Key Key `json:"key"`
+	Pod Pod `json:"pod"`
+	// Suspension is passed on to the pod as SuspensionParameter, unless it is zero.
+	Suspension int64 `json:"suspension,omitempty"`
+	// CopyOf takes the place of Pod.
+	CopyOf   *Original `json:"copyOf,omitempty"`
+	MaxBytes int64     `json:"maxBytes"`
 	// TimeoutSeconds ends the order even if the store does not notice that the server has gone.
 	TimeoutSeconds int64 `json:"timeoutSeconds"`
+}
+
+// Original is an archive that a Take copies, in the same namespace.
+type Original struct {
+	UID     string  `json:"uid"`
+	Archive Archive `json:"archive"`
 }
 
 // Restore orders the store to send an archive to a pod. The pod gets the last byte only if the hash is right.
@@ -110,15 +120,26 @@ func (e *Error) Error() string { return e.Message }
 // if trying again cannot help. Both answer 421 if SandboxParameter names another sandbox.
 const ArchivePath = "/snapshot"
 
-// The query parameters of ArchivePath.
+// SuspensionPath is the tool server's route for a suspension whose snapshot has failed. The server calls it directly, so
+// that it works while the store is down.
+//
+// After a GET of ArchivePath with SuspensionParameter, the sandbox's processes stay stopped and its calls wait, however
+// that GET ends. A DELETE lets them continue. A PUT stops the processes, serves downloads, and refuses all other calls
+// with the text of its body. Both answer 204, also if they come after a later suspension and so have no effect.
+const SuspensionPath = "/suspension"
+
+// The query parameters of both routes.
 const (
 	SandboxParameter     = "sandbox"     // Pod.Sandbox
 	SnapshotParameter    = "snapshot"    // Key.UID, for a PUT
 	KeepVolumesParameter = "keepVolumes" // Restore.KeepVolumes, for a PUT
+	SuspensionParameter  = "suspension"  // a positive number, which is larger for a later suspension
 )
 
 const (
 	// ResultTrailer is ResultComplete, or says in at most 1 KiB of printable ASCII why the archive is incomplete.
 	ResultTrailer  = "Omnia-Snapshot-Result"
 	ResultComplete = "complete"
+	// ResultContinued means that the archive of a suspension may be out of date, so that it must be taken again.
+	ResultContinued = "a process has run while the snapshot was being taken"
 )

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -49,8 +50,12 @@ func (c podConn) Write(data []byte) (int, error) {
 // podArchive is an archive as a pod sends it. It ends with io.EOF only if the pod has confirmed that it is complete.
 type podArchive struct{ response *http.Response }
 
-func getArchive(ctx context.Context, pod snapshotapi.Pod) (*podArchive, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, archiveURL(pod, url.Values{}), nil)
+func getArchive(ctx context.Context, order snapshotapi.Take) (*podArchive, error) {
+	query := url.Values{}
+	if order.Suspension != 0 {
+		query.Set(snapshotapi.SuspensionParameter, strconv.FormatInt(order.Suspension, 10))
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, archiveURL(order.Pod, query), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -69,14 +74,18 @@ func (a *podArchive) Read(into []byte) (int, error) {
 	if !errors.Is(err, io.EOF) {
 		return n, connectionError("the connection to the sandbox broke", err)
 	}
-	if result := a.response.Trailer.Get(snapshotapi.ResultTrailer); result != snapshotapi.ResultComplete {
+	switch result := a.response.Trailer.Get(snapshotapi.ResultTrailer); result {
+	case snapshotapi.ResultComplete:
+		return n, io.EOF
+	case snapshotapi.ResultContinued:
+		return n, snapshotapi.Errorf(snapshotapi.Interrupted, snapshotapi.ResultContinued)
+	default:
 		return n, snapshotapi.Errorf(snapshotapi.RefusedByPod, "the sandbox could not archive its files: %s",
 			cmp.Or(quote(result), "it gave no reason"))
 	}
-	return n, io.EOF
 }
 
-func (a *podArchive) close() { _ = a.response.Body.Close() }
+func (a *podArchive) Close() error { return a.response.Body.Close() }
 
 func putArchive(ctx context.Context, order snapshotapi.Restore, archive io.Reader) error {
 	query := url.Values{snapshotapi.SnapshotParameter: {order.Key.UID}}

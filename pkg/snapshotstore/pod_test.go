@@ -104,3 +104,13 @@ func TestRestore_PodHasItAlready_NothingIsSent(t *testing.T) {
 	_, metrics := get(store, "/metrics")
 	assert.Contains(t, metrics, `sandbox_snapshot_store_transferred_bytes_total{order="restore"} 0`)
 }
+
+func TestTake_ForASuspension_NamesIt_AndIsInterruptedIfAProcessHasRun(t *testing.T) {
+	store := storetest.Start(t, storetest.Directory(t.TempDir()).Configure)
+	order := storetest.TakeOrder(storetest.Key, storetest.NewPod(t, func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, "7", r.URL.Query().Get(snapshotapi.SuspensionParameter))
+		storetest.SendsWithResult([]byte("archive"), snapshotapi.ResultContinued)(w, r)
+	}))
+	order.Suspension = 7
+	storetest.AssertCause(t, snapshotapi.Interrupted, store.TryTake(t, order))
+}

@@ -27,18 +27,11 @@ func (s *store) restoreJob(order snapshotapi.Restore) (job, error) {
 }
 
 func (s *store) restore(ctx context.Context, order snapshotapi.Restore, progress *atomic.Int64) error {
-	source, size, err := s.storage.open(ctx, order.Key)
-	if errors.Is(err, errNoArchive) {
-		return snapshotapi.Errorf(snapshotapi.Damaged, "the snapshot store does not have the archive")
-	}
+	archive, err := s.openVerified(ctx, order.Key, order.Archive, progress)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = source.Close() }()
-	if size != order.Archive.Bytes {
-		return wrongSize(size, order.Archive)
-	}
-	archive := &verifier{ctx: ctx, source: source, want: order.Archive, hash: sha256.New(), progress: progress}
+	defer func() { _ = archive.Close() }()
 	podErr := putArchive(ctx, order, archive)
 	if !archive.started.Load() {
 		return podErr
@@ -50,12 +43,30 @@ func (s *store) restore(ctx context.Context, order snapshotapi.Restore, progress
 	return podErr
 }
 
+func (s *store) openVerified(
+	ctx context.Context, key snapshotapi.Key, want snapshotapi.Archive, progress *atomic.Int64,
+) (*verifier, error) {
+	source, size, err := s.storage.open(ctx, key)
+	if errors.Is(err, errNoArchive) {
+		return nil, snapshotapi.Errorf(snapshotapi.Damaged, "the snapshot store does not have the archive")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if size != want.Bytes {
+		_ = source.Close()
+		return nil, wrongSize(size, want)
+	}
+	return &verifier{Closer: source, ctx: ctx, source: source, want: want, hash: sha256.New(), progress: progress}, nil
+}
+
 func wrongSize(size int64, want snapshotapi.Archive) error {
 	return snapshotapi.Errorf(snapshotapi.Damaged, "the stored archive has %d bytes instead of %d", size, want.Bytes)
 }
 
 // verifier reads an archive, and returns an error in place of its last bytes unless the hash is right.
 type verifier struct {
+	io.Closer
 	ctx      context.Context
 	want     snapshotapi.Archive
 	progress *atomic.Int64

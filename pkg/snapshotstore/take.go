@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/klog/v2"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
@@ -81,11 +81,11 @@ func (s *store) fetch(
 			klog.FromContext(ctx).Error(err, "An incomplete archive could not be removed")
 		}
 	}()
-	source, err := getArchive(ctx, order.Pod)
+	source, err := s.openSource(ctx, order)
 	if err != nil {
 		return snapshotapi.Archive{}, err
 	}
-	defer source.close()
+	defer func() { _ = source.Close() }()
 	archive, err := copyAndHash(ctx, target, source, order.MaxBytes, progress)
 	if err != nil {
 		return snapshotapi.Archive{}, err
@@ -94,6 +94,14 @@ func (s *store) fetch(
 		return snapshotapi.Archive{}, snapshotapi.Errorf(snapshotapi.RefusedByPod, "the sandbox sent an empty archive")
 	}
 	return archive, target.commit()
+}
+
+func (s *store) openSource(ctx context.Context, order snapshotapi.Take) (io.ReadCloser, error) {
+	if order.CopyOf == nil {
+		return getArchive(ctx, order)
+	}
+	key := snapshotapi.Key{Namespace: order.Key.Namespace, UID: order.CopyOf.UID}
+	return s.openVerified(ctx, key, order.CopyOf.Archive, &atomic.Int64{})
 }
 
 // copyAndHash writes no more than maxBytes.
@@ -126,5 +134,5 @@ func copyAndHash(
 
 func tooLarge(maxBytes int64) error {
 	return snapshotapi.Errorf(snapshotapi.TooLarge, "the compressed archive is larger than %s",
-		resource.NewQuantity(maxBytes, resource.BinarySI))
+		units.FormatSize(maxBytes))
 }

@@ -1,6 +1,7 @@
 package snapshotstore
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"net/netip"
@@ -29,32 +30,48 @@ func validateKey(key snapshotapi.Key) error {
 	return nil
 }
 
-func validateTransfer(key snapshotapi.Key, pod snapshotapi.Pod, timeoutSeconds int64) error {
-	if address, err := netip.ParseAddrPort(pod.Address); err != nil || address.Addr().Zone() != "" {
-		return errors.New("pod.address must be an IP address and a port")
-	}
-	switch {
-	case !uidPattern.MatchString(pod.Sandbox):
-		return errors.New("pod.sandbox must be the UID of a Sandbox")
-	case timeoutSeconds < 1 || timeoutSeconds > math.MaxInt32:
+func validateTransfer(key snapshotapi.Key, timeoutSeconds int64) error {
+	if timeoutSeconds < 1 || timeoutSeconds > math.MaxInt32 {
 		return errors.New("timeoutSeconds must be between 1 and 2147483647")
 	}
 	return validateKey(key)
 }
 
-func validateTake(order snapshotapi.Take) error {
-	if order.MaxBytes < 1 {
-		return errors.New("maxBytes must be at least 1")
+func validatePod(pod snapshotapi.Pod) error {
+	if address, err := netip.ParseAddrPort(pod.Address); err != nil || address.Addr().Zone() != "" {
+		return errors.New("pod.address must be an IP address and a port")
 	}
-	return validateTransfer(order.Key, order.Pod, order.TimeoutSeconds)
+	if !uidPattern.MatchString(pod.Sandbox) {
+		return errors.New("pod.sandbox must be the UID of a Sandbox")
+	}
+	return nil
+}
+
+func validateArchive(archive snapshotapi.Archive) error {
+	switch {
+	case archive.Bytes < 1:
+		return errors.New("archive.bytes must be at least 1")
+	case !sha256Pattern.MatchString(archive.SHA256):
+		return errors.New("archive.sha256 must be 64 hexadecimal digits in lower case")
+	}
+	return nil
+}
+
+func validateTake(order snapshotapi.Take) error {
+	var sourceErr error
+	switch {
+	case order.MaxBytes < 1:
+		return errors.New("maxBytes must be at least 1")
+	case order.CopyOf == nil:
+		sourceErr = validatePod(order.Pod)
+	case !uidPattern.MatchString(order.CopyOf.UID):
+		return errors.New("copyOf.uid must be the UID of a SandboxSnapshot")
+	default:
+		sourceErr = validateArchive(order.CopyOf.Archive)
+	}
+	return cmp.Or(sourceErr, validateTransfer(order.Key, order.TimeoutSeconds))
 }
 
 func validateRestore(order snapshotapi.Restore) error {
-	switch {
-	case order.Archive.Bytes < 1:
-		return errors.New("archive.bytes must be at least 1")
-	case !sha256Pattern.MatchString(order.Archive.SHA256):
-		return errors.New("archive.sha256 must be 64 hexadecimal digits in lower case")
-	}
-	return validateTransfer(order.Key, order.Pod, order.TimeoutSeconds)
+	return cmp.Or(validateArchive(order.Archive), validatePod(order.Pod), validateTransfer(order.Key, order.TimeoutSeconds))
 }

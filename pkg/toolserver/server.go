@@ -137,6 +137,11 @@ func (o Options) Run(ctx context.Context) error {
 	go s.metrics.Run(ctx)
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.files.Workdir)
 	defer s.stop()
+	context.AfterFunc(ctx, func() {
+		if s.snapshots != nil && s.snapshots.Suspending() {
+			_ = web.Close() // The requests that wait would never finish, and would only delay a resume.
+		}
+	})
 	return graceful.Serve(ctx, web, listener, shutdownTimeout)
 }
 

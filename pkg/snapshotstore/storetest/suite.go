@@ -47,6 +47,7 @@ func Run(t *testing.T, newStorage func(*testing.T) Storage) {
 		"a second take ends a running one":               secondTakeEndsFirst,
 		"a repeated take keeps the finished archive":     repeatedTakeKeepsArchive,
 		"a damaged archive never arrives whole":          damagedNeverArrives,
+		"a copy is independent, and never damaged":       copyIsIndependent,
 		"a pod that stops early is blamed only if whole": podIsBlamedOnlyIfWhole,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -98,7 +99,7 @@ func failedTakeLeavesNothing(t *testing.T, store *Store, storage Storage) {
 		{SendsWithResult(content[:1], ""), snapshotapi.RefusedByPod, "gave no reason"},
 		{Sends(nil), snapshotapi.RefusedByPod, "empty archive"},
 		{SendsAndDies(content), snapshotapi.Interrupted, "connection to the sandbox broke"},
-		{SendsAndHangs(Random(6<<20 + 1)), snapshotapi.TooLarge, "larger than 6Mi"},
+		{SendsAndHangs(Random(6<<20 + 1)), snapshotapi.TooLarge, "larger than 6.0 MiB"},
 	} {
 		order := TakeOrder(Key, NewPod(t, tt.pod))
 		order.MaxBytes = 6 << 20
@@ -171,6 +172,22 @@ func damagedNeverArrives(t *testing.T, store *Store, storage Storage) {
 	AssertCause(t, snapshotapi.Damaged, store.TryRestore(t, order))
 	assert.Less(t, len(waittest.Receive(t, received)), len(content))
 	assert.Equal(t, []string{Name(Key)}, storage.Contents(t), "only a delete removes an archive")
+}
+
+func copyIsIndependent(t *testing.T, store *Store, storage Storage) {
+	content := Random(1 << 20)
+	order := TakeOrder(OtherKey, snapshotapi.Pod{})
+	order.CopyOf = &snapshotapi.Original{UID: Key.UID, Archive: describe(content)}
+	AssertCause(t, snapshotapi.Damaged, store.TryTake(t, order))
+	store.MustTake(t, Key, content)
+	storage.Overwrite(t, Key, flipped(content))
+	AssertCause(t, snapshotapi.Damaged, store.TryTake(t, order))
+	assert.Equal(t, []string{Name(Key)}, storage.Contents(t))
+
+	storage.Overwrite(t, Key, content)
+	require.NoError(t, store.TryTake(t, order))
+	require.NoError(t, store.Delete(t.Context(), Key))
+	store.MustRestore(t, OtherKey, content)
 }
 
 func podIsBlamedOnlyIfWhole(t *testing.T, store *Store, storage Storage) {

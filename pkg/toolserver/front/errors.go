@@ -37,6 +37,11 @@ func (e invalidError) Unwrap() error { return e.error }
 
 func invalid(format string, args ...any) error { return invalidError{fmt.Errorf(format, args...)} }
 
+// Unavailable is why a sandbox refuses a request that would otherwise be valid.
+type Unavailable string
+
+func (e Unavailable) Error() string { return string(e) }
+
 // ErrEnding is why commands are killed when the tool server shuts down.
 var ErrEnding = errors.New("the sandbox is ending")
 
@@ -70,6 +75,9 @@ func classify(err error) (connect.Code, int) {
 	_, ofFiles := errors.AsType[filesystem.RequestError](err)
 	if ofFront || ofFiles {
 		return connect.CodeInvalidArgument, http.StatusBadRequest
+	}
+	if _, ok := errors.AsType[Unavailable](err); ok {
+		return connect.CodeFailedPrecondition, http.StatusConflict
 	}
 	for _, kind := range kinds {
 		for _, known := range kind.errs {
@@ -159,6 +167,15 @@ func reasonOf(err error) string {
 		return "UnknownUser"
 	}
 	return ""
+}
+
+// Refuse answers any request with an error, in the protocol of its route.
+func Refuse(w http.ResponseWriter, r *http.Request, err error) {
+	if strings.HasPrefix(r.URL.Path, processService) || strings.HasPrefix(r.URL.Path, fileService) {
+		refuseProcedure(w, r, err)
+		return
+	}
+	writeError(w, r, err)
 }
 
 // refuseProcedure answers a request that was not admitted. Connect's own writer has no way to add a reason.

@@ -29,6 +29,9 @@ const (
 	maxMessage = 4 << 20
 	// maxKeepAlive is the longest silence on a stream. Proxies end silent connections.
 	maxKeepAlive = 20 * time.Second
+
+	processService = "/process.Process/"
+	fileService    = "/filesystem.Filesystem/"
 )
 
 var errTooManyRequests = fmt.Errorf("%d streams and requests are open in this sandbox, which is the limit: close some", maxRequests)
@@ -94,6 +97,16 @@ func (f *Front) Register(mux *http.ServeMux) {
 	}
 }
 
+// IsDownload reports whether a request is one of those that find and read files, and change nothing.
+func IsDownload(r *http.Request) bool {
+	switch r.Method + " " + r.URL.Path {
+	case "GET /health", "GET /metrics", "GET /files", "GET /archive",
+		"POST " + fileService + "Stat", "POST " + fileService + "ListDir", "POST " + fileService + "List":
+		return true
+	}
+	return false
+}
+
 // answeringItself adapts a handler that writes its own errors.
 func answeringItself(h http.Handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -103,7 +116,7 @@ func answeringItself(h http.Handler) handler {
 }
 
 func (f *Front) procedures() map[string]http.Handler {
-	const processes, files = "/process.Process/", "/filesystem.Filesystem/"
+	const processes, files = processService, fileService
 	all := map[string]http.Handler{}
 	all[runProcedure] = http.HandlerFunc(f.run)
 	addStream(all, processes+"Start", f.start, connect.WithInterceptors(explainTooLarge{}))

@@ -29,6 +29,8 @@ type Frozen struct {
 	order     []int
 	signalled map[int]bool
 	deadline  time.Time
+	// stuck has those that have the signal pending, and did not stop in time.
+	stuck map[int]bool
 }
 
 // Freeze stops all other processes of the sandbox, and makes new commands wait, until Thaw. A process that is not PID 1
@@ -38,12 +40,32 @@ type Frozen struct {
 // stop, and move it to the background.
 func Freeze() (*Frozen, error) {
 	starting.Lock()
-	f := &Frozen{signalled: map[int]bool{}, deadline: time.Now().Add(freezeWait)}
-	if err := f.stopAll(); err != nil {
+	f := &Frozen{}
+	if err := f.Renew(); err != nil {
 		f.Thaw()
 		return nil, err
 	}
 	return f, nil
+}
+
+// Renew stops the processes that have appeared or continued since Freeze, as kubectl exec can make them.
+func (f *Frozen) Renew() error {
+	f.signalled = map[int]bool{}
+	f.deadline = time.Now().Add(freezeWait)
+	if err := f.stopAll(); err != nil {
+		return err
+	}
+	f.stuck = map[int]bool{}
+	for pid := range f.signalled {
+		f.stuck[pid] = !isStopped(pid)
+	}
+	return nil
+}
+
+// Continued reports whether there is a process that Renew would have to stop.
+func (f *Frozen) Continued() bool {
+	runs := func(e entry) bool { return !f.stuck[e.pid] && !isStopped(e.pid) }
+	return slices.ContainsFunc(slices.Concat(generations()...), runs)
 }
 
 // Thaw lets the processes continue, except those that were stopped before. It must be called once.

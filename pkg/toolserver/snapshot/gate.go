@@ -3,7 +3,6 @@ package snapshot
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,10 +15,11 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
 )
 
 const (
-	// gateFile exists while the gate is not open, for AwaitOpen. It has closedText, or why the gate will never open.
+	// gateFile exists while the gate is not open, for AwaitOpen. It has closedText, or why commands are refused.
 	gateFile   = ".sandbox-snapshot-gate"
 	closedText = "closed"
 	// gatePoll is how often AwaitOpen looks at that file.
@@ -31,7 +31,7 @@ const (
 // state is what decides whether a request may pass.
 type state struct {
 	listed bool
-	// busy is true during a take or a restore.
+	// busy is true during a take, a restore, and a change of the suspension.
 	busy bool
 	// awaited is true while the files are not those of the snapshot that the sandbox is to start from.
 	awaited bool
@@ -39,14 +39,30 @@ type state struct {
 	snapshot string
 	// failure is why that cannot succeed.
 	failure error
+
+	suspension suspension
+	// aborted is the last suspension after which the sandbox has continued.
+	aborted int64
 }
 
 func (s *state) isIdle() bool     { return s.listed && !s.busy }
-func (s *state) isOpen() bool     { return s.isIdle() && !s.awaited }
+func (s *state) hasFiles() bool   { return s.isIdle() && !s.awaited }
+func (s *state) isReadable() bool { return s.hasFiles() && !s.suspension.saving }
+func (s *state) isOpen() bool     { return s.hasFiles() && s.suspension.id == 0 }
 func (s *state) isRestored() bool { return s.snapshot != "" && !s.awaited }
+
+// isPast reports whether a request about this suspension has come too late.
+func (s *state) isPast(id int64) bool { return id == s.aborted || id < s.suspension.id }
 
 // refusal returns nil unless the gate will never open.
 func (s *state) refusal() error {
+	if s.suspension.refusal != "" {
+		return front.Unavailable(s.suspension.refusal)
+	}
+	return s.restoreFailure()
+}
+
+func (s *state) restoreFailure() error {
 	if s.failure == nil {
 		return nil
 	}
@@ -114,31 +130,32 @@ func (g *gate) await(ctx context.Context, try func(*state) (done bool, _ error))
 	return ctx.Err()
 }
 
-func (g *gate) isOpen() bool {
+func (g *gate) current() *state {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.state.isOpen()
+	return new(g.state)
 }
 
-// hold passes requests on once the gate is open.
+// hold passes requests on once the gate is open, and downloads also after a suspension has failed.
 func (g *gate) hold(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if g.isOpen() {
-			next.ServeHTTP(w, r)
+		passes := func(s *state) (bool, error) {
+			if front.IsDownload(r) {
+				return s.isReadable(), s.restoreFailure()
+			}
+			return s.isOpen(), s.refusal()
+		}
+		var err error
+		if !g.current().isOpen() {
+			if err = readAhead(r); err == nil {
+				err = g.await(r.Context(), passes)
+			}
+		}
+		if err != nil {
+			front.Refuse(w, r, err)
 			return
 		}
-		err := readAhead(r)
-		if err == nil {
-			err = g.await(r.Context(), func(s *state) (bool, error) { return s.isOpen(), s.refusal() })
-		}
-		if err == nil {
-			next.ServeHTTP(w, r)
-			return
-		}
-		const status = http.StatusInternalServerError
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(status)
-		_ = json.NewEncoder(w).Encode(map[string]any{"code": status, "message": err.Error()})
+		next.ServeHTTP(w, r)
 	})
 }
 

@@ -1,5 +1,5 @@
-// Package snapshot serves snapshotapi.ArchivePath, and holds all other requests while a sandbox's files are listed,
-// archived or restored.
+// Package snapshot serves the routes of snapshotapi, and holds all other requests while a sandbox's files are listed,
+// archived or restored, or it is being suspended.
 package snapshot
 
 import (
@@ -39,6 +39,7 @@ type Service struct {
 	// baseline or listErr is set before the gate lets any request pass.
 	baseline *archive.Baseline
 	listErr  error
+	stopped  stopped
 }
 
 // New returns a Service that holds requests until List has returned.
@@ -65,6 +66,8 @@ func (s *Service) List() int64 {
 func (s *Service) Register(mux *http.ServeMux, next http.Handler) {
 	mux.Handle("GET "+snapshotapi.ArchivePath, s.refuseOtherSandboxes(s.take))
 	mux.Handle("PUT "+snapshotapi.ArchivePath, s.refuseOtherSandboxes(s.restore))
+	mux.Handle("PUT "+snapshotapi.SuspensionPath, s.refuseOtherSandboxes(s.reportFailure))
+	mux.Handle("DELETE "+snapshotapi.SuspensionPath, s.refuseOtherSandboxes(s.reportFailure))
 	mux.Handle("/", s.gate.hold(next))
 }
 

@@ -59,6 +59,8 @@ func listed(t *testing.T, config Config) *container {
 	return c
 }
 
+func (c *container) isOpen() bool { return c.gate.current().isOpen() }
+
 func (c *container) write(name, content string) {
 	require.NoError(c.t, os.WriteFile(filepath.Join(c.root, name), []byte(content), 0o644))
 }
@@ -196,7 +198,7 @@ func TestRoutes_AParameterIsWrong_NothingBegins(t *testing.T) {
 	}
 	assert.Contains(t, c.put("", nil).Body.String(), "snapshot is missing")
 	assert.Contains(t, c.put("&snapshot=a&keepVolumes=perhaps", nil).Body.String(), "keepVolumes is invalid")
-	assert.True(t, c.gate.isOpen())
+	assert.True(t, c.isOpen())
 }
 
 func TestRestore_TheContainerHasRestarted_IsAwaitedAgain(t *testing.T) {
@@ -215,7 +217,7 @@ func TestRestore_TheContainerHasRestarted_IsAwaitedAgain(t *testing.T) {
 			listed(t, pod).put("&snapshot=a", c.first)
 			restarted := listed(t, pod)
 			restarted.write("volume/file", "survived")
-			assert.False(t, restarted.gate.isOpen())
+			assert.False(t, restarted.isOpen())
 			require.Equal(t, http.StatusNoContent, restarted.put("&snapshot=a"+c.query, archive).Code)
 			assert.Equal(t, "restored", restarted.read("file"))
 			assert.Equal(t, c.wantVolume, restarted.read("volume/file"))
@@ -247,7 +249,7 @@ func TestRestore_TheLastByteNeverComes_IsNotComplete(t *testing.T) {
 	answer, err := io.ReadAll(dial(t, c.serve(), fmt.Sprintf(format, archiveURL, len(archive)+1, archive)))
 	require.NoError(t, err)
 	assert.Contains(t, string(answer), "500 Internal Server Error")
-	assert.False(t, c.gate.isOpen())
+	assert.False(t, c.isOpen())
 	assert.Equal(t, http.StatusNoContent, c.put("&snapshot=a", archive).Code)
 }
 
@@ -264,10 +266,10 @@ func TestTake_TheReaderGoesOrStalls_TheSandboxContinues(t *testing.T) {
 			require.NoError(t, err)
 			if name == "goes" {
 				assert.True(t, isStopped())
-				assert.False(t, c.gate.isOpen())
+				assert.False(t, c.isOpen())
 				require.NoError(t, connection.Close())
 			}
-			require.Eventually(t, c.gate.isOpen, waittest.Patience, tick)
+			require.Eventually(t, c.isOpen, waittest.Patience, tick)
 			assert.False(t, isStopped())
 		})
 	}
@@ -289,7 +291,7 @@ func TestTake_ItFails_TheTrailerSaysWhy(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(c.root, "volume")))
 	trailer := c.call(http.MethodGet, archiveURL, nil).Result().Trailer
 	assert.Equal(t, `"/volume": no such file or directory`, trailer.Get(snapshotapi.ResultTrailer))
-	assert.True(t, c.gate.isOpen())
+	assert.True(t, c.isOpen())
 }
 
 func TestPrintable_IsOneShortLineOfASCII(t *testing.T) {

@@ -2,20 +2,26 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 func (s *Service) take(w http.ResponseWriter, r *http.Request) {
+	id := suspensionOf(r)
 	err := s.gate.await(r.Context(), func(now *state) (bool, error) {
-		if !now.isOpen() {
-			return false, now.refusal()
+		switch {
+		case !now.hasFiles():
+			return false, now.restoreFailure()
+		case id != 0 && now.isPast(id):
+			return true, errors.New("this suspension is over")
+		case id != 0:
+			now.suspension.id = id
+			now.suspension.saving = true
 		}
 		now.busy = true
 		return true, nil
@@ -24,7 +30,7 @@ func (s *Service) take(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, printable(err), http.StatusUnprocessableEntity)
 		return
 	}
-	defer s.gate.update(func(now *state) { now.busy = false })
+	defer s.finish()
 	w.Header().Set("Content-Type", "application/zstd")
 	w.Header().Set("Trailer", snapshotapi.ResultTrailer)
 	out := &pacedWriter{writer: w, timeout: s.config.StallTimeout}
@@ -33,6 +39,8 @@ func (s *Service) take(w http.ResponseWriter, r *http.Request) {
 	result := snapshotapi.ResultComplete
 	if err := s.writeFrozen(r.Context(), out); err != nil {
 		result = printable(err)
+	} else if id != 0 && s.stopped.processes.Continued() {
+		result = snapshotapi.ResultContinued
 	}
 	out.extendDeadline()
 	w.Header().Set(snapshotapi.ResultTrailer, result)
@@ -43,12 +51,10 @@ func (s *Service) writeFrozen(ctx context.Context, out io.Writer) error {
 	if s.listErr != nil {
 		return fmt.Errorf("listing the image's files: %w", s.listErr)
 	}
-	frozen, err := process.Freeze()
-	if err != nil {
-		return fmt.Errorf("stopping the sandbox's processes: %w", err)
+	if err := s.stopped.freeze(); err != nil {
+		return err
 	}
-	defer frozen.Thaw()
-	defer filesystem.Pause()()
+	s.stopped.pauseFiles()
 	return s.baseline.Write(ctx, out)
 }
 

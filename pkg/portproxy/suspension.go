@@ -1,0 +1,27 @@
+package portproxy
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+)
+
+// ReportFailedSuspension lets a sandbox continue after its suspension has failed. With a refusal, it stays stopped
+// instead, and answers all calls but downloads with that text.
+func ReportFailedSuspension(ctx context.Context, pod snapshotapi.Pod, suspension int64, refusal string) error {
+	method := http.MethodPut
+	if refusal == "" {
+		method = http.MethodDelete
+	}
+	query := url.Values{
+		snapshotapi.SandboxParameter:    {pod.Sandbox},
+		snapshotapi.SuspensionParameter: {strconv.FormatInt(suspension, 10)},
+	}
+	address := fmt.Sprintf("http://%s%s?%s", pod.Address, snapshotapi.SuspensionPath, query.Encode())
+	return send(ctx, method, address, strings.NewReader(refusal))
+}
