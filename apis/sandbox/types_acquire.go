@@ -123,6 +123,7 @@ type SandboxTouchStatus struct {
 	PodAddresses      map[string]string
 	LastDisruption    *Disruption
 	Link              *PreviewLink
+	Suspending        bool
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

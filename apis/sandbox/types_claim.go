@@ -115,6 +115,8 @@ type SandboxClaimStatus struct {
 	KeepUntil          *metav1.Time
 	EndAt              *metav1.Time
 	Stop               *Stop
+	Suspension         *Suspension
+	SnapshotRef        *SnapshotReference
 	Variables          *SealedVariables
 	Wait               *WaitLease
 	Replaces           types.UID
@@ -132,6 +134,14 @@ type SandboxClaimStatus struct {
 type Stop struct {
 	Suspend bool
 	At      metav1.MicroTime
+}
+
+type Suspension struct {
+	At        metav1.MicroTime
+	Due       bool
+	Failures  int32
+	AttemptAt *metav1.MicroTime
+	Deadline  *metav1.MicroTime
 }
 
 type SealedVariables struct {

@@ -33,6 +33,8 @@ type SandboxSnapshotSpec struct {
 	User            string
 	Keep            bool
 	TTLSeconds      int32
+	Suspension      bool
+	CopyOf          *SnapshotReference
 }
 
 type SnapshotOrigin struct {

@@ -190,6 +190,22 @@ class Snapshots(Case):
             self.script(acquire=[ok()])
             self.assertRaisesRegex(Ended, "no longer has the snapshot", sandbox.call, "tool")
 
+    def test_a_snapshot_checks_the_settings_without_resuming_the_sandbox(self):
+        sandbox = self.create(snapshot="snap-1")
+        self.script(info=[ok(settings={"snapshot": "snap-1"})])
+        sandbox.snapshot()
+        self.assertEqual(self.actions(), ["info", "snapshot"])
+        self.assertRaisesRegex(Ended, "no longer has the snapshot", sandbox.snapshot)
+
+
+class Suspensions(Case):
+    def test_suspend_returns_only_when_the_snapshot_has_ended(self):
+        self.script(suspend=[ok(suspending=True), ok(suspending=True), ok()])
+        self.source.suspend()
+        self.assertEqual(self.actions(), ["suspend"] * 3)
+        self.script(suspend=[ok(suspending=True), refusal(422, "SuspensionFailed", "too large")])
+        self.assertRaisesRegex(SnapshotFailed, "too large", self.source.suspend)
+
 
 class Forks(Case):
     def test_forks_share_one_snapshot_which_is_then_deleted(self):

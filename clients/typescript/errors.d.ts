@@ -32,7 +32,7 @@ export class ImageNotFound extends SandboxError {
 /** The runtime has no snapshot with this name or ID. */
 export class SnapshotNotFound extends SandboxError {
 }
-/** The snapshot could not be taken. reason is the snapshot's own, such as "StoreFull". */
+/** The snapshot could not be taken. reason is the snapshot's own, such as "StoreFull", or "SuspensionFailed". */
 export class SnapshotFailed extends SandboxError {
 }
 /** The token is not valid, or does not allow this. */

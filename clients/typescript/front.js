@@ -289,8 +289,11 @@ export class Front {
    * Throws Ended if the sandbox no longer has its choices, and with failOnLoss Lost if it has restarted.
    * @param {AbortSignal} [signal]
    */
-  async checkUnchanged(signal) {
-    if (Object.keys(this.choices).length) await this.#acquire({}, signal);
+  async checkUnchanged(signal, { resume = true } = {}) {
+    if (Object.keys(this.choices).length) {
+      if (resume) await this.#acquire({}, signal);
+      else this.#confirm(await this.api("info", {}, { signal }));
+    }
     if (this.failOnLoss) await this.currentBootId(signal);
   }
 
@@ -330,7 +333,11 @@ export class Front {
    * @param {object} body @param {AbortSignal} [signal]
    */
   async #acquire(body, signal) {
-    const answer = await new Front(mustExist(this.url), this.transport).api("acquire", body, { signal });
+    return this.#confirm(await new Front(mustExist(this.url), this.transport).api("acquire", body, { signal }));
+  }
+
+  /** @param {any} answer */
+  #confirm(answer) {
     const option = unconfirmed(this.choices, answer);
     if (!option) return answer;
     const message = `the session's sandbox no longer has the ${option} setting that this one was created with`;

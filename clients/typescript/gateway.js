@@ -1,6 +1,8 @@
 // MCP over HTTP, and the errors that the gateway's answers stand for.
 import { text } from "node:stream/consumers";
-import { Ended, Forbidden, ImageNotFound, Interrupted, Limit, NotReady, SandboxError, SnapshotNotFound, ToolError } from "./errors.js";
+import {
+  Ended, Forbidden, ImageNotFound, Interrupted, Limit, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound, ToolError,
+} from "./errors.js";
 import { describe } from "./proxies.js";
 
 const protocolVersion = "2026-07-28";
@@ -21,6 +23,7 @@ const errorClasses = [
   [Forbidden, /^(SettingNotPermitted|FullRootNotAllowed)$/],
   [ImageNotFound, /^ImageNotFound$/],
   [SnapshotNotFound, /^SnapshotNotFound$/],
+  [SnapshotFailed, /^SuspensionFailed$/],
   [Interrupted, /^Interrupted$/],
   [ToolError, /^ToolError$/],
 ];

@@ -231,7 +231,10 @@ export class Sandbox {
     keepFor(seconds: number): Promise<void>;
     /** Ends the sandbox after this long, even if it is in use. A later call replaces the time. @param {number} seconds */
     endAfter(seconds: number): Promise<void>;
-    /** Ends the sandbox's processes and keeps the files of its workspace. The next command or file call resumes it. */
+    /**
+     * Ends the sandbox's processes. The next command or file call resumes it. A class with snapshots keeps all files, and
+     * any other those of its workspace. If the snapshot fails, this throws SnapshotFailed, and the sandbox keeps running.
+     */
     suspend(): Promise<void>;
     /** Runs Python code, once. Its variables stay for later code. @param {string} code @param {CodeOptions} [options] */
     runCode(code: string, options?: CodeOptions): Promise<import("./code.js").Execution>;

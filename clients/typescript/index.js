@@ -365,9 +365,14 @@ export class Sandbox {
     await retry(() => this.#front.api("lifetime", { endAfterSeconds: seconds }));
   }
 
-  /** Ends the sandbox's processes and keeps the files of its workspace. The next command or file call resumes it. */
+  /**
+   * Ends the sandbox's processes. The next command or file call resumes it. A class with snapshots keeps all files, and
+   * any other those of its workspace. If the snapshot fails, this throws SnapshotFailed, and the sandbox keeps running.
+   */
   async suspend() {
-    await retry(() => this.#front.api("suspend", {}));
+    let answer;
+    do answer = await retry(() => this.#front.api("suspend", {}));
+    while (answer.suspending);
     this.#front.forgetToken();
   }
 

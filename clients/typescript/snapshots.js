@@ -106,7 +106,7 @@ export class Take {
   /** @param {object} options @param {AbortSignal} signal */
   async #poll(options, signal) {
     // Once the server has the request, it notices a loss itself.
-    if (!this.#latest) await this.#front.checkUnchanged(signal);
+    if (!this.#latest) await this.#front.checkUnchanged(signal, { resume: false });
     this.#sent = true;
     const send = (/** @type {number} */ waitSeconds, /** @type {AbortSignal} */ signal) => {
       return this.#request({ ...options, waitSeconds }, signal);

@@ -20,7 +20,7 @@ const item = { id: "snap-1", phase: "Ready", origin, image: "debian", bytes: 3 <
 const snapshot = (fields) => ok({ ...item, ...fields });
 const confirmed = ok({ token: "t", settings: { snapshot: "snap-1" } });
 const defaults = {
-  snapshot: ok(item), acquire: confirmed, "delete-snapshot": ok({ deleted: true }),
+  snapshot: ok(item), acquire: confirmed, info: confirmed, "delete-snapshot": ok({ deleted: true }),
   health: (response) => response.writeHead(204, { "Omnia-Boot-Id": "first" }).end(),
 };
 
@@ -140,6 +140,23 @@ test("later acquires do not name the snapshot, but check it", async () => {
     await assert.rejects(sandbox.commands.run("true"), { name: "Ended", message: /no longer has the snapshot/ });
     assert.deepEqual(bodies("acquire"), [{ issueToken: true }]);
   }
+});
+
+test("a snapshot checks the settings without resuming the sandbox", async () => {
+  const sandbox = await create({ snapshot: "snap-1" });
+  script({ info: [confirmed, ok({})] });
+  await sandbox.snapshot();
+  assert.deepEqual(actions(), ["info", "snapshot"]);
+  await assert.rejects(sandbox.snapshot(), { name: "Ended", message: /no longer has the snapshot/ });
+});
+
+test("suspend returns only when the snapshot has ended", async () => {
+  const suspending = ok({ suspending: true });
+  script({ suspend: [suspending, suspending, ok({})] });
+  await source.suspend();
+  assert.deepEqual(actions(), Array(3).fill("suspend"));
+  script({ suspend: [suspending, refusal(422, "SuspensionFailed", "too large")] });
+  await assert.rejects(source.suspend(), { name: "SnapshotFailed", message: /too large/ });
 });
 
 test("forks share one snapshot, which is then deleted", async () => {

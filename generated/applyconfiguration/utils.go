@@ -209,6 +209,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SovereigntyPolicySpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Stop"):
 		return &sandboxv1alpha1.StopApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("Suspension"):
+		return &sandboxv1alpha1.SuspensionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ToolServer"):
 		return &sandboxv1alpha1.ToolServerApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("TrustTier"):

@@ -170,6 +170,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SovereigntyPolicyList{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicyList(ref),
 		v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref),
 		v1alpha1.Stop{}.OpenAPIModelName():                             schema_omnia_sandboxes_apis_sandbox_v1alpha1_Stop(ref),
+		v1alpha1.Suspension{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Suspension(ref),
 		v1alpha1.ToolServer{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref),
 		v1alpha1.TrustTier{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTier(ref),
 		v1alpha1.TrustTierList{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierList(ref),
@@ -2285,7 +2286,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"suspendIdle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its workspace files. It requires filesystem.workspace.",
+							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its files. It requires filesystem.workspace or snapshots.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3224,7 +3225,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.Referenc
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "kept lists the directories whose files survived.",
+							Description: "kept lists the directories whose files survived. After a suspension with a snapshot, it is \"/\".",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3251,7 +3252,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.Referenc
 					},
 					"restoredTo": {
 						SchemaProps: spec.SchemaProps{
-							Description: "restoredTo is set if the claim started from a snapshot. The lost files are back as they were at this time.",
+							Description: "restoredTo is set if the claim started or resumed from a snapshot. The lost files are back as they were at this time.",
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
@@ -5218,6 +5219,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Ref:         ref(v1alpha1.Stop{}.OpenAPIModelName()),
 						},
 					},
+					"suspension": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspension is set while a sandbox of a class with snapshots is being suspended.",
+							Ref:         ref(v1alpha1.Suspension{}.OpenAPIModelName()),
+						},
+					},
+					"snapshotRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshotRef is the snapshot that the last suspension took. It takes precedence over spec.snapshotRef.",
+							Ref:         ref(v1alpha1.SnapshotReference{}.OpenAPIModelName()),
+						},
+					},
 					"variables": {
 						SchemaProps: spec.SchemaProps{
 							Description: "variables are the sandbox's own environment variables, encrypted with the server's key.",
@@ -5302,7 +5315,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable.",
+							Description: "conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a class with snapshots can have SuspensionFailed and ResumeFailed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -5317,7 +5330,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SealedVariables{}.OpenAPIModelName(), v1alpha1.Stop{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SealedVariables{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName(), v1alpha1.Stop{}.OpenAPIModelName(), v1alpha1.Suspension{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -5577,7 +5590,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"suspendIdle": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its workspace files. It requires filesystem.workspace.",
+							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its files. It requires filesystem.workspace or snapshots.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7250,7 +7263,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 					},
 					"suspendAtEnd": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has no workspace, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.",
+							Description: "suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has neither a workspace nor snapshots, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7502,12 +7515,25 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref common
 							Format:      "int32",
 						},
 					},
+					"suspension": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspension is true if the snapshot was taken to suspend its origin. It then belongs to that claim alone, has no agentRuntimeUID, and is deleted when the claim ends or has been suspended again.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"copyOf": {
+						SchemaProps: spec.SchemaProps{
+							Description: "copyOf is set if the origin was suspended. The archive is then a copy of this snapshot's.",
+							Ref:         ref(v1alpha1.SnapshotReference{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"agentRuntimeRef", "agentRuntimeUID", "origin", "requestedAt", "settings", "user"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.SnapshotOrigin{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.SnapshotOrigin{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -7796,7 +7822,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 					},
 					"restored": {
 						SchemaProps: spec.SchemaProps{
-							Description: "restored is the container into which the claim's snapshot was last restored; unset if there is none.",
+							Description: "restored is the container into which the claim's snapshot was last restored; unset until the current pod has had it.",
 							Ref:         ref(v1alpha1.RestoredContainer{}.OpenAPIModelName()),
 						},
 					},
@@ -8218,7 +8244,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref common.Re
 					},
 					"suspend": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspend suspends the sandbox now. Its class must have a workspace.",
+							Description: "suspend suspends the sandbox now. Its class must have a workspace or snapshots. While the response has suspending, repeat the request as a dry run. That is refused with SuspensionFailed if the last suspension has failed.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8296,6 +8322,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 						SchemaProps: spec.SchemaProps{
 							Description: "link is set if the touch asked for one.",
 							Ref:         ref(v1alpha1.PreviewLink{}.OpenAPIModelName()),
+						},
+					},
+					"suspending": {
+						SchemaProps: spec.SchemaProps{
+							Description: "suspending is true while the snapshot for a suspension is not Ready yet, so that the suspension may still fail.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},
@@ -9018,7 +9051,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotReference(ref common.R
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SnapshotReference is the snapshot that a claim starts from.",
+				Description: "SnapshotReference identifies a Ready snapshot.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"name": {
@@ -9308,7 +9341,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotTake(ref common.Refere
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SnapshotTake takes a snapshot of a running sandbox, and waits until it is Ready or has Failed. It counts as use of the sandbox. It is the request and the response of sandboxclaims/{name}/snapshot.",
+				Description: "SnapshotTake takes a snapshot of a running or suspended sandbox, and waits until it is Ready or has Failed. It counts as use of the sandbox, but does not resume it. It is the request and the response of sandboxclaims/{name}/snapshot.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -9616,6 +9649,54 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Stop(ref common.ReferenceCallb
 					"at": {
 						SchemaProps: spec.SchemaProps{
 							Description: "at is when the stop was decided.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"at"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Suspension(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Suspension records the attempts to take the snapshot that a suspension needs. The claim keeps its phase and its pod until one has succeeded.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"at": {
+						SchemaProps: spec.SchemaProps{
+							Description: "at is when the suspension was decided.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"due": {
+						SchemaProps: spec.SchemaProps{
+							Description: "due is true if the sandbox was idle or had reached its endAt. The claim then ends if no attempt succeeds. If a caller has requested the suspension, the sandbox continues instead.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"failures": {
+						SchemaProps: spec.SchemaProps{
+							Description: "failures is how many attempts have failed.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"attemptAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "attemptAt is when the current or the next attempt begins. It is unset once the last one has failed.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"deadline": {
+						SchemaProps: spec.SchemaProps{
+							Description: "deadline is set if a due suspension has failed, and is when its last attempt begins. Meanwhile, the sandbox only serves downloads.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},

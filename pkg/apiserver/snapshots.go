@@ -19,17 +19,19 @@ type SnapshotOptions struct {
 	MaxSize, NamespaceSize resource.QuantityValue
 	NamespaceCount         int
 	Timeout, TTL           time.Duration
+	SuspensionRetryTime    time.Duration
 	TokenFile              string
 }
 
 func defaultSnapshotOptions() SnapshotOptions {
 	return SnapshotOptions{
-		MaxSize:        resource.QuantityValue{Quantity: resource.MustParse("5Gi")},
-		NamespaceSize:  resource.QuantityValue{Quantity: resource.MustParse("10Gi")},
-		NamespaceCount: 1000,
-		Timeout:        10 * time.Minute,
-		TTL:            168 * time.Hour,
-		TokenFile:      "/var/run/secrets/sandbox.omnia/snapshot-store/token",
+		MaxSize:             resource.QuantityValue{Quantity: resource.MustParse("5Gi")},
+		NamespaceSize:       resource.QuantityValue{Quantity: resource.MustParse("10Gi")},
+		NamespaceCount:      1000,
+		Timeout:             10 * time.Minute,
+		TTL:                 168 * time.Hour,
+		SuspensionRetryTime: time.Hour,
+		TokenFile:           "/var/run/secrets/sandbox.omnia/snapshot-store/token",
 	}
 }
 
@@ -39,6 +41,8 @@ func (o *SnapshotOptions) addFlags(fs *pflag.FlagSet) {
 	fs.IntVar(&o.NamespaceCount, "snapshot-namespace-count", o.NamespaceCount, "How many snapshots a namespace may have.")
 	fs.DurationVar(&o.Timeout, "snapshot-timeout", o.Timeout, "How long taking or restoring a snapshot may take.")
 	fs.DurationVar(&o.TTL, "snapshot-ttl", o.TTL, "How long a snapshot stays after it was last used, unless it is kept.")
+	fs.DurationVar(&o.SuspensionRetryTime, "suspension-retry-time", o.SuspensionRetryTime,
+		"How long the snapshot of a sandbox that is idle or has reached its endAt is retried, before the sandbox ends.")
 	fs.StringVar(&o.TokenFile, "snapshot-store-token-file", o.TokenFile,
 		"File with a token of the server's ServiceAccount for the audience "+snapshotapi.Audience+".")
 }
@@ -61,12 +65,16 @@ func (o *SnapshotOptions) validate() []error {
 	if o.TTL < time.Minute {
 		errs = append(errs, fmt.Errorf("--snapshot-ttl is %s: it must be at least 1m", o.TTL))
 	}
+	if o.SuspensionRetryTime < time.Second {
+		errs = append(errs, fmt.Errorf("--suspension-retry-time is %s: it must be at least 1s", o.SuspensionRetryTime))
+	}
 	return errs
 }
 
 func (o *SnapshotOptions) forControllers() setup.Snapshots {
 	limits := lifecycle.SnapshotLimits{
 		MaxBytes: o.MaxSize.Value(), NamespaceBytes: o.NamespaceSize.Value(), Timeout: o.Timeout, TTL: o.TTL,
+		SuspensionRetryTime: o.SuspensionRetryTime,
 	}
 	return setup.Snapshots{SnapshotLimits: limits, TokenFile: o.TokenFile}
 }

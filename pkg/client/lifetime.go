@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,11 +23,37 @@ func (s *Sandbox) EndAt(ctx context.Context, at time.Time) error {
 	return err
 }
 
-// Suspend ends the sandbox's processes and keeps the files of its workspace. The next Acquire resumes it. The server refuses with the reason
-// NoWorkspace if the class has no workspace.
+// Suspend ends the sandbox's processes and keeps the files of its workspace, or all its files if its class has
+// snapshots. The next Acquire resumes it. The server refuses with the reason NoWorkspace if the class has neither.
+//
+// With snapshots, Suspend returns when the files are stored. If that fails, the error has the reason SuspensionFailed,
+// and the sandbox keeps running. If ctx ends first, the suspension continues.
 func (s *Sandbox) Suspend(ctx context.Context) error {
-	_, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{Suspend: true})
-	return err
+	status, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{Suspend: true})
+	if err != nil || !status.Suspending {
+		return err
+	}
+	return s.AwaitSuspension(ctx)
+}
+
+// AwaitSuspension waits until the snapshot of a suspension has been taken, and returns the errors of Suspend. It retries
+// transient errors until they have lasted for the client's deadline.
+func (s *Sandbox) AwaitSuspension(ctx context.Context) error {
+	c := s.client
+	var retry retryPolicy
+	answered := c.Clock.Now()
+	for delay := suspensionBackoff; ; {
+		if err := c.sleep(ctx, delay.Step()); err != nil {
+			return fmt.Errorf("stopped waiting for the suspension of sandbox %s, which continues: %w", s.Name, err)
+		}
+		status, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{Suspend: true}, metav1.DryRunAll)
+		switch {
+		case err == nil && status.Suspending:
+			answered = c.Clock.Now()
+		case err == nil, !retry.allows(err, c.Clock.Now()), c.Clock.Since(answered) >= c.Deadline:
+			return err
+		}
+	}
 }
 
 // Link returns a link that opens a port of the sandbox in a browser. A lifetime of zero means an hour.

@@ -36,6 +36,9 @@ var (
 	dialBackoff  = wait.Backoff{Duration: 10 * time.Millisecond, Factor: 1.5, Steps: 10, Cap: 500 * time.Millisecond}
 )
 
+// suspensionBackoff has the delays between two questions about a suspension.
+var suspensionBackoff = wait.Backoff{Duration: 25 * time.Millisecond, Factor: 1.5, Steps: 10, Cap: time.Second}
+
 // retryPolicy retries transient errors, and refusals by the authorizer for authorizerGrace: a kube-apiserver that has just started does not know the
 // cluster's roles yet, and refuses what it allows a second later.
 type retryPolicy struct{ refusedSince time.Time }

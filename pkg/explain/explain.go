@@ -143,6 +143,11 @@ func (f Facts) details() (out []Detail) {
 	if spec.TargetPath != "" {
 		add("Project", "%s, last promoted as %s", spec.TargetPath, cmp.Or(status.LastSyncedVersion, "<none>"))
 	}
+	if id := lifecycle.SuspensionSnapshotID(f.Claim); id != "" {
+		add("Suspends", "when snapshot %s is Ready", id)
+	} else if ref := status.SnapshotRef; ref != nil {
+		add("Saved", "%s ago, as snapshot %s", duration.HumanDuration(f.Now.Sub(ref.TakenAt.Time)), ref.Name)
+	}
 	if last := status.LastDisruption; last != nil {
 		add("Disrupted", "%s ago (%s): %s", duration.HumanDuration(f.Now.Sub(last.At.Time)), last.Reason, last.Notice())
 	}
@@ -168,6 +173,14 @@ func (f Facts) request(name corev1.ResourceName) string {
 	return amount.String()
 }
 
+// CanSuspend reports whether the claim's sandbox keeps any files when it is suspended.
+func (f Facts) CanSuspend() bool {
+	if f.Sandbox != nil {
+		return lifecycle.CanSuspend(&f.Sandbox.Spec)
+	}
+	return f.Class != nil && lifecycle.CanSuspend(&v1alpha1.SandboxSpec{Class: *f.Class})
+}
+
 // suspendsNext reports whether the claim's next deadline, which is this far ahead, suspends its sandbox instead of ending it.
 func (f Facts) suspendsNext(left time.Duration) bool {
 	status := &f.Claim.Status
@@ -175,7 +188,7 @@ func (f Facts) suspendsNext(left time.Duration) bool {
 		return false
 	}
 	atEnd := status.EndAt != nil && status.EndAt.Time.Equal(f.Now.Add(left))
-	return f.Claim.Spec.SuspendAtEnd && lifecycle.CanSuspend(f.Class) || f.Class.SuspendIdle && !atEnd
+	return f.Claim.Spec.SuspendAtEnd && f.CanSuspend() || f.Class.SuspendIdle && !atEnd
 }
 
 func terminating(object metav1.Object) string {

@@ -44,7 +44,7 @@ const (
 	StepWait                               // record that somebody waits for the claim, which wakes it, and wait until it changes
 	StepNoteWait                           // record that somebody waits for the claim, and look again
 	StepWaitUntilGone                      // wait until the claim, which is being deleted, is gone
-	StepAwaitSuspension                    // wait until the claim, which is about to be suspended, is so
+	StepAwaitSuspension                    // wait until the claim, which is about to be suspended, is so, or that has failed
 	StepAwaitMigration                     // wait until the handle's claim of format 1 has today's name
 	StepReplace                            // delete the claim, which failed, and look again
 	StepWithdrawMount                      // delete the claim, whose declared mount was refused, and refuse whoever wants that mount
@@ -57,6 +57,7 @@ const (
 	RefuseNoClaim    // the claim must exist, but does not
 	RefuseDeleted    // the claim that the URL names is being deleted
 	RefuseSuspended  // the sandbox is suspended, and the call may not resume it
+	RefuseNotResumed // the call has resumed the sandbox, and its snapshot could not be restored
 	RefuseVanished   // somebody deleted the claim twice while this call waited for it
 	RefuseFailed     // the claim failed
 	RefuseFull       // its session has no room for the claim; if this call created it, delete it first
@@ -93,12 +94,14 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return RefuseFailed
 	case in.Renews && !in.DryRun:
 		return StepRenew
-	case Suspending(claim):
+	case AwaitsSuspension(claim):
 		return StepAwaitSuspension
 	case claim.Status.Phase == v1alpha1.PhaseBound && (in.Recorded || in.DryRun):
 		return StepAnswer // a release that was scheduled after this call began is not cancelled
 	case claim.Status.Phase == v1alpha1.PhaseBound:
 		return StepUse
+	case Asleep(claim) && in.Recorded && ResumeFailure(claim) != "":
+		return RefuseNotResumed
 	case Asleep(claim) && in.Recorded:
 		return StepAnswer // it was suspended while this call waited, and its message says why
 	case in.Full != "":

@@ -87,6 +87,7 @@ type Observed struct {
 	Pod           PodObserved
 	Starting      bool // the sandbox is new, so its status does not say yet that its pod is not ready
 	HoldsWork     bool // what HoldsWork says of the Sandbox
+	Resumes       bool // the pod has yet to get the snapshot of its claim's suspension
 	Routed        bool // the pod is ready, and its EndpointSlice exists
 	Widenings     []Widening
 	VolumeFailure string                // why the workspace volume is not provisioned; empty if it is, or nobody has said why
@@ -151,10 +152,15 @@ func Starting(s *v1alpha1.Sandbox, now time.Time) time.Duration {
 // otherwise Pending. The message quotes the scheduler, the kubelet or the API server.
 //
 // A Sandbox that holds an agent's work never fails, because the work would end with it. Its claim expires instead, and has the work promoted first.
+// Nor does one that resumes from a snapshot. Its claim is suspended again.
 func Assess(seen Observed) Assessment {
 	assessed := assessObjects(seen)
-	if assessed.Phase == v1alpha1.SandboxFailed && seen.HoldsWork {
+	switch {
+	case assessed.Phase != v1alpha1.SandboxFailed:
+	case seen.HoldsWork:
 		return sandboxPending(v1alpha1.ReasonPodNotReady, assessed.Message)
+	case seen.Resumes:
+		return sandboxPending(v1alpha1.ReasonResumeFailed, assessed.Message)
 	}
 	return assessed
 }

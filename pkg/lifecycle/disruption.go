@@ -38,9 +38,13 @@ func mountedFolders(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSp
 
 // Suspended describes the suspension of a claim's Sandbox.
 func Suspended(s *v1alpha1.Sandbox, now time.Time) *v1alpha1.Disruption {
+	kept := WorkspaceFolders(s)
+	if s.Spec.Class.Snapshots {
+		kept = []string{"/"}
+	}
 	return &v1alpha1.Disruption{
 		Reason: v1alpha1.ReasonSuspended, Message: "The sandbox was suspended.",
-		Kept: WorkspaceFolders(s), At: metav1.MicroTime{Time: now},
+		Kept: kept, At: metav1.MicroTime{Time: now},
 	}
 }
 
@@ -75,7 +79,14 @@ func following(claim *v1alpha1.SandboxClaim, next *v1alpha1.Disruption) *v1alpha
 	if !earlier.Unreported() {
 		return next
 	}
-	next.Kept = slices.DeleteFunc(next.Kept, func(folder string) bool { return !slices.Contains(earlier.Kept, folder) })
+	switch {
+	case earlier.KeptDisk():
+	case next.KeptDisk(): // but the snapshot has only what the earlier one has left
+		next.Kept = slices.Clone(earlier.Kept)
+		next.RestoredTo = earlier.RestoredTo.DeepCopy()
+	default:
+		next.Kept = slices.DeleteFunc(next.Kept, func(folder string) bool { return !slices.Contains(earlier.Kept, folder) })
+	}
 	if strings.Contains(earlier.Message, next.Message) {
 		next.Message = earlier.Message
 	} else if both := earlier.Message + " " + next.Message; len(both) <= maxDisruptionMessage {
@@ -86,10 +97,10 @@ func following(claim *v1alpha1.SandboxClaim, next *v1alpha1.Disruption) *v1alpha
 
 // restoredTo returns the moment to which a claim's lost files return; nil if they are gone.
 func restoredTo(claim *v1alpha1.SandboxClaim) *metav1.Time {
-	if claim.Spec.SnapshotRef == nil {
+	if claim.Snapshot() == nil {
 		return nil
 	}
-	return claim.Spec.SnapshotRef.TakenAt.DeepCopy()
+	return claim.Snapshot().TakenAt.DeepCopy()
 }
 
 // Ending is what is remembered of a claim that had a sandbox and is gone.

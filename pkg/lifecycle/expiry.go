@@ -22,6 +22,7 @@ type Expiry struct {
 	Failed  *Verdict       // the claim is not deleted, but becomes Failed
 	Suspend *Verdict       // the claim does not end, but sleeps
 	Stop    *v1alpha1.Stop // the claim's endAt has passed: this is written to its status, and the rest is due after that
+	Save    bool           // the claim's suspension begins, with a snapshot
 	Cause   ExpiryCause    // of an end, for events and metrics
 
 	retainedUntil time.Time // only with ExpiredAsleep
@@ -83,6 +84,7 @@ const (
 	ExpiredPending ExpiryCause = v1alpha1.ReasonSandboxNeverReady // it was Pending for too long
 	ExpiredQueued  ExpiryCause = v1alpha1.ReasonQueueWaitExceeded // it was Queued for too long
 	ExpiredAsleep  ExpiryCause = "SuspendedExpired"               // it slept for the whole retention, or its runtime has too many that sleep
+	ExpiredUnsaved ExpiryCause = "SuspensionFailed"               // its suspension was due, and the last attempt has failed
 	ExpiredFailed  ExpiryCause = "FailedExpired"                  // it was Failed for long enough
 )
 
@@ -99,6 +101,8 @@ func Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, n
 		return Expiry{Delete: true, Cause: ExpiredStopped}, 0
 	case passed(release):
 		return Expiry{Delete: true, Cause: ExpiredRelease}, 0
+	case Overdue(claim) && !Saving(claim):
+		return Expiry{Delete: true, Cause: ExpiredUnsaved}, 0
 	case passed(end) && claim.Status.Stop == nil:
 		return Expiry{Stop: StopAt(end, false)}, 0
 	case passed(unused):
@@ -120,9 +124,10 @@ func releaseDeadline(claim *v1alpha1.SandboxClaim) time.Time {
 }
 
 // unusedDeadline is when the claim has not been used for too long. It is zero without lastUsedAt, because then nobody knows when it was used.
-// For a sleeping claim it is zero too: Sleep decides about that.
+// For a sleeping claim it is zero too, because Sleep decides about that, and so it is while the claim is Saving.
 func unusedDeadline(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Time {
-	if claim.Status.LastUsedAt == nil || claim.Status.Phase == "" || claim.Status.Phase == v1alpha1.PhaseCompleted || Asleep(claim) {
+	if claim.Status.LastUsedAt == nil || claim.Status.Phase == "" || claim.Status.Phase == v1alpha1.PhaseCompleted ||
+		Asleep(claim) || Saving(claim) {
 		return time.Time{}
 	}
 	deadline := claim.Status.LastUsedAt.Add(timeout(claim.Status.Phase, runtime))

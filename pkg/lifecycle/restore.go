@@ -82,7 +82,7 @@ func PinnedImage(image, imageID string) string {
 // ContainerImage is the image of a container, as its spec names it and as the kubelet reports it.
 type ContainerImage struct{ Name, ID string }
 
-// ImageVerdict says whether a container has the image of a snapshot.
+// ImageVerdict reports whether a container has the image of a snapshot.
 type ImageVerdict int
 
 const (
@@ -128,5 +128,5 @@ const restoringMessage = "its snapshot is being restored"
 
 // awaitsRestore reports whether a claim has got a free Sandbox, whose status does not show yet that it lacks the files.
 func awaitsRestore(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
-	return claim.Spec.SnapshotRef != nil && s.Status.Phase == v1alpha1.SandboxReady && s.Status.Restored == nil
+	return claim.Snapshot() != nil && s.Status.Phase == v1alpha1.SandboxReady && s.Status.Restored == nil
 }

@@ -68,13 +68,13 @@ func TestNotRestorable_ComparesTheOwnerOfTheFiles(t *testing.T) {
 
 func TestSnapshotRefusal_NamesTheCause(t *testing.T) {
 	s := &v1alpha1.Sandbox{}
-	assert.Contains(t, SnapshotRefusal(s), "set its snapshots to true")
+	assert.Contains(t, SnapshotRefusal(&s.Spec), "set its snapshots to true")
 	s.Spec.Class.Snapshots = true
-	assert.Empty(t, SnapshotRefusal(s))
+	assert.Empty(t, SnapshotRefusal(&s.Spec))
 	s.Spec.Egress = &v1alpha1.SandboxEgress{Sessions: []v1alpha1.BoundSession{{}}}
-	assert.Contains(t, SnapshotRefusal(s), "browser session")
+	assert.Contains(t, SnapshotRefusal(&s.Spec), "browser session")
 	s.Spec.Class.Filesystem = &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{}}
-	assert.Contains(t, SnapshotRefusal(s), "has a workspace")
+	assert.Contains(t, SnapshotRefusal(&s.Spec), "has a workspace")
 }
 
 func TestNotice_OfAClaimWithASnapshot_NamesTheMomentOfItsFiles(t *testing.T) {

@@ -27,7 +27,8 @@ const OutageGrace = 5 * time.Minute
 // shorter of the two graces counts.
 func ReusableFor(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Duration {
 	status := &claim.Status
-	if status.Phase != v1alpha1.PhaseBound || status.ReleaseAt != nil || status.Stop != nil || status.LastDisruption.Unreported() {
+	if status.Phase != v1alpha1.PhaseBound || status.ReleaseAt != nil || status.Stop != nil || status.Suspension != nil ||
+		status.LastDisruption.Unreported() {
 		return 0
 	}
 	return min(maxReuse, runtime.IdleTimeout()/4, runtime.ReleaseGrace()/2, runtime.MountReleaseGrace()/2).Truncate(time.Second)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
@@ -13,8 +14,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// A claim with a workspace sleeps on request, and with suspendIdle or suspendAtEnd also where another would end. The claim is always
-// written first, and its Sandbox second:
+// A claim with a workspace or snapshots sleeps on request, and with suspendIdle or suspendAtEnd also where another would
+// end. The claim is always written first, and its Sandbox second:
 //
 //	the claim becomes     written by          when                           then its Sandbox is
 //	Pending (Suspended)   controller/claim    it is idle                     suspended
@@ -60,9 +61,12 @@ func Wake(claim *v1alpha1.SandboxClaim, now time.Time) bool {
 	}
 	claim.Status.WokenAt = &metav1.MicroTime{Time: now}
 	claim.Status.AwaitingCaller = true
+	apimeta.RemoveStatusCondition(&claim.Status.Conditions, v1alpha1.ConditionResumeFailed)
 	SetStatus(claim, pending(v1alpha1.ReasonResuming, "the sandbox was suspended, and gets a new pod once its earlier one has ended"), *claim.Status.WokenAt)
 	return true
 }
+
+const requestedSuspension = "its caller requested the suspension"
 
 func suspended(why string) Verdict {
 	return pending(v1alpha1.ReasonSuspended, "the sandbox is suspended, and the next acquire resumes it with its files: "+why)
@@ -74,7 +78,7 @@ func Follows(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 }
 
 func maySleep(s *v1alpha1.Sandbox) bool {
-	return s != nil && CanSuspend(&s.Spec.Class) && s.Status.ReadyAt != nil && s.DeletionTimestamp == nil && s.Status.Phase != v1alpha1.SandboxFailed
+	return s != nil && CanSuspend(&s.Spec) && s.Status.ReadyAt != nil && s.DeletionTimestamp == nil && s.Status.Phase != v1alpha1.SandboxFailed
 }
 
 // Sleep is what decides whether a claim sleeps instead of ending, and for how long.
@@ -88,12 +92,25 @@ type Sleep struct {
 
 // Expire is the package's Expire, except that a claim that may sleep ends only by its release or after the retention.
 func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
+	expiry, after := s.expire(claim, runtime, now)
+	if s.Sandbox == nil || !s.Sandbox.Spec.Class.Snapshots {
+		return expiry, after
+	}
+	if expiry.Stop != nil && expiry.Stop.Suspend || expiry.Suspend != nil && hasUnsavedFiles(claim, s.Sandbox) {
+		return Expiry{Save: true}, 0
+	}
+	return expiry, after
+}
+
+func (s Sleep) expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
 	expiry, after := Expire(claim, runtime, now)
 	switch {
-	case expiry.Cause == ExpiredRelease, expiry.Cause == ExpiredStopped, claim.DeletionTimestamp != nil:
-	case claim.Status.BoundAt == nil, !maySleep(s.Sandbox):
+	case expiry.Cause == ExpiredRelease, expiry.Cause == ExpiredStopped, expiry.Cause == ExpiredUnsaved:
+	case claim.DeletionTimestamp != nil, claim.Status.BoundAt == nil, !maySleep(s.Sandbox):
+	case isPendingFor(claim, v1alpha1.ReasonResumeFailed):
+		return Expiry{Suspend: ptr.To(suspended("its last resume has failed: " + ResumeFailure(claim)))}, 0
 	case Suspending(claim):
-		return Expiry{Suspend: ptr.To(suspended("its caller requested the suspension"))}, 0
+		return Expiry{Suspend: ptr.To(suspended(requestedSuspension))}, 0
 	case expiry.Stop != nil:
 		expiry.Stop.Suspend = suspendsAtEnd(claim) || wasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
 	case Asleep(claim) && claim.Status.LastUsedAt != nil:

@@ -23,31 +23,33 @@ const (
 	// cancelTime is how long the store may take to notice that a transfer was cancelled.
 	cancelTime = 30 * time.Second
 	// renewalsPerTTL is how often the expiry of a snapshot in use is postponed within its time to live.
-	renewalsPerTTL = 10
+	renewalsPerTTL   = 10
+	snapshotIDDigits = 20
 )
 
 // SnapshotLimits are what the server's flags say about snapshots.
 type SnapshotLimits struct {
 	MaxBytes, NamespaceBytes int64
 	Timeout, TTL             time.Duration
+	SuspensionRetryTime      time.Duration
 }
 
 // SnapshotID returns the object name of the snapshot that a request is about.
 func SnapshotID(claim *v1alpha1.SandboxClaim, requestID string) string {
-	return v1alpha1.SnapshotIDPrefix + NameDigits(20, string(claim.UID), requestID)
+	return v1alpha1.SnapshotIDPrefix + NameDigits(snapshotIDDigits, string(claim.UID), requestID)
 }
 
 // SnapshotRefusal returns why no snapshot can be taken of a Sandbox; empty if one can.
-func SnapshotRefusal(s *v1alpha1.Sandbox) string {
-	class := s.Spec.ClassRef.Name
+func SnapshotRefusal(spec *v1alpha1.SandboxSpec) string {
+	class := spec.ClassRef.Name
 	switch {
-	case hasWorkspace(&s.Spec.Class):
+	case hasWorkspace(&spec.Class):
 		return fmt.Sprintf("class %s has a workspace, which is shared and outlives the sandbox: use a class with "+
 			"snapshots: true and no workspace, as kubectl sandbox init --snapshots writes", class)
-	case !s.Spec.Class.Snapshots:
+	case !spec.Class.Snapshots:
 		return fmt.Sprintf("class %s had no snapshots when the sandbox was created: set its snapshots to true, and "+
 			"create a new sandbox", class)
-	case s.Spec.Egress != nil && len(s.Spec.Egress.Sessions) > 0:
+	case spec.Egress != nil && len(spec.Egress.Sessions) > 0:
 		return "the sandbox has a person's browser session, which a snapshot would copy: use a sandbox without that Connection"
 	}
 	return ""
@@ -243,10 +245,26 @@ func OriginLoss(snapshot *v1alpha1.SandboxSnapshot, claim *v1alpha1.SandboxClaim
 	case claim.UID != snapshot.Spec.Origin.ClaimUID:
 		return "the sandbox ended before the snapshot was finished"
 	case claim.Status.LastDisruption != nil && claim.Status.LastDisruption.At.After(snapshot.Spec.RequestedAt.Time):
-		return "the sandbox lost its files before the snapshot was finished. " + claim.Status.LastDisruption.Message
+		return lostFiles(claim.Status.LastDisruption)
+	case snapshot.Spec.Suspension: // Its pod need not be ready: a stopped server fails its readiness probe.
+		if SuspensionSnapshotID(claim) != snapshot.Name {
+			return "the suspension was over before its snapshot was finished"
+		}
 	case claim.Status.Phase != v1alpha1.PhaseBound:
 		return "the sandbox stopped running before the snapshot was finished: " +
 			v1alpha1.ReadyCondition(claim.Status.Conditions).Message
 	}
 	return ""
+}
+
+func lostFiles(loss *v1alpha1.Disruption) string {
+	return "the sandbox lost its files before the snapshot was finished. " + loss.Message
+}
+
+// CountsAgainst reports whether the size of another snapshot of the namespace limits a new one. A suspension replaces
+// the claim's earlier one, so a sandbox that was resumed always has room to be suspended again.
+func CountsAgainst(snapshot, other *v1alpha1.SandboxSnapshot) bool {
+	replaced := snapshot.Spec.Suspension && other.Spec.Suspension && other.DeletionTimestamp == nil &&
+		snapshot.Spec.Origin.ClaimUID == other.Spec.Origin.ClaimUID
+	return other.UID != snapshot.UID && !replaced
 }

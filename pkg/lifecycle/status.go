@@ -23,6 +23,13 @@ func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTi
 		status.AwaitingCaller = false
 		status.KeepUntil, status.EndAt = nil, nil
 	}
+	if sleeps || Terminal(verdict.Phase) {
+		status.Suspension = nil
+		apimeta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionSuspensionFailed)
+	}
+	if verdict.Reason == v1alpha1.ReasonResumeFailed {
+		setWarning(claim, v1alpha1.ConditionResumeFailed, verdict.Reason, verdict.Message, now.Time)
+	}
 	if Suspending(claim) && (sleeps || Terminal(verdict.Phase)) {
 		status.Stop = nil
 	}

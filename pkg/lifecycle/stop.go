@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"fmt"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,17 +27,32 @@ func StopAt(now time.Time, suspend bool) *v1alpha1.Stop {
 	return &v1alpha1.Stop{Suspend: suspend, At: metav1.MicroTime{Time: now.Truncate(time.Microsecond)}}
 }
 
-// CanSuspend reports whether a sandbox of this class keeps any files when it is suspended.
-func CanSuspend(class *v1alpha1.SandboxClassSpec) bool { return hasWorkspace(class) }
+// CanSuspend reports whether a Sandbox keeps any files when it is suspended.
+func CanSuspend(spec *v1alpha1.SandboxSpec) bool {
+	return hasWorkspace(&spec.Class) || spec.Class.Snapshots && SnapshotRefusal(spec) == ""
+}
 
-// SuspensionUnavailable returns the warning for a new claim whose suspendAtEnd cannot be honoured; nil if it can. The class may be nil.
-func SuspensionUnavailable(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) *metav1.Condition {
-	if !claim.Spec.SuspendAtEnd || class == nil || CanSuspend(class) {
+// SuspensionRefusal returns why a Sandbox cannot be suspended; empty if it can.
+func SuspensionRefusal(spec *v1alpha1.SandboxSpec) (metav1.StatusReason, string) {
+	switch {
+	case CanSuspend(spec):
+		return "", ""
+	case spec.Class.Snapshots:
+		return v1alpha1.StatusReasonSnapshotsUnavailable, SnapshotRefusal(spec)
+	}
+	return v1alpha1.StatusReasonNoWorkspace, fmt.Sprintf("class %s has no filesystem.workspace and no snapshots to keep "+
+		"its files: use a class with one of them", spec.ClassRef.Name)
+}
+
+// SuspensionUnavailable returns the warning for a new claim whose suspendAtEnd cannot be honoured; nil if it can. The spec may be nil.
+func SuspensionUnavailable(claim *v1alpha1.SandboxClaim, spec *v1alpha1.SandboxSpec) *metav1.Condition {
+	if !claim.Spec.SuspendAtEnd || spec == nil || CanSuspend(spec) {
 		return nil
 	}
+	reason, why := SuspensionRefusal(spec)
 	return &metav1.Condition{
-		Type: v1alpha1.ConditionSuspensionUnavailable, Status: metav1.ConditionTrue, Reason: string(v1alpha1.StatusReasonNoWorkspace),
-		Message: "the sandbox ends instead of being suspended, because its class has no filesystem.workspace",
+		Type: v1alpha1.ConditionSuspensionUnavailable, Status: metav1.ConditionTrue, Reason: string(reason),
+		Message: "the sandbox ends instead of being suspended, because " + why,
 	}
 }
 
@@ -79,9 +95,9 @@ func (l Lifetime) Extend(status *v1alpha1.SandboxClaimStatus) bool {
 	return l.Set(status)
 }
 
-// endDeadline is the claim's endAt; zero if it has none, or if the claim has no sandbox that could stop.
+// endDeadline is the claim's endAt; zero if it has none, or if the claim has no sandbox that could stop, or is Saving.
 func endDeadline(claim *v1alpha1.SandboxClaim) time.Time {
-	if claim.Status.EndAt == nil || Terminal(claim.Status.Phase) || Asleep(claim) {
+	if claim.Status.EndAt == nil || Terminal(claim.Status.Phase) || Asleep(claim) || Saving(claim) {
 		return time.Time{}
 	}
 	return claim.Status.EndAt.Time

@@ -128,7 +128,7 @@ func (p *plugin) awaitToolServer(ctx context.Context, claim *v1alpha1.SandboxCla
 		ready := v1alpha1.ReadyCondition(s.Status.Conditions)
 		// kubectl exec bypasses the tool server, so it could run on half a restore. A pooled Sandbox is still Ready for a
 		// moment after a claim with a snapshot has got it.
-		if claim.Spec.SnapshotRef != nil && s.Status.Restored == nil || ready.Reason == v1alpha1.ReasonRestoring {
+		if claim.Snapshot() != nil && s.Status.Restored == nil || ready.Reason == v1alpha1.ReasonRestoring {
 			return "", fmt.Errorf("the snapshot of claim %s has not been restored. It is %s\n"+
 				"See kubectl sandbox why %[1]s -n %[3]s",
 				claim.Name, explain.Progress(explain.Facts{Claim: claim}), p.namespace)

@@ -91,7 +91,7 @@ type initOptions struct {
 // MaxConcurrent returns the runtime's limit, against which free sandboxes count too.
 func (o initOptions) MaxConcurrent() int { return sandboxesInUse + o.Pool }
 
-// HasWorkspace reports whether the class has a workspace, which a pause needs. Full root and snapshots rule one out.
+// HasWorkspace reports whether the class has a workspace, for a pause to keep. Full root and snapshots rule one out.
 func (o initOptions) HasWorkspace() bool { return o.E2B && !o.FullRoot && !o.Snapshots }
 
 // RequestedMemory returns the memory that a sandbox with full root requests. Larger sandboxes keep this proportion.
@@ -136,11 +136,11 @@ func (p *plugin) initCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.FullRoot, "full-root", false, "Run as root with a container's usual capabilities, in a user "+
 		"namespace, so that system packages, su and sudo work. An administrator must allow this for the namespace")
 	cmd.Flags().BoolVar(&o.Snapshots, "snapshots", false, "Let callers take snapshots of sandboxes, fork them, "+
-		"and start new ones from a snapshot. Such a class has no workspace")
+		"suspend them with all their files, and start new ones from a snapshot. Such a class has no workspace")
 	o.Allowed.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
 		"the user is named user, and a pause keeps its home directory /home/user. "+
-		"With --full-root the user may use sudo. With --full-root or --snapshots a sandbox cannot be paused")
+		"With --snapshots a pause keeps all files. With --full-root the user may use sudo, and a pause needs --snapshots")
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "", "Start commands in this folder of the image, instead of the empty volume /work")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox. "+
 		"With --full-root it defaults to "+fullRootMemory)
@@ -172,12 +172,9 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if o.FullRoot && !flags.Changed("memory") {
 		o.Memory = fullRootMemory
 	}
-	if o.E2B && o.Root && o.Snapshots {
+	if o.E2B && o.Root {
 		return errors.New("--e2b and --root cannot be combined, because with --e2b the user is named user: " +
 			"give one of them, or give --e2b --full-root for a user who may use sudo")
-	}
-	if o.E2B && o.Root {
-		return errors.New("--e2b and --root cannot be combined, because a sandbox that runs as root has no workspace for a pause to keep: give one of them")
 	}
 	if o.Pool < 0 || o.Pool > maxPool {
 		return fmt.Errorf("--pool is %d: give a number from 1 to %d, or 0 for no pool", o.Pool, maxPool)
@@ -229,8 +226,8 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 			return err
 		}
 	}
-	if o.E2B && !o.HasWorkspace() {
-		fmt.Fprintln(p.ErrOut, "Warning: a sandbox with full root or snapshots has no workspace, so it cannot be paused.")
+	if o.E2B && o.FullRoot && !o.Snapshots {
+		fmt.Fprintln(p.ErrOut, "Warning: a sandbox with full root has no workspace, so it cannot be paused without --snapshots.")
 	}
 	manifests := template.Must(template.New("init").Funcs(template.FuncMap{"manifest": manifest}).Parse(initTemplate))
 	if o.HasOmnia = p.hasOmnia(); o.HasOmnia {

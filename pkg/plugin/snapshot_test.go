@@ -169,7 +169,7 @@ func TestInit_Snapshots_CombinesWithOtherFlags_AndWritesNoWorkspace(t *testing.T
 		code, said := newWorld(t).run("init --snapshots " + flags)
 		require.Zero(t, code, said)
 		assert.NotContains(t, said, "PersistentVolumeClaim")
-		assert.Equal(t, 1, strings.Count(said, "cannot be paused"))
+		assert.NotContains(t, said, "cannot be paused")
 	}
 }
 

@@ -3,6 +3,7 @@ package records
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -56,8 +57,12 @@ var snapshotKind = kind[*sandbox.SandboxSnapshot]{
 		if at := s.Status.ExpiresAt; at != nil {
 			expires = at.UTC().Format(time.RFC3339)
 		}
+		knownAs := s.Spec.Name
+		if s.Spec.Suspension {
+			knownAs = "<suspension>"
+		}
 		return []any{
-			s.Name, s.Spec.Name, s.Spec.AgentRuntimeRef.Name, s.Spec.Origin.SessionID,
+			s.Name, knownAs, s.Spec.AgentRuntimeRef.Name, s.Spec.Origin.SessionID,
 			printing.Phase(string(s.Status.Phase), s.DeletionTimestamp), units.FormatSize(s.Status.Bytes), age,
 			expires, s.Spec.Settings.Image, s.Status.Message,
 		}
@@ -114,11 +119,13 @@ func (s *Snapshots) list(ctx context.Context, version string) ([]sandbox.Sandbox
 }
 
 // Add creates a snapshot unless it exists, or its namespace has too many. Creates that race may exceed the limit.
+// The snapshots of suspensions do not count, because the limits on claims already bound them.
 func (s *Snapshots) Add(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot, options *metav1.CreateOptions) error {
 	existing, err := s.list(ctx, txn.FromStore)
 	if err != nil {
 		return err
 	}
+	existing = slices.DeleteFunc(existing, func(other sandbox.SandboxSnapshot) bool { return other.Spec.Suspension })
 	if len(existing) >= s.maxCount {
 		return refusal.New(v1alpha1.StatusReasonMaxSnapshots, snapshot.Spec.Origin.ClaimName,
 			"a namespace may have %d snapshots (the server's --snapshot-namespace-count): delete some, and end the "+

@@ -42,6 +42,8 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonMaxSnapshots:          http.StatusForbidden,
 	v1alpha1.StatusReasonSnapshotNotFound:      http.StatusNotFound,
 	v1alpha1.StatusReasonSnapshotNotRestorable: http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonSuspensionFailed:      http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonResumeFailed:          http.StatusUnprocessableEntity,
 
 	v1alpha1.StatusReasonDelegationRefused:  http.StatusForbidden,
 	v1alpha1.StatusReasonUnknownMountRole:   http.StatusUnprocessableEntity,

@@ -40,7 +40,7 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 	if class.ToolServer != nil {
 		info.PreviewAddress = class.ToolServer.PreviewAddress
 	}
-	info.SuspendAtEnd = spec.SuspendAtEnd && lifecycle.CanSuspend(class)
+	info.SuspendAtEnd = spec.SuspendAtEnd && lifecycle.CanSuspend(&s.Spec)
 	limits := hostobjects.Limits(class)
 	info.CPU = limitOf(limits, corev1.ResourceCPU)
 	info.Memory = limitOf(limits, corev1.ResourceMemory)

@@ -50,21 +50,32 @@ func (r *TouchREST) suspend(ctx context.Context, claim *sandbox.SandboxClaim, dr
 	if err != nil {
 		return nil, err
 	}
-	if !lifecycle.CanSuspend(&s.Spec.Class) {
-		return nil, refusal.New(v1alpha1.StatusReasonNoWorkspace, claim.Name,
-			"sandbox %s cannot be suspended, because class %s has no filesystem.workspace to keep its files: add one, or release the sandbox",
-			claim.Name, claim.Spec.ClassRef.Name)
+	if reason, why := lifecycle.SuspensionRefusal(&s.Spec); reason != "" {
+		return nil, refusal.New(reason, claim.Name, "sandbox %s cannot be suspended, because %s", claim.Name, why)
 	}
-	if dryRun {
-		return claim, nil
-	}
-	return r.claims.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
-		if err := usable(fresh); err != nil || isSuspended(fresh) {
-			return false, err
+	if !dryRun {
+		claim, err = r.claims.updateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
+			if err := usable(fresh); err != nil || isSuspended(fresh) {
+				return false, err
+			}
+			versioned := versionedClaim(fresh)
+			changed := lifecycle.RequestSuspension(versioned, &s.Spec.Class, r.claims.clock.Now())
+			copyStatus(versioned, fresh)
+			return changed, nil
+		})
+		if err != nil {
+			return nil, err
 		}
-		fresh.Status.Stop = (*sandbox.Stop)(lifecycle.StopAt(r.claims.clock.Now(), true))
-		return true, nil
-	})
+	}
+	return claim, suspensionFailure(claim)
+}
+
+// suspensionFailure returns an error if the claim's last suspension has failed.
+func suspensionFailure(claim *sandbox.SandboxClaim) error {
+	if why := lifecycle.SuspensionFailure(versionedClaim(claim)); why != "" {
+		return refusal.New(v1alpha1.StatusReasonSuspensionFailed, claim.Name, "sandbox %s: %s", claim.Name, why)
+	}
+	return nil
 }
 
 // isSuspended reports whether a claim is suspended, or about to be.

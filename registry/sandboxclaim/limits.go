@@ -60,7 +60,7 @@ type transaction struct {
 	conditions txn.Join
 	also       func(context.Context, *sandbox.SandboxClaim) error // the second write; nil if there is none
 	free       *v1alpha1.Sandbox                                  // the Sandbox that it binds; nil if it binds none
-	class      *v1alpha1.SandboxClassSpec                         // nil if it does not exist
+	want       *v1alpha1.SandboxSpec                              // what the claim gets; nil if its class does not exist
 }
 
 // prerequisites are what a new claim depends on, as it was read.
@@ -105,18 +105,14 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 	if err != nil {
 		return transaction{}, err
 	}
-	var class *v1alpha1.SandboxClassSpec
-	if read.want != nil {
-		class = &read.want.Class
-	}
 	if !a.terms.mount.Scratch() || read.record != nil && notScratch(read.record.Spec.Mount) {
-		return transaction{class: class, conditions: unlessJoined(read.revision, read.sameSpec...),
+		return transaction{want: read.want, conditions: unlessJoined(read.revision, read.sameSpec...),
 			also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 				return a.workspaces.Directories.Write(ctx, read.record, claim)
 			}}, nil
 	}
 	free := search.next(read.want)
-	out := transaction{conditions: unlessJoined(read.revision, slices.Concat(read.sameRecord, read.sameSpec)...), free: free, class: class}
+	out := transaction{conditions: unlessJoined(read.revision, slices.Concat(read.sameRecord, read.sameSpec)...), free: free, want: read.want}
 	if free != nil {
 		out.also = func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 			return a.free.Bind(ctx, free, sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID})
@@ -129,11 +125,15 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, with transaction) (_ *sandbox.SandboxClaim, err error) {
 	from := origin{replaces: a.history.replaces, sandbox: with.free, lifetime: a.req.lifetime}
 	from.variables = (*sandbox.SealedVariables)(a.keys().SealVariables(a.terms.settings.Variables, fresh.Namespace, fresh.Name))
+	var class *v1alpha1.SandboxClassSpec
+	if with.want != nil {
+		class = &with.want.Class
+	}
 	from.warnings = []*metav1.Condition{
-		connections.Ignored(with.class, a.terms.owner, a.req.sandbox), lifecycle.SuspensionUnavailable(versionedClaim(fresh), with.class),
+		connections.Ignored(class, a.terms.owner, a.req.sandbox), lifecycle.SuspensionUnavailable(versionedClaim(fresh), with.want),
 	}
 	if ending, known := a.waiters.endings.before(fresh); known {
-		from.disruption = ending.Disruption(versionedClaim(fresh), with.class, a.terms.owner.IdleTimeout())
+		from.disruption = ending.Disruption(versionedClaim(fresh), class, a.terms.owner.IdleTimeout())
 	}
 	if with.free == nil {
 		if err := a.waiters.backlog.admit(fresh.Namespace, a.req.key.runtime, a.terms.owner); err != nil {

@@ -33,6 +33,9 @@ func (a *acquisition) refusal(ctx context.Context, why lifecycle.AcquireStep, cl
 	case lifecycle.RefuseSuspended:
 		return refusal.New(v1alpha1.StatusReasonSuspended, claim.Name,
 			"sandbox %s is suspended: connect to it with your own token or key, which resumes it", claim.Name)
+	case lifecycle.RefuseNotResumed:
+		return refusal.New(v1alpha1.StatusReasonResumeFailed, claim.Name,
+			"sandbox %s could not be resumed, and stays suspended: %s", claim.Name, lifecycle.ResumeFailure(facts.Claim))
 	case lifecycle.RefuseVanished:
 		return ended(a.req.name, "it was deleted twice while this call waited for it")
 	case lifecycle.RefuseFailed:

@@ -101,13 +101,16 @@ func (r *SnapshotTakeREST) start(ctx context.Context, claim *sandbox.SandboxClai
 	if err != nil {
 		return nil, err
 	}
-	if why := lifecycle.SnapshotRefusal(s); why != "" {
+	if why := lifecycle.SnapshotRefusal(&s.Spec); why != "" {
 		return nil, refusal.New(v1alpha1.StatusReasonSnapshotsUnavailable, claim.Name, "%s", why)
 	}
-	if err := cmp.Or(awake(claim), checkBound(claim)); err != nil {
+	versioned := versionedClaim(claim)
+	snapshot := lifecycle.NewSnapshot(versioned, s, asked, r.claims.clock.Now())
+	if lifecycle.Asleep(versioned) && usable(claim) == nil && versioned.Snapshot() != nil {
+		snapshot.Spec.CopyOf = versioned.Snapshot()
+	} else if err := cmp.Or(awake(claim), checkBound(claim)); err != nil {
 		return nil, err
 	}
-	snapshot := lifecycle.NewSnapshot(versionedClaim(claim), s, asked, r.claims.clock.Now())
 	snapshot.Spec.AgentRuntimeUID = owner.UID
 	snapshot.OwnerReferences = []metav1.OwnerReference{{
 		APIVersion: omniav1alpha1.SchemeGroupVersion.String(), Kind: "AgentRuntime", Name: owner.Name, UID: owner.UID,

@@ -168,6 +168,9 @@ func (statusStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Objec
 	if claim.Status.Variables == nil { // a client that does not know the field must not drop it
 		claim.Status.Variables = before.Status.Variables
 	}
+	if claim.Status.SnapshotRef == nil { // nor this one, without which the archive is deleted
+		claim.Status.SnapshotRef = before.Status.SnapshotRef
+	}
 	claim.Status.Conditions = keepProvenance(claim.Status.Conditions, before.Status.Conditions)
 }
 

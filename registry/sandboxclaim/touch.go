@@ -77,6 +77,7 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 	body.ManagedFields = nil
 	body.Status = sandbox.SandboxTouchStatus{ClaimUID: claim.UID, Phase: claim.Status.Phase, LastUsedAt: claim.Status.LastUsedAt}
 	body.Status.LastDisruption = claim.Status.LastDisruption
+	body.Status.Suspending = lifecycle.Saving(versionedClaim(claim))
 	body.Status.RenewAfterSeconds = int32(touchInterval(owner.IdleTimeout()) / time.Second)
 	return body, r.addAccess(ctx, claim, body)
 }
@@ -86,6 +87,9 @@ func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec
 	idleTimeout time.Duration) (*sandbox.SandboxClaim, error) {
 	if err := awake(claim); err != nil {
 		return nil, err
+	}
+	if (spec.KeepUntil != nil || spec.EndAt != nil) && lifecycle.Overdue(versionedClaim(claim)) {
+		return nil, suspensionFailure(claim) // no lifetime would hold
 	}
 	claim, err := r.claims.touch(ctx, claim, idleTimeout, spec.KeepRelease)
 	if err != nil {

@@ -124,7 +124,10 @@ func AgentLabels(runtime string) labels.Set {
 	}
 }
 
-var warningsWhileTrue = []string{ConditionIsolationWeakened, ConditionInsecureEgressTestHosts, ConditionConnectionsIgnored, ConditionSuspensionUnavailable}
+var warningsWhileTrue = []string{
+	ConditionIsolationWeakened, ConditionInsecureEgressTestHosts, ConditionConnectionsIgnored,
+	ConditionSuspensionUnavailable, ConditionSuspensionFailed, ConditionResumeFailed,
+}
 
 // Warnings are the conditions of a claim that a person should know of in any phase, each with the word for it as its type.
 func Warnings(conditions []metav1.Condition) []metav1.Condition {
@@ -177,8 +180,14 @@ func (d *Disruption) Same(other *Disruption) bool {
 // Unreported reports whether there is a disruption that the agent has not been told about.
 func (d *Disruption) Unreported() bool { return d != nil && !d.Reported }
 
+// KeptDisk reports whether all files on the sandbox's disk have survived.
+func (d *Disruption) KeptDisk() bool { return slices.Contains(d.Kept, "/") }
+
 // Notice says what happened and what is gone, in words for a person or a model.
 func (d *Disruption) Notice() string {
+	if d.KeptDisk() {
+		return d.Message + " All processes from before are gone. The files on its disk were kept."
+	}
 	if d.RestoredTo != nil {
 		files := "The files"
 		if len(d.Kept) > 0 {

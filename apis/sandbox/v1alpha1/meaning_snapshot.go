@@ -5,7 +5,15 @@ func (s *SandboxSnapshot) RuntimeName() string { return s.Spec.AgentRuntimeRef.N
 
 // Usable reports whether a new claim can start from the snapshot.
 func (s *SandboxSnapshot) Usable() bool {
-	return s.Status.Phase == SnapshotReady && s.DeletionTimestamp == nil
+	return s.Status.Phase == SnapshotReady && s.DeletionTimestamp == nil && !s.Spec.Suspension
+}
+
+// Snapshot returns the snapshot that a new container of the claim gets; nil if there is none.
+func (c *SandboxClaim) Snapshot() *SnapshotReference {
+	if c.Status.SnapshotRef != nil {
+		return c.Status.SnapshotRef
+	}
+	return c.Spec.SnapshotRef
 }
 
 // IsCalled reports whether a text is the snapshot's ID, or the name that it was given.

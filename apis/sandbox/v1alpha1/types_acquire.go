@@ -142,8 +142,8 @@ type SandboxSettings struct {
 	// metadata holds key-value pairs that you can search for later (at most 64 entries, and 8 KiB in total).
 	// +optional
 	Metadata map[string]string `json:"metadata,omitempty"`
-	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has no
-	// workspace, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.
+	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has
+	// neither a workspace nor snapshots, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.
 	// +optional
 	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`
 	// autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.
@@ -305,7 +305,8 @@ type SandboxTouchSpec struct {
 	// endAt replaces the claim's endAt.
 	// +optional
 	EndAt *metav1.Time `json:"endAt,omitempty"`
-	// suspend suspends the sandbox now. Its class must have a workspace.
+	// suspend suspends the sandbox now. Its class must have a workspace or snapshots. While the response has suspending,
+	// repeat the request as a dry run. That is refused with SuspensionFailed if the last suspension has failed.
 	// +optional
 	Suspend bool `json:"suspend,omitempty"`
 	// link requests a preview link, which is returned in status.link.
@@ -360,6 +361,9 @@ type SandboxTouchStatus struct {
 	// link is set if the touch asked for one.
 	// +optional
 	Link *PreviewLink `json:"link,omitempty"`
+	// suspending is true while the snapshot for a suspension is not Ready yet, so that the suspension may still fail.
+	// +optional
+	Suspending bool `json:"suspending,omitempty"`
 }
 
 // +k8s:validation-gen=false

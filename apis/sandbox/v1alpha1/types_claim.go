@@ -300,6 +300,14 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	Stop *Stop `json:"stop,omitempty"`
+	// suspension is set while a sandbox of a class with snapshots is being suspended.
+	// +optional
+	// +k8s:opaqueType
+	Suspension *Suspension `json:"suspension,omitempty"`
+	// snapshotRef is the snapshot that the last suspension took. It takes precedence over spec.snapshotRef.
+	// +optional
+	// +k8s:opaqueType
+	SnapshotRef *SnapshotReference `json:"snapshotRef,omitempty"`
 	// variables are the sandbox's own environment variables, encrypted with the server's key.
 	// +optional
 	Variables *SealedVariables `json:"variables,omitempty"`
@@ -340,7 +348,8 @@ type SandboxClaimStatus struct {
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
 	// conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can
-	// also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable.
+	// also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a class with snapshots can
+	// have SuspensionFailed and ResumeFailed.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -360,6 +369,30 @@ type Stop struct {
 	At metav1.MicroTime `json:"at"`
 }
 
+// Suspension records the attempts to take the snapshot that a suspension needs. The claim keeps its phase and its pod
+// until one has succeeded.
+type Suspension struct {
+	// at is when the suspension was decided.
+	// +k8s:opaqueType
+	At metav1.MicroTime `json:"at"`
+	// due is true if the sandbox was idle or had reached its endAt. The claim then ends if no attempt succeeds. If a
+	// caller has requested the suspension, the sandbox continues instead.
+	// +optional
+	Due bool `json:"due,omitempty"`
+	// failures is how many attempts have failed.
+	// +optional
+	Failures int32 `json:"failures,omitempty"`
+	// attemptAt is when the current or the next attempt begins. It is unset once the last one has failed.
+	// +optional
+	// +k8s:opaqueType
+	AttemptAt *metav1.MicroTime `json:"attemptAt,omitempty"`
+	// deadline is set if a due suspension has failed, and is when its last attempt begins. Meanwhile, the sandbox only
+	// serves downloads.
+	// +optional
+	// +k8s:opaqueType
+	Deadline *metav1.MicroTime `json:"deadline,omitempty"`
+}
+
 // SealedVariables are environment variables that only the server can read.
 type SealedVariables struct {
 	// keyID names the server's key that encrypted them.
@@ -374,7 +407,7 @@ type Disruption struct {
 	Reason string `json:"reason"`
 	// message says what happened.
 	Message string `json:"message"`
-	// kept lists the directories whose files survived.
+	// kept lists the directories whose files survived. After a suspension with a snapshot, it is "/".
 	// +optional
 	// +listType=atomic
 	Kept []string `json:"kept,omitempty"`
@@ -384,7 +417,7 @@ type Disruption struct {
 	// reported is true once a touch has confirmed that the agent was told about the disruption.
 	// +optional
 	Reported bool `json:"reported,omitempty"`
-	// restoredTo is set if the claim started from a snapshot. The lost files are back as they were at this time.
+	// restoredTo is set if the claim started or resumed from a snapshot. The lost files are back as they were at this time.
 	// +optional
 	// +k8s:opaqueType
 	RestoredTo *metav1.Time `json:"restoredTo,omitempty"`

@@ -163,7 +163,7 @@ type SandboxClassSpec struct {
 	// +k8s:optional
 	Filesystem *Filesystem `json:"filesystem,omitempty"`
 	// suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the
-	// sandbox at the same address with its workspace files. It requires filesystem.workspace.
+	// sandbox at the same address with its files. It requires filesystem.workspace or snapshots.
 	// +optional
 	SuspendIdle bool `json:"suspendIdle,omitempty"`
 	// resources are the container's requests and limits. limits must set cpu and memory unless the class is trusted.

@@ -174,7 +174,7 @@ type SandboxStatus struct {
 	// restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.
 	// +optional
 	Restarts *int32 `json:"restarts,omitempty"`
-	// restored is the container into which the claim's snapshot was last restored; unset if there is none.
+	// restored is the container into which the claim's snapshot was last restored; unset until the current pod has had it.
 	// +optional
 	// +k8s:opaqueType
 	Restored *RestoredContainer `json:"restored,omitempty"`

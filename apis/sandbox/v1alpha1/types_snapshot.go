@@ -74,6 +74,13 @@ type SandboxSnapshotSpec struct {
 	// ttlSeconds is how long the snapshot stays after it was last used. Defaults to the server's --snapshot-ttl.
 	// +optional
 	TTLSeconds int32 `json:"ttlSeconds,omitempty"`
+	// suspension is true if the snapshot was taken to suspend its origin. It then belongs to that claim alone, has no
+	// agentRuntimeUID, and is deleted when the claim ends or has been suspended again.
+	// +optional
+	Suspension bool `json:"suspension,omitempty"`
+	// copyOf is set if the origin was suspended. The archive is then a copy of this snapshot's.
+	// +optional
+	CopyOf *SnapshotReference `json:"copyOf,omitempty"`
 }
 
 // SnapshotOrigin identifies the sandbox that a snapshot is taken from.
@@ -131,7 +138,7 @@ type SandboxSnapshotStatus struct {
 	ExpiresAt *metav1.Time `json:"expiresAt,omitempty"`
 }
 
-// SnapshotReference is the snapshot that a claim starts from.
+// SnapshotReference identifies a Ready snapshot.
 type SnapshotReference struct {
 	// name is the SandboxSnapshot's object name.
 	Name string `json:"name"`
@@ -175,8 +182,8 @@ type SnapshotInfo struct {
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SnapshotTake takes a snapshot of a running sandbox, and waits until it is Ready or has Failed. It counts as use of
-// the sandbox. It is the request and the response of sandboxclaims/{name}/snapshot.
+// SnapshotTake takes a snapshot of a running or suspended sandbox, and waits until it is Ready or has Failed. It counts
+// as use of the sandbox, but does not resume it. It is the request and the response of sandboxclaims/{name}/snapshot.
 type SnapshotTake struct {
 	metav1.TypeMeta `json:",inline"`
 	// metadata may be empty. If it has a name or a namespace, they must match the URL.

@@ -53,7 +53,7 @@ const (
 	AnnotationExec = "sandbox.omnia/exec"
 )
 
-// Condition types of claims and Sandboxes. Only claims have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable.
+// Condition types of claims and Sandboxes. Only claims have ProvenanceVerified, ConnectionsIgnored and those about suspension.
 const (
 	// ConditionReady is true while the claim is Bound. Otherwise its reason and message say what the claim waits for, or why it failed.
 	ConditionReady = "Ready"
@@ -71,8 +71,14 @@ const (
 	// ConditionConnectionsIgnored is true if the AgentRuntime or the ToolRegistry bound a Connection to a role that the class did not offer
 	// when the claim was created. Its reason is RoleNotOffered.
 	ConditionConnectionsIgnored = "ConnectionsIgnored"
-	// ConditionSuspensionUnavailable is true if the acquire asked for suspendAtEnd, and the class has no workspace. Its reason is NoWorkspace.
+	// ConditionSuspensionUnavailable is true if the acquire asked for suspendAtEnd, and the sandbox cannot be suspended. Its reason is NoWorkspace,
+	// or SnapshotsUnavailable if the sandbox has a browser session.
 	ConditionSuspensionUnavailable = "SuspensionUnavailable"
+	// ConditionSuspensionFailed is true if the snapshot for the last suspension has failed. Its reason is the snapshot's.
+	ConditionSuspensionFailed = "SuspensionFailed"
+	// ConditionResumeFailed is true if the claim was suspended again because its snapshot could not be restored. Its
+	// reason has the same name.
+	ConditionResumeFailed = "ResumeFailed"
 )
 
 // Reasons of the EgressResolved condition.
@@ -129,6 +135,7 @@ const (
 	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy for the sandbox's Connections is not running yet, or does not respond to the sandbox.
 	ReasonEgressNotIsolated     = "EgressNotIsolated"     // the sandbox's NetworkPolicy is not enforced, so its program is not started.
 	ReasonAwaitingVariables     = "AwaitingVariables"     // only in an acquire's response: the pod is ready, but has not received its variables yet.
+	ReasonResumeFailed          = "ResumeFailed"          // the suspension's snapshot cannot be restored, so the claim is suspended again.
 	ReasonRestoring             = "Restoring"             // the claim's snapshot is being restored, or waits for the store.
 	ReasonSuspended             = "Suspended"             // the sandbox is suspended, and has no pod until it is acquired again.
 	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime has reached its maxConcurrent.
@@ -359,6 +366,12 @@ const (
 	StatusReasonEnrolmentNotConfigured metav1.StatusReason = "EnrolmentNotConfigured" // 422: the class for the enrolment does not exist.
 	StatusReasonClassNotInteractive    metav1.StatusReason = "ClassNotInteractive"    // 422: the class lacks enrolment, view or a role with a session.
 	StatusReasonWorkspaceNotSupported  metav1.StatusReason = "WorkspaceNotSupported"  // 422: the class has a filesystem.workspace.
+)
+
+// Reasons of a failed suspension or resume, in a class with snapshots.
+const (
+	StatusReasonSuspensionFailed metav1.StatusReason = "SuspensionFailed" // 422: the snapshot has failed.
+	StatusReasonResumeFailed     metav1.StatusReason = "ResumeFailed"     // 422: the snapshot cannot be restored. The claim stays suspended.
 )
 
 // Reasons of a sync, an undo or a retry that could not begin.

@@ -749,6 +749,11 @@ func (in Stop) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Suspension) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Suspension"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ToolServer) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ToolServer"
 }

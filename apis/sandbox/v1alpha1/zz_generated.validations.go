@@ -3050,6 +3050,8 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.KeepUntil has no validation
 	// field SandboxClaimStatus.EndAt has no validation
 	// field SandboxClaimStatus.Stop has no validation
+	// field SandboxClaimStatus.Suspension has no validation
+	// field SandboxClaimStatus.SnapshotRef has no validation
 	// field SandboxClaimStatus.Variables has no validation
 
 	{ // field SandboxClaimStatus.Wait

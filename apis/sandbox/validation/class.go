@@ -99,8 +99,9 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 		errs = append(errs, validateToolServer(spec, at)...)
 	}
 	errs = append(errs, validateToolsVolume(spec, at)...)
-	if spec.SuspendIdle && !hasWorkspace(spec) {
-		errs = append(errs, field.Forbidden(at.Child("suspendIdle"), "only files in a workspace survive a suspension: add filesystem.workspace or drop suspendIdle"))
+	if spec.SuspendIdle && !hasWorkspace(spec) && !spec.Snapshots {
+		errs = append(errs, field.Forbidden(at.Child("suspendIdle"),
+			"no file would survive a suspension: set snapshots to true, add filesystem.workspace or drop suspendIdle"))
 	}
 	if spec.View != nil {
 		errs = append(errs, validatePortName(spec, spec.View.Port, at.Child("view", "port"))...)

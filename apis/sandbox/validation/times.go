@@ -47,6 +47,18 @@ func validateStatusTimes(status *sandbox.SandboxClaimStatus, at *field.Path) fie
 	if status.Stop != nil {
 		errs = append(errs, validateTime(status.Stop.At.Time, at.Child("stop", "at"))...)
 	}
+	if s := status.Suspension; s != nil {
+		errs = append(errs, validateTime(s.At.Time, at.Child("suspension", "at"))...)
+		if s.AttemptAt != nil {
+			errs = append(errs, validateTime(s.AttemptAt.Time, at.Child("suspension", "attemptAt"))...)
+		}
+		if s.Deadline != nil {
+			errs = append(errs, validateTime(s.Deadline.Time, at.Child("suspension", "deadline"))...)
+		}
+	}
+	if status.SnapshotRef != nil {
+		errs = append(errs, validateTime(status.SnapshotRef.TakenAt.Time, at.Child("snapshotRef", "takenAt"))...)
+	}
 	if status.Wait != nil {
 		errs = append(errs, validateTime(status.Wait.RenewTime.Time, at.Child("wait", "renewTime"))...)
 	}

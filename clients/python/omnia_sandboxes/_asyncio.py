@@ -202,8 +202,9 @@ class AsyncSandbox:
         await self._api("lifetime", endAfterSeconds=seconds)
 
     async def suspend(self) -> None:
-        """Ends the sandbox's processes and keeps its workspace. The next command or file call resumes it."""
-        await self._api("suspend")
+        """Ends the sandbox's processes and keeps its files. See Sandbox.suspend."""
+        while (await self._api("suspend")).get("suspending"):
+            pass  # The gateway has waited.
         self._front.forget_token()
 
     async def run_code(

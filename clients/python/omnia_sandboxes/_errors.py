@@ -37,7 +37,7 @@ class SnapshotNotFound(SandboxError):
 
 
 class SnapshotFailed(SandboxError):
-    """The snapshot could not be taken. reason is the snapshot's own, such as "StoreFull"."""
+    """The snapshot could not be taken. reason is the snapshot's own, such as "StoreFull", or "SuspensionFailed"."""
 
 
 class Forbidden(SandboxError):
@@ -64,6 +64,7 @@ _REASONS = {
     ),
     ImageNotFound: ("ImageNotFound",),
     SnapshotNotFound: ("SnapshotNotFound",),
+    SnapshotFailed: ("SuspensionFailed",),
     Interrupted: ("Interrupted",),
     ToolError: ("ToolError",),
 }

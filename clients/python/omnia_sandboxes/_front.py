@@ -169,10 +169,12 @@ class Front:
             await self.current_boot_id(deadline)
         return result
 
-    async def check_unchanged(self, deadline: float) -> None:
+    async def check_unchanged(self, deadline: float, resume: bool = True) -> None:
         """Raises Ended if the sandbox no longer has its settings, and with fail_on_loss Lost if it has restarted."""
-        if self.settings:
+        if self.settings and resume:
             await self._acquire({}, deadline)
+        elif self.settings:
+            self._confirm(await self.api("info", {}, deadline=deadline))
         if self.fail_on_loss:
             await self.current_boot_id(deadline)
 
@@ -263,7 +265,9 @@ class Front:
 
     async def _acquire(self, body: Mapping[str, object], deadline: float) -> Any:
         """Resumes a suspended sandbox, and never creates one. Somebody else may have, with the same session."""
-        answer = await self.api("acquire", body, deadline=deadline, must_exist=True)
+        return self._confirm(await self.api("acquire", body, deadline=deadline, must_exist=True))
+
+    def _confirm(self, answer: Mapping[str, Any]) -> Any:
         if option := _settings.unconfirmed(self.settings, answer):
             message = f"the session's sandbox no longer has the {option} setting that this one was created with"
             raise Ended(message + ": create a new sandbox", "SandboxEnded")

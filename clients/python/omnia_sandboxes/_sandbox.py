@@ -168,7 +168,11 @@ class Sandbox:
         wait(self._async.end_after(seconds))
 
     def suspend(self) -> None:
-        """Ends the sandbox's processes and keeps the files of its workspace. The next command or file call resumes it."""
+        """Ends the sandbox's processes. The next command or file call resumes it.
+
+        A class with snapshots keeps all files, and any other those of its workspace. If the snapshot fails, this raises
+        SnapshotFailed, and the sandbox keeps running.
+        """
         wait(self._async.suspend())
 
     def run_code(

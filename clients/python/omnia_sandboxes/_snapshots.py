@@ -101,7 +101,7 @@ class Take:
 
     async def _poll(self, options: Mapping[str, object]) -> Any:
         if not self._latest:  # Once the server has the request, it notices a loss itself.
-            await self._front.check_unchanged(self._wait.deadline)
+            await self._front.check_unchanged(self._wait.deadline, resume=False)
         seconds, deadline = self._wait.next_poll(POLL_SECONDS)
         self._sent = True
         try:

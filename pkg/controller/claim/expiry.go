@@ -74,6 +74,9 @@ func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav
 		event.Reason, why = reasonReleased, "its conversation has ended and its grace period expired at "+at(claim.Status.ReleaseAt.Time)
 	case lifecycle.ExpiredStopped:
 		event.Reason, why = reasonReleased, "its caller asked it to end at "+at(claim.Status.Stop.At.Time)
+	case lifecycle.ExpiredUnsaved:
+		event.Type = corev1.EventTypeWarning
+		why = lifecycle.SuspensionFailure(claim)
 	default:
 		why = "nobody has used it since " + at(claim.Status.LastUsedAt.Time)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claimstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
@@ -32,6 +33,8 @@ type Reconciler struct {
 	leases leases
 	// refusedSince has the time since when the promotion before a claim's end cannot be created, by the claim's namespace and name.
 	refusedSince sync.Map
+	// reports has the calls to tool servers whose suspension has failed.
+	reports transfers.Table
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -50,6 +53,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	switch {
 	case apierrors.IsNotFound(err):
 		r.refusedSince.Delete(request.NamespacedName)
+		r.reports.Forget(request.NamespacedName)
 		r.leases.forget(request.NamespacedName)
 		return reconcile.Result{}, nil
 	case err != nil:
@@ -95,6 +99,13 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 		expiry = expiry.Quoting(r.PodEvents(ctx, s.Namespace, client.MatchingFields{"involvedObject.name": s.Status.PodName}))
 	}
 	r.follow(claim, s, expiry)
+	saveAfter, err := r.save(ctx, claim, s)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	if expiry.Save { // Its snapshot is created once this has been written.
+		lifecycle.BeginSuspension(claim, true, r.Clock.Now())
+	}
 	resealAfter := r.reseal(claim)
 	written, err := claimstatus.Write(ctx, r.Clusters, before, claim, runtime)
 	if err != nil {
@@ -111,7 +122,7 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) || next.Due() || next.Stop != nil {
 		return reconcile.Result{RequeueAfter: atOnce}, nil
 	}
-	return reconcile.Result{RequeueAfter: setup.Soonest(after, resealAfter)}, nil
+	return reconcile.Result{RequeueAfter: setup.Soonest(after, resealAfter, saveAfter)}, nil
 }
 
 func runtimeOf(claim *v1alpha1.SandboxClaim) types.NamespacedName {
@@ -123,8 +134,8 @@ func runtimeOf(claim *v1alpha1.SandboxClaim) types.NamespacedName {
 func (r *Reconciler) withSandbox(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.SandboxClaim, *v1alpha1.Sandbox, error) {
 	s, err := sandboxOf(ctx, r.Own, claim)
 	switch {
-	case s == nil:
-	case claim.Status.Phase == v1alpha1.PhaseBound && s.Status.ReadyAt == nil:
+	case s == nil && claim.Status.Suspension == nil:
+	case s == nil, claim.Status.Phase == v1alpha1.PhaseBound && s.Status.ReadyAt == nil:
 		s, err = sandboxOf(ctx, r.Own.Live, claim)
 	case lifecycle.BoundWith(claim, s):
 		live := &v1alpha1.SandboxClaim{}

@@ -29,6 +29,8 @@ func Add(to setup.Clusters) error {
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, setup.Itself, waitedForFirst)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, boundClaim, readyFirst, affectsClaim())).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.ProjectVersion{}, waitingToEnd, nil)).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxSnapshot{}, waitingToSuspend, nil)).
+		WatchesRawSource(&r.reports).
 		WatchesRawSource(setup.WatchRuntimes(to.Host.Cache, r.claimsOf)).
 		Complete(r)
 	if err != nil {

@@ -29,7 +29,7 @@ const (
 
 // needsAction are the reasons of a Pending claim that a person may have to resolve.
 var needsAction = sets.New(v1alpha1.ReasonNameTaken, v1alpha1.ReasonEgressNotIsolated, v1alpha1.ReasonUnschedulable, v1alpha1.ReasonImagePullBackOff,
-	v1alpha1.ReasonCrashLoopBackOff, v1alpha1.ReasonPodRefused, v1alpha1.ReasonWaitingForStorage)
+	v1alpha1.ReasonCrashLoopBackOff, v1alpha1.ReasonPodRefused, v1alpha1.ReasonWaitingForStorage, v1alpha1.ReasonResumeFailed)
 
 // Write writes the claim's status if it differs from before, which is the claim as it was read. It returns false if the claim has been changed
 // or deleted since then. The event of that change queues the claim again.
@@ -51,6 +51,12 @@ func Write(ctx context.Context, to setup.Clusters, before, claim *v1alpha1.Sandb
 	}
 	recordPhase(to.Events, before, claim, runtime)
 	recordIsolation(to.Events, before, claim, runtime)
+	if failure := lifecycle.SuspensionFailure(claim); failure != "" && failure != lifecycle.SuspensionFailure(before) {
+		to.Events.Tell(setup.Event{
+			Regarding: setup.Ref(claim), Related: setup.RuntimeRef(runtime), Type: corev1.EventTypeWarning,
+			Reason: v1alpha1.ConditionSuspensionFailed, Action: setup.ActionReconcile, Note: failure,
+		})
+	}
 	return true, nil
 }
 

@@ -37,9 +37,10 @@ func (r *Reconciler) noteLoss(ctx context.Context, w *work, lost *corev1.Pod) {
 		s.Status.LastDisruption = hostobjects.Loss(s, r.withEviction(ctx, lost), r.Clock.Now())
 	}
 	s.Status.Restarts = nil
+	s.Status.Restored = nil
 }
 
-// awaitsFirstRestore reports whether the Sandbox has never had its claim's snapshot, so that nobody has used it.
+// awaitsFirstRestore reports whether the Sandbox's pod has never had its claim's snapshot, so that nobody has used it.
 func (w *work) awaitsFirstRestore() bool {
 	return w.snapshot != nil && w.sandbox.Status.Restored == nil
 }

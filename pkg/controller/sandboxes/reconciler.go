@@ -80,8 +80,10 @@ type work struct {
 	egress          *egress
 	// boundAt is when the Sandbox's claim was first Bound; zero if it never was.
 	boundAt time.Time
-	// snapshot is what the Sandbox's claim starts from; nil if nothing.
+	// snapshot is what the Sandbox's claim starts or resumes from; nil if nothing.
 	snapshot *v1alpha1.SnapshotReference
+	// saved means that the snapshot is that of a suspension, and claimSuspended that the claim wants no pod.
+	saved, claimSuspended bool
 	// resumes says that the Sandbox was suspended, so that it lacks its NetworkPolicy.
 	resumes bool
 	// clusterIP is the address of the Sandbox's Service; empty until there is one.
@@ -113,6 +115,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		err = r.suspend(ctx, w)
 	case s.Status.Phase == v1alpha1.SandboxFailed, s.Status.Exit != nil:
 		return reconcile.Result{}, nil // it is deleted once its claim is Failed too, by its pool, or by its session
+	case w.saved && w.claimSuspended && s.Status.Restarts != nil:
+		return reconcile.Result{}, nil // Its operatingMode follows. Until then, its pod must not get its own snapshot.
 	default:
 		err = r.keepRunning(ctx, w)
 	}
@@ -141,6 +145,7 @@ func (r *Reconciler) keepRunning(ctx context.Context, w *work) (err error) {
 		return err
 	}
 	seen.Exit = s.Status.Exit
+	seen.Resumes = w.saved && w.awaitsFirstRestore()
 	r.report(w, lifecycle.Assess(seen))
 	if seen.Obstacle.Exists() { // no event reports when it disappears
 		w.requeueAfter = setup.Soonest(w.requeueAfter, setup.Recheck)

@@ -176,3 +176,52 @@ func TestRestore_ThatCannotSucceed_FailsTheSandbox(t *testing.T) {
 		assert.Contains(t, w.ready().Message, test.says, name)
 	}
 }
+
+// resumingWorld has a Sandbox that was suspended with the snapshot, and has a new pod.
+func resumingWorld(t *testing.T) restoreWorld {
+	w := newRestoreWorld(t)
+	w.settle()
+	w.runs("-0", setuptest.ImageID, 0)
+	w.settle()
+	w.Create(w.snapshot)
+	setClaim := func(reason string) {
+		setuptest.Update(w.World, "a", &v1alpha1.SandboxClaim{}, func(claim *v1alpha1.SandboxClaim) {
+			claim.Status.SnapshotRef = lifecycle.ReferenceTo(w.snapshot)
+			lifecycle.SetStatus(claim, lifecycle.Verdict{Phase: v1alpha1.PhasePending, Reason: reason}, *claim.Status.QueuedAt)
+		})
+		w.settle()
+	}
+	setMode := func(mode v1alpha1.OperatingMode) {
+		setuptest.Update(w.World, w.name, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) { s.Spec.OperatingMode = mode })
+		w.settle()
+	}
+	setClaim(v1alpha1.ReasonSuspended)
+	require.Equal(t, v1alpha1.SandboxReady, w.status().Phase, "the pod that was saved is not restored")
+	setMode(v1alpha1.OperatingSuspended)
+	w.EndPod(w.name + "-0")
+	w.settle()
+	require.Equal(t, v1alpha1.SandboxSuspended, w.status().Phase)
+	setClaim(v1alpha1.ReasonCreating)
+	setMode(v1alpha1.OperatingRunning)
+	w.runs("-1", setuptest.ImageID, 0)
+	return w
+}
+
+func TestResume_RestoresTheSnapshotOfTheSuspension(t *testing.T) {
+	w := resumingWorld(t)
+	assert.Contains(t, w.container("-1").Command, "--await-snapshot")
+	order := w.restores(restored)
+	assert.EqualValues(t, w.snapshot.UID, order.Key.UID)
+	assert.False(t, order.KeepVolumes)
+	assert.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
+	assert.Equal(t, "The sandbox was suspended. All processes from before are gone. The files on its disk were kept.",
+		w.status().LastDisruption.Notice())
+}
+
+func TestResume_FromADamagedArchive_DoesNotFailTheSandbox(t *testing.T) {
+	w := resumingWorld(t)
+	w.restores(snapshotapi.Report{Error: snapshotapi.Errorf(snapshotapi.Damaged, "it is damaged")})
+	assert.Equal(t, v1alpha1.SandboxPending, w.status().Phase)
+	assert.Equal(t, v1alpha1.ReasonResumeFailed, w.ready().Reason)
+	assert.Contains(t, w.ready().Message, "it is damaged")
+}

@@ -151,6 +151,7 @@ func (r *Reconciler) suspend(ctx context.Context, w *work) error {
 		s.Status.EgressAddress = "" // its proxy may go meanwhile, and need not come back at this address
 		if !s.RunsOnce() {
 			s.Status.LastDisruption, s.Status.Restarts = lifecycle.Suspended(s, r.Clock.Now()), nil
+			s.Status.Restored = nil
 		}
 	}
 	r.report(w, lifecycle.Suspension(gone))

@@ -34,7 +34,7 @@ const (
 	// replacementTime is how long a Failed claim that has gone still keeps its archive. An acquire deletes such a claim
 	// just before it creates the replacement.
 	replacementTime = 30 * time.Second
-	// bySnapshot indexes claims by the UID of the snapshot that they started from, and byName snapshots by their name.
+	// bySnapshot indexes claims by the IDs of the snapshots that they need, and byName snapshots by their name.
 	bySnapshot = "snapshot"
 	byName     = "name"
 )
@@ -57,12 +57,14 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		return fmt.Errorf("indexing claims and snapshots: %w", err)
 	}
 	r := &Reconciler{Clusters: to, replaced: expiring.NewExpiringWithClock(to.Clock)}
-	comesOrGoes := predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
-		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool { return e.ObjectOld.UID != e.ObjectNew.UID },
+	needsOthers := predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
+		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool {
+			return !slices.Equal(lifecycle.SnapshotsNeededBy(e.ObjectOld), lifecycle.SnapshotsNeededBy(e.ObjectNew))
+		},
 	}
 	err := builder.ControllerManagedBy(to.Manager).Named("snapshots").WithOptions(to.Options(workers)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxSnapshot{}, setup.Itself, nil)).
-		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, r.snapshotOf, nil, comesOrGoes)).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, r.snapshotsOf, nil, needsOthers)).
 		WatchesRawSource(&r.transfers).
 		Complete(r)
 	if err != nil {
@@ -72,27 +74,22 @@ func Add(ctx context.Context, to setup.Clusters) error {
 }
 
 func addIndexes(ctx context.Context, to setup.Clusters) error {
-	ofClaim := func(o client.Object) []string {
-		if ref := o.(*v1alpha1.SandboxClaim).Spec.SnapshotRef; ref != nil {
-			return []string{string(ref.UID)}
-		}
-		return nil
-	}
+	ofClaim := func(o client.Object) []string { return lifecycle.SnapshotsNeededBy(o.(*v1alpha1.SandboxClaim)) }
 	ofSnapshot := func(o client.Object) []string { return []string{o.(*v1alpha1.SandboxSnapshot).Spec.Name} }
 	return errors.Join(
 		to.Own.Cache.IndexField(ctx, &v1alpha1.SandboxClaim{}, bySnapshot, ofClaim),
 		to.Own.Cache.IndexField(ctx, &v1alpha1.SandboxSnapshot{}, byName, ofSnapshot))
 }
 
-// snapshotOf returns the request for the snapshot of a claim that has come or gone.
-func (r *Reconciler) snapshotOf(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile.Request {
-	if claim.Spec.SnapshotRef == nil {
-		return nil
-	}
-	if claim.Status.Phase == v1alpha1.PhaseFailed {
+// snapshotsOf returns the requests for the snapshots that a claim has begun or ceased to need.
+func (r *Reconciler) snapshotsOf(_ context.Context, claim *v1alpha1.SandboxClaim) (requests []reconcile.Request) {
+	if claim.Spec.SnapshotRef != nil && claim.Status.Phase == v1alpha1.PhaseFailed {
 		r.replaced.Set(claim.Spec.SnapshotRef.UID, nil, replacementTime)
 	}
-	return setup.Named(claim.Namespace, claim.Spec.SnapshotRef.Name)
+	for _, id := range lifecycle.SnapshotsNeededBy(claim) {
+		requests = append(requests, setup.Named(claim.Namespace, id)...)
+	}
+	return requests
 }
 
 // Reconcile reconciles one snapshot.
@@ -151,7 +148,7 @@ func (r *Reconciler) account(ctx context.Context, snapshot *v1alpha1.SandboxSnap
 	facts := r.facts(snapshot)
 	facts.Transfer = r.transfers.Get(client.ObjectKeyFromObject(snapshot), snapshot.UID)
 	for _, other := range setup.Pointers(all.Items) {
-		if other.UID != snapshot.UID {
+		if lifecycle.CountsAgainst(snapshot, other) {
 			facts.OtherBytes += other.Status.Bytes
 		}
 	}
@@ -171,8 +168,15 @@ func (r *Reconciler) write(ctx context.Context, snapshot *v1alpha1.SandboxSnapsh
 	return r.Own.Patch(ctx, snapshot, patch)
 }
 
-// retain postpones the expiry of a finished snapshot that is in use, and deletes what has expired or lost its name.
+// retain postpones the expiry of a finished snapshot that is in use, and deletes what has expired, or has lost its
+// name or its claim.
 func (r *Reconciler) retain(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (_ reconcile.Result, err error) {
+	if snapshot.Spec.Suspension && snapshot.Status.Phase == v1alpha1.SnapshotReady {
+		if needed, err := r.isNeeded(ctx, snapshot); needed || err != nil {
+			return reconcile.Result{}, err
+		}
+		return reconcile.Result{}, r.Own.Delete(ctx, snapshot, setup.AsRead(snapshot))
+	}
 	if err := r.deleteSuperseded(ctx, snapshot); err != nil {
 		return reconcile.Result{}, err
 	}
@@ -205,12 +209,12 @@ func (r *Reconciler) deleteSuperseded(ctx context.Context, snapshot *v1alpha1.Sa
 func (r *Reconciler) inUse(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (bool, error) {
 	var claims v1alpha1.SandboxClaimList
 	err := r.Own.List(ctx, &claims, client.InNamespace(snapshot.Namespace),
-		client.MatchingFields{bySnapshot: string(snapshot.UID)}, client.Limit(1), client.UnsafeDisableDeepCopy)
+		client.MatchingFields{bySnapshot: snapshot.Name}, client.Limit(1), client.UnsafeDisableDeepCopy)
 	return len(claims.Items) > 0, err
 }
 
-// isNeeded reports whether a claim needs the archive of a snapshot that is being deleted. No claim is created after the
-// deletion, but the cache may still lack one from just before it.
+// isNeeded reports whether a claim needs the archive of a snapshot that no further claim can start from. The cache may
+// still lack the last one that has.
 func (r *Reconciler) isNeeded(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (bool, error) {
 	if snapshot.Status.Phase != v1alpha1.SnapshotReady {
 		return false, nil
@@ -218,12 +222,17 @@ func (r *Reconciler) isNeeded(ctx context.Context, snapshot *v1alpha1.SandboxSna
 	if used, err := r.inUse(ctx, snapshot); used || err != nil {
 		return used, err
 	}
+	uses := func(claim v1alpha1.SandboxClaim) bool {
+		return slices.Contains(lifecycle.SnapshotsNeededBy(&claim), snapshot.Name)
+	}
+	if snapshot.Spec.Suspension {
+		var origin v1alpha1.SandboxClaim
+		err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: snapshot.Namespace, Name: snapshot.Spec.Origin.ClaimName}, &origin)
+		return uses(origin), client.IgnoreNotFound(err)
+	}
 	var claims v1alpha1.SandboxClaimList
 	err := r.Own.Live.List(ctx, &claims, client.InNamespace(snapshot.Namespace),
 		client.MatchingFields{"spec.agentRuntimeRef.name": snapshot.RuntimeName()})
-	uses := func(claim v1alpha1.SandboxClaim) bool {
-		return claim.Spec.SnapshotRef != nil && claim.Spec.SnapshotRef.UID == snapshot.UID
-	}
 	return slices.ContainsFunc(claims.Items, uses), err
 }
 

@@ -197,7 +197,7 @@ func TestDelete_LeavesTimeToReplaceAFailedClaim(t *testing.T) {
 	w.Delete("base", snapshot)
 	gone := claimFrom(snapshot)
 	gone.Status.Phase = v1alpha1.PhaseFailed
-	w.r.snapshotOf(t.Context(), gone)
+	w.r.snapshotsOf(t.Context(), gone)
 	assert.NotNil(t, w.reconciled("base"))
 	w.Now.Step(replacementTime)
 	assert.Nil(t, w.reconciled("base"))

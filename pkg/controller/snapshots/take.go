@@ -23,16 +23,23 @@ var errPodLost = &lifecycle.TransferFailure{
 	Reason: v1alpha1.ReasonOriginLost, Message: "the sandbox's pod ended or was restarted before the snapshot was finished",
 }
 
+// storeDownWait is how long a suspension waits for a store that is down, because nobody can use its sandbox meanwhile.
+const storeDownWait = 30 * time.Second
+
 // take returns the attempt to take a snapshot. It is repeated only if the store has not started it, or has
 // finished it and so answers with the same archive.
 func (r *Reconciler) take(snapshot *v1alpha1.SandboxSnapshot) transfers.Attempt {
+	began := r.Clock.Now()
 	deadline := time.Now().Add(r.Snapshots.Timeout) // the machine's clock, as for the connections
 	return func(ctx context.Context, progress func(int64)) (lifecycle.Transfer, error) {
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
 		taken, err := r.order(ctx, snapshot, time.Until(deadline), progress)
-		if err == nil {
+		switch {
+		case err == nil:
 			return taken, nil
+		case snapshot.Spec.Suspension && errors.Is(err, snapshotapi.ErrStoreDown) && r.Clock.Since(began) >= storeDownWait:
+			return taken, &lifecycle.TransferFailure{Reason: v1alpha1.ReasonStoreUnavailable, Message: err.Error()}
 		}
 		return taken, r.explain(err, ctx.Err() != nil)
 	}
@@ -44,30 +51,64 @@ func (r *Reconciler) order(ctx context.Context, snapshot *v1alpha1.SandboxSnapsh
 	if err != nil {
 		return lifecycle.Transfer{}, err
 	}
-	pod, imageID, err := r.findOrigin(ctx, snapshot)
+	find := r.findOrigin
+	if snapshot.Spec.CopyOf != nil {
+		find = r.findOriginal
+	}
+	from, err := find(ctx, snapshot)
 	if err != nil {
 		return lifecycle.Transfer{}, err
 	}
-	startedAt := r.Clock.Now()
 	archive, err := store.Take(ctx, snapshotapi.Take{
-		Key: setup.ArchiveOf(snapshot), Pod: pod, MaxBytes: r.Snapshots.MaxBytes, TimeoutSeconds: int64(timeout.Seconds()) + 1,
+		Key: setup.ArchiveOf(snapshot), Pod: from.pod, Suspension: from.suspension, CopyOf: from.original,
+		MaxBytes: r.Snapshots.MaxBytes, TimeoutSeconds: int64(timeout.Seconds()) + 1,
 	}, progress)
-	if err == nil { // the kubelet may only now have reported a restart, after which the archive would have the bare image
-		_, _, err = r.findOrigin(ctx, snapshot)
+	// The kubelet may only now have reported a restart, after which the archive would have the bare image.
+	if err == nil && from.original == nil {
+		_, err = r.findOrigin(ctx, snapshot)
 	}
-	return lifecycle.Transfer{Bytes: archive.Bytes, SHA256: archive.SHA256, ImageID: imageID, StartedAt: startedAt}, err
+	return lifecycle.Transfer{Bytes: archive.Bytes, SHA256: archive.SHA256, ImageID: from.imageID, StartedAt: from.at}, err
 }
 
-// findOrigin returns the pod that a snapshot is taken from, and its image. It reads live, because the pod's address must
-// not be stale.
-func (r *Reconciler) findOrigin(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (snapshotapi.Pod, string, error) {
+// source is where an archive comes from: a pod, or another archive.
+type source struct {
+	pod        snapshotapi.Pod
+	suspension int64
+	original   *snapshotapi.Original
+
+	imageID string
+	// at is the moment whose files it has.
+	at time.Time
+}
+
+// findOriginal returns the archive of the suspension that a snapshot copies.
+func (r *Reconciler) findOriginal(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (source, error) {
+	ref, original := snapshot.Spec.CopyOf, &v1alpha1.SandboxSnapshot{}
+	err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: snapshot.Namespace, Name: ref.Name}, original)
+	if client.IgnoreNotFound(err) != nil {
+		return source{}, err
+	}
+	if original.UID != ref.UID {
+		return source{}, &lifecycle.TransferFailure{
+			Reason:  v1alpha1.ReasonOriginLost,
+			Message: "the sandbox ended or was suspended again before the snapshot was finished",
+		}
+	}
+	archive := snapshotapi.Archive{Bytes: original.Status.Bytes, SHA256: original.Status.Hash}
+	return source{
+		original: &snapshotapi.Original{UID: string(ref.UID), Archive: archive}, imageID: ref.ImageID, at: ref.TakenAt.Time,
+	}, nil
+}
+
+// findOrigin returns the pod that a snapshot is taken from. It reads live, because the pod's address must not be stale.
+func (r *Reconciler) findOrigin(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (source, error) {
 	named := func(name string) client.ObjectKey { return client.ObjectKey{Namespace: snapshot.Namespace, Name: name} }
 	claim := &v1alpha1.SandboxClaim{}
 	if err := r.Own.Live.Get(ctx, named(snapshot.Spec.Origin.ClaimName), claim); client.IgnoreNotFound(err) != nil {
-		return snapshotapi.Pod{}, "", err
+		return source{}, err
 	}
 	if loss := lifecycle.OriginLoss(snapshot, claim); loss != "" {
-		return snapshotapi.Pod{}, "", &lifecycle.TransferFailure{Reason: v1alpha1.ReasonOriginLost, Message: loss}
+		return source{}, &lifecycle.TransferFailure{Reason: v1alpha1.ReasonOriginLost, Message: loss}
 	}
 	s, pod := &v1alpha1.Sandbox{}, &corev1.Pod{}
 	err := r.Own.Live.Get(ctx, named(claim.Status.SandboxName), s)
@@ -75,16 +116,20 @@ func (r *Reconciler) findOrigin(ctx context.Context, snapshot *v1alpha1.SandboxS
 		err = r.Host.Live.Get(ctx, named(s.Status.PodName), pod)
 	}
 	if err != nil && !apierrors.IsNotFound(err) {
-		return snapshotapi.Pod{}, "", err
+		return source{}, err
 	}
 	target, image, runs := hostobjects.SnapshotTarget(s, pod)
 	if !runs || !s.IsFor(claim) || hostobjects.DisruptionPending(claim, s, pod) {
-		return snapshotapi.Pod{}, "", errPodLost
+		return source{}, errPodLost
 	}
-	if ref := claim.Spec.SnapshotRef; ref != nil { // the same image, and perhaps a better name for it
-		image.ID = ref.ImageID
+	from := source{pod: target, imageID: image.ID, at: r.Clock.Now()}
+	if ref := claim.Snapshot(); ref != nil { // the same image, and perhaps a better name for it
+		from.imageID = ref.ImageID
 	}
-	return target, image.ID, nil
+	if snapshot.Spec.Suspension {
+		from.suspension = lifecycle.SuspensionNumber(claim)
+	}
+	return from, nil
 }
 
 // explain turns an error into the failure of the snapshot, unless the order may be given again.
@@ -109,7 +154,7 @@ func (r *Reconciler) explain(err error, overdue bool) error {
 	case cause == snapshotapi.Full:
 		return fail(v1alpha1.ReasonStoreFull, "the snapshot store has no space left: delete snapshots, or ask an "+
 			"administrator to enlarge its volume")
-	case cause == snapshotapi.RefusedByPod:
+	case cause == snapshotapi.RefusedByPod, cause == snapshotapi.Damaged:
 		return fail(v1alpha1.ReasonArchiveFailed, "%v", err)
 	case cause != "" && cause != snapshotapi.Busy:
 		return fail(v1alpha1.ReasonInterrupted, "%v: take the snapshot again", err)

@@ -1,5 +1,5 @@
-// Package transfers runs a controller's orders to the snapshot store in the background, because they outlast a reconcile.
-// They end with the leader's term, and nothing of them is stored.
+// Package transfers runs a controller's orders to the snapshot store, and its calls to a tool server, in the background,
+// because they outlast a reconcile. They end with the leader's term, and nothing of them is stored.
 package transfers
 
 import (

@@ -11,6 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 )
 
@@ -106,7 +107,7 @@ func (a Runtime) Find(ctx context.Context) (*v1alpha1.SandboxInfo, error) {
 	return nil, Refuse(v1alpha1.StatusReasonUnknownSandbox, "session %s has several sandboxes: name one", a.Route.Session)
 }
 
-// Touch changes a sandbox's lifetime, suspends it, or gets a link to it.
+// Touch changes a sandbox's lifetime, suspends it, or gets a link to it. It waits for the snapshot of a suspension.
 func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo,
 	spec v1alpha1.SandboxTouchSpec) (v1alpha1.SandboxTouchStatus, error) {
 	spec.UID = info.ClaimUID
@@ -121,6 +122,11 @@ func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo,
 	}
 	if spec.Suspend {
 		a.answers.flush(ctx, a.routeTo(info.SessionID, info.Handle).sameSession)
+	}
+	if spec.Suspend && answer.Status.Suspending {
+		helper := sandboxclient.New(a.API, a.Route.Namespace)
+		helper.Clock = a.Clock
+		return answer.Status, helper.Found(a.Route.Runtime, info).AwaitSuspension(ctx)
 	}
 	if link := answer.Status.Link; link != nil {
 		if a.OwnSeal != nil {

@@ -70,7 +70,7 @@ type exchange struct {
 const (
 	noTemplates = "building templates is not supported: prepare a sandbox and take a snapshot of it, " +
 		"or build an image, write a SandboxClass for it, and name that in the ToolRegistry"
-	noVolumes   = "volumes are not supported: use a class with a workspace, whose files outlive a pause"
+	noVolumes   = "volumes are not supported: use a class with a workspace or snapshots, whose files outlive a pause"
 	noSecrets   = "secrets are not supported: use a Connection, which adds a credential to requests without showing it to the sandbox, or envs"
 	noNetwork   = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
 	noRetention = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"

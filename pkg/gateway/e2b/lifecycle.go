@@ -24,7 +24,7 @@ func (x exchange) checkMemory(asked bool) error {
 	if !asked || sdk == nil || !strings.EqualFold(x.r.Header.Get("lang"), "js") || sdk.LessThan(explicitMemory) {
 		return nil
 	}
-	return refuse(http.StatusBadRequest, "a pause keeps the files of the workspace, and cannot keep memory or processes: leave the mode out, or use 'filesystem'")
+	return refuse(http.StatusBadRequest, "a pause keeps files, and cannot keep memory or processes: leave the mode out, or use 'filesystem'")
 }
 
 // find returns the sandbox that the URL names. That of another runtime does not exist.

@@ -43,6 +43,7 @@ var statuses = map[metav1.StatusReason][E2B + 1]int{
 		Native: http.StatusGone, Streams: http.StatusBadGateway, E2B: http.StatusNotFound,
 	},
 	v1alpha1.StatusReasonSandboxFailed:  {Streams: http.StatusBadGateway, E2B: http.StatusInternalServerError},
+	v1alpha1.StatusReasonResumeFailed:   {Streams: http.StatusBadGateway, E2B: http.StatusInternalServerError},
 	v1alpha1.StatusReasonSuspended:      {Streams: http.StatusBadGateway},
 	v1alpha1.StatusReasonMaxPerSession:  {E2B: http.StatusTooManyRequests},
 	v1alpha1.StatusReasonMaxInstances:   {E2B: http.StatusTooManyRequests},

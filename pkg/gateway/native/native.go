@@ -5,6 +5,7 @@ package native
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"math"
 	"net/http"
 	"time"
@@ -146,9 +147,19 @@ func setLifetime(ctx context.Context, runtime core.Runtime, request lifetimeRequ
 	return struct{}{}, err
 }
 
+type suspendAnswer struct {
+	// Suspending asks the caller to repeat the request, because the snapshot is not Ready yet.
+	Suspending bool `json:"suspending,omitempty"`
+}
+
 func suspend(ctx context.Context, runtime core.Runtime, _ emptyRequest) (any, error) {
-	_, err := touch(ctx, runtime, v1alpha1.SandboxTouchSpec{Suspend: true})
-	return struct{}{}, err
+	ctx, cancel := context.WithTimeout(ctx, v1alpha1.MaxWaitSeconds*time.Second) // Proxies end silent connections.
+	defer cancel()
+	status, err := touch(ctx, runtime, v1alpha1.SandboxTouchSpec{Suspend: true})
+	if status.Suspending && errors.Is(err, context.DeadlineExceeded) {
+		return suspendAnswer{Suspending: true}, nil
+	}
+	return suspendAnswer{}, err
 }
 
 type linkRequest struct {

@@ -84,8 +84,12 @@ func (c *Console) addClaimButtons(ctx context.Context, page *detailPage, facts e
 	if claim.Spec.TargetPath != "" {
 		promotes = " All its changes are promoted into the project, including files that you left out of a review."
 	}
-	if bound && facts.Class != nil && lifecycle.CanSuspend(facts.Class) {
-		add(button{Label: "Suspend", Path: "/suspend", Warning: "Its processes end. Only the files of its workspace are kept." + promotes}, mayTouch)
+	if bound && facts.CanSuspend() {
+		keeps := "Only the files of its workspace are kept."
+		if facts.Class.Snapshots {
+			keeps = "The files on its disk are kept."
+		}
+		add(button{Label: "Suspend", Path: "/suspend", Warning: "Its processes end. " + keeps + promotes}, mayTouch)
 	}
 	ends := "The sandbox ends after its runtime's grace period, unless it is used again."
 	add(button{Label: "Release", Path: "/release", Warning: ends + promotes}, mayRelease)

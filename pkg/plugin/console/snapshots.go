@@ -56,6 +56,10 @@ func snapshotRow(snapshot *v1alpha1.SandboxSnapshot, now time.Time) row {
 	case snapshot.DeletionTimestamp != nil:
 		r.State = stateEnded
 		r.Snapshot.Message = "It is removed once no sandbox needs it."
+	case status.Phase == v1alpha1.SnapshotReady && spec.Suspension:
+		r.State = stateRunning
+		r.Snapshot.Message = "It is from a suspension."
+		r.Snapshot.Expires = "with its sandbox"
 	case status.Phase == v1alpha1.SnapshotReady:
 		r.State = stateRunning
 		r.Snapshot.Expires = explain.SnapshotExpiry(status.ExpiresAt, now)

@@ -18,13 +18,13 @@ type DisruptionApplyConfiguration struct {
 	Reason *string `json:"reason,omitempty"`
 	// message says what happened.
 	Message *string `json:"message,omitempty"`
-	// kept lists the directories whose files survived.
+	// kept lists the directories whose files survived. After a suspension with a snapshot, it is "/".
 	Kept []string `json:"kept,omitempty"`
 	// at is when the server noticed the disruption. It also serves as the disruption's identifier.
 	At *v1.MicroTime `json:"at,omitempty"`
 	// reported is true once a touch has confirmed that the agent was told about the disruption.
 	Reported *bool `json:"reported,omitempty"`
-	// restoredTo is set if the claim started from a snapshot. The lost files are back as they were at this time.
+	// restoredTo is set if the claim started or resumed from a snapshot. The lost files are back as they were at this time.
 	RestoredTo *v1.Time `json:"restoredTo,omitempty"`
 }
 

@@ -51,6 +51,10 @@ type SandboxClaimStatusApplyConfiguration struct {
 	EndAt *v1.Time `json:"endAt,omitempty"`
 	// stop is set while the sandbox is about to end or be suspended, because a caller requested that or endAt has passed.
 	Stop *StopApplyConfiguration `json:"stop,omitempty"`
+	// suspension is set while a sandbox of a class with snapshots is being suspended.
+	Suspension *SuspensionApplyConfiguration `json:"suspension,omitempty"`
+	// snapshotRef is the snapshot that the last suspension took. It takes precedence over spec.snapshotRef.
+	SnapshotRef *SnapshotReferenceApplyConfiguration `json:"snapshotRef,omitempty"`
 	// variables are the sandbox's own environment variables, encrypted with the server's key.
 	Variables *SealedVariablesApplyConfiguration `json:"variables,omitempty"`
 	// wait is the lease held by an acquire that is waiting for the claim or is expected to retry. A Queued claim is deleted when
@@ -76,7 +80,8 @@ type SandboxClaimStatusApplyConfiguration struct {
 	// lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
 	// conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can
-	// also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable.
+	// also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a class with snapshots can
+	// have SuspensionFailed and ResumeFailed.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 
@@ -209,6 +214,22 @@ func (b *SandboxClaimStatusApplyConfiguration) WithEndAt(value v1.Time) *Sandbox
 // If called multiple times, the Stop field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithStop(value *StopApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
 	b.Stop = value
+	return b
+}
+
+// WithSuspension sets the Suspension field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Suspension field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithSuspension(value *SuspensionApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
+	b.Suspension = value
+	return b
+}
+
+// WithSnapshotRef sets the SnapshotRef field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the SnapshotRef field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithSnapshotRef(value *SnapshotReferenceApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
+	b.SnapshotRef = value
 	return b
 }
 

@@ -59,7 +59,7 @@ type SandboxClassSpecApplyConfiguration struct {
 	// filesystem defines where the sandbox may write.
 	Filesystem *FilesystemApplyConfiguration `json:"filesystem,omitempty"`
 	// suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the
-	// sandbox at the same address with its workspace files. It requires filesystem.workspace.
+	// sandbox at the same address with its files. It requires filesystem.workspace or snapshots.
 	SuspendIdle *bool `json:"suspendIdle,omitempty"`
 	// resources are the container's requests and limits. limits must set cpu and memory unless the class is trusted.
 	Resources *v1.ResourceRequirements `json:"resources,omitempty"`

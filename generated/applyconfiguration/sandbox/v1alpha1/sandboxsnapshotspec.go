@@ -35,6 +35,11 @@ type SandboxSnapshotSpecApplyConfiguration struct {
 	Keep *bool `json:"keep,omitempty"`
 	// ttlSeconds is how long the snapshot stays after it was last used. Defaults to the server's --snapshot-ttl.
 	TTLSeconds *int32 `json:"ttlSeconds,omitempty"`
+	// suspension is true if the snapshot was taken to suspend its origin. It then belongs to that claim alone, has no
+	// agentRuntimeUID, and is deleted when the claim ends or has been suspended again.
+	Suspension *bool `json:"suspension,omitempty"`
+	// copyOf is set if the origin was suspended. The archive is then a copy of this snapshot's.
+	CopyOf *SnapshotReferenceApplyConfiguration `json:"copyOf,omitempty"`
 }
 
 // SandboxSnapshotSpecApplyConfiguration constructs a declarative configuration of the SandboxSnapshotSpec type for use with
@@ -120,5 +125,21 @@ func (b *SandboxSnapshotSpecApplyConfiguration) WithKeep(value bool) *SandboxSna
 // If called multiple times, the TTLSeconds field is set to the value of the last call.
 func (b *SandboxSnapshotSpecApplyConfiguration) WithTTLSeconds(value int32) *SandboxSnapshotSpecApplyConfiguration {
 	b.TTLSeconds = &value
+	return b
+}
+
+// WithSuspension sets the Suspension field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Suspension field is set to the value of the last call.
+func (b *SandboxSnapshotSpecApplyConfiguration) WithSuspension(value bool) *SandboxSnapshotSpecApplyConfiguration {
+	b.Suspension = &value
+	return b
+}
+
+// WithCopyOf sets the CopyOf field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the CopyOf field is set to the value of the last call.
+func (b *SandboxSnapshotSpecApplyConfiguration) WithCopyOf(value *SnapshotReferenceApplyConfiguration) *SandboxSnapshotSpecApplyConfiguration {
+	b.CopyOf = value
 	return b
 }

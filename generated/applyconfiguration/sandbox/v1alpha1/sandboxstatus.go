@@ -40,7 +40,7 @@ type SandboxStatusApplyConfiguration struct {
 	ReadyAt *v1.MicroTime `json:"readyAt,omitempty"`
 	// restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.
 	Restarts *int32 `json:"restarts,omitempty"`
-	// restored is the container into which the claim's snapshot was last restored; unset if there is none.
+	// restored is the container into which the claim's snapshot was last restored; unset until the current pod has had it.
 	Restored *RestoredContainerApplyConfiguration `json:"restored,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`

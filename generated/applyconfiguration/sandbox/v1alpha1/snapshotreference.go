@@ -13,7 +13,7 @@ import (
 // SnapshotReferenceApplyConfiguration represents a declarative configuration of the SnapshotReference type for use
 // with apply.
 //
-// SnapshotReference is the snapshot that a claim starts from.
+// SnapshotReference identifies a Ready snapshot.
 type SnapshotReferenceApplyConfiguration struct {
 	// name is the SandboxSnapshot's object name.
 	Name *string `json:"name,omitempty"`

@@ -30,7 +30,7 @@ const ImageID = "docker.io/library/shell@sha256:11111111111111111111111111111111
 // WithSnapshots gives a Sandbox a tool server and snapshots.
 func WithSnapshots(s *v1alpha1.Sandbox) {
 	s.Spec.Class.ToolServer = &v1alpha1.ToolServer{}
-	s.Spec.Class.Readiness = &v1alpha1.Readiness{} // so that only the kubelet says whether its pod is ready
+	s.Spec.Class.Readiness = &v1alpha1.Readiness{} // so that only the kubelet reports whether its pod is ready
 	s.Spec.Class.Snapshots = true
 }
 
@@ -69,6 +69,8 @@ type Store struct {
 	orders chan storeOrder
 	// Deleted has the UIDs of the archives that were deleted.
 	Deleted chan string
+	// Stop makes it refuse connections.
+	Stop func()
 }
 
 type storeOrder struct {
@@ -80,6 +82,7 @@ type storeOrder struct {
 func (w *World) InstallStore() *Store {
 	store := &Store{w: w, orders: make(chan storeOrder), Deleted: make(chan string, 100)}
 	server := httptest.NewServer(store)
+	store.Stop = server.Close
 	w.Cleanup(server.Close)
 	address := server.Listener.Addr().(*net.TCPAddr)
 	w.Create(&corev1.Service{
@@ -87,7 +90,7 @@ func (w *World) InstallStore() *Store {
 		Spec:       corev1.ServiceSpec{ClusterIP: address.IP.String(), Ports: []corev1.ServicePort{{Port: int32(address.Port)}}},
 	})
 	w.Snapshots.SnapshotLimits = lifecycle.SnapshotLimits{
-		MaxBytes: 500, NamespaceBytes: 1000, Timeout: time.Hour, TTL: 100 * time.Hour,
+		MaxBytes: 500, NamespaceBytes: 1000, Timeout: time.Hour, TTL: 100 * time.Hour, SuspensionRetryTime: time.Hour,
 	}
 	w.Snapshots.TokenFile = filepath.Join(w.TempDir(), "token")
 	require.NoError(w, os.WriteFile(w.Snapshots.TokenFile, []byte("token"), 0o600))

@@ -1,0 +1,95 @@
+package sandboxclaim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+)
+
+func (w *world) touchesWith(spec sandbox.SandboxTouchSpec, dryRun ...string) (sandbox.SandboxTouchStatus, error) {
+	w.Touch.grants.sandboxes = w.TakeSnapshot.sandboxes
+	body := &sandbox.SandboxTouch{Spec: spec}
+	_, err := w.Touch.Create(w.agent(), shellClaim, body, nil, &metav1.CreateOptions{DryRun: dryRun})
+	return body.Status, err
+}
+
+func (w *world) warns(condition string) {
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) {
+		s.Conditions = append(s.Conditions, metav1.Condition{
+			Type: condition, Status: metav1.ConditionTrue, Reason: "Why", Message: "the cause",
+			LastTransitionTime: metav1.Time{Time: began},
+		})
+	})
+}
+
+func TestSuspend_WithSnapshots_TheCallerLearnsHowItEnds(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.BoundAt = &metav1.MicroTime{Time: began} })
+	suspend := sandbox.SandboxTouchSpec{Suspend: true}
+	status, err := w.touchesWith(suspend, metav1.DryRunAll)
+	require.NoError(t, err)
+	assert.False(t, status.Suspending, "a dry run starts nothing")
+
+	status, err = w.touchesWith(suspend)
+	require.NoError(t, err)
+	assert.True(t, status.Suspending)
+	first := w.get(shellClaim).Status.Suspension
+	w.clock.Step(time.Second)
+	_, err = w.touchesWith(suspend)
+	require.NoError(t, err)
+	assert.Equal(t, first, w.get(shellClaim).Status.Suspension, "a second request joins the first")
+	_, err = w.touchesWith(sandbox.SandboxTouchSpec{KeepRelease: true})
+	assert.NoError(t, err, "running calls are not cut off, because the suspension may fail")
+	_, err = w.acquire(w.agent(), anyClaim, acquireWith("s", sandbox.SandboxSettings{}))
+	assert.ErrorContains(t, err, "still being suspended")
+
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.Suspension.AttemptAt = nil })
+	w.warns(v1alpha1.ConditionSuspensionFailed)
+	_, err = w.touchesWith(suspend, metav1.DryRunAll)
+	assert.Equal(t, v1alpha1.StatusReasonSuspensionFailed, apierrors.ReasonForError(err))
+	assert.ErrorContains(t, err, "the cause")
+	status, err = w.touchesWith(suspend)
+	require.NoError(t, err)
+	assert.True(t, status.Suspending, "it can be requested again")
+}
+
+func TestOverdueSandbox_CanBeAcquired_ButGetsNoNewLifetime(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	at := metav1.MicroTime{Time: began}
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) {
+		s.BoundAt = &at
+		s.Suspension = &sandbox.Suspension{At: at, Due: true, Failures: 1, AttemptAt: &at, Deadline: &at}
+	})
+	w.warns(v1alpha1.ConditionSuspensionFailed)
+	got, err := w.acquire(w.agent(), anyClaim, acquireWith("s", sandbox.SandboxSettings{}))
+	require.NoError(t, err)
+	assert.Equal(t, sandbox.PhaseBound, got.Phase)
+	for _, spec := range []sandbox.SandboxTouchSpec{{EndAt: &metav1.Time{Time: began.Add(time.Hour)}}, {Suspend: true}} {
+		_, err = w.touchesWith(spec)
+		assert.Equal(t, v1alpha1.StatusReasonSuspensionFailed, apierrors.ReasonForError(err))
+	}
+	assert.NotNil(t, w.get(shellClaim).Status.Suspension.Deadline)
+}
+
+func TestTake_OfASuspendedSandbox_CopiesItsSnapshot_AndDoesNotResumeIt(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	saved := &sandbox.SnapshotReference{Name: "snap-saved", UID: "saved", TakenAt: metav1.Time{Time: began}}
+	w.becomes(shellClaim, sandbox.PhasePending, v1alpha1.ReasonSuspended, "")
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.SnapshotRef = saved })
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.SnapshotRef = nil }) // as an older client would
+
+	info, err := w.take(w.agent(), "one", "")
+	require.NoError(t, err)
+	snapshot, _, err := w.Acquire.snapshots.Find(w.agent(), info.ID, txn.FromStore)
+	require.NoError(t, err)
+	assert.Equal(t, saved.UID, snapshot.Spec.CopyOf.UID)
+	assert.Nil(t, w.get(shellClaim).Status.WokenAt)
+}
