@@ -97,7 +97,7 @@ func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 		return expiry, after
 	}
 	if expiry.Stop != nil && expiry.Stop.Suspend || expiry.Suspend != nil && hasUnsavedFiles(claim, s.Sandbox) {
-		return Expiry{Save: true}, 0
+		return Expiry{Save: !Saving(claim)}, 0
 	}
 	return expiry, after
 }

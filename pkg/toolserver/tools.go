@@ -74,6 +74,11 @@ type toolFunc[In, Out any] = func(context.Context, call, In) (Out, error)
 // tool makes a handler of run. Its context ends with the HTTP request, which the SDK arranges for the newest revision only.
 func tool[In, Out any](serving context.Context, s *server, run toolFunc[In, Out]) mcp.ToolHandlerFor[In, Out] {
 	return func(ctx context.Context, req *mcp.CallToolRequest, in In) (_ *mcp.CallToolResult, out Out, err error) {
+		if s.snapshots != nil && req.Params.Name != "read_file" && req.Params.Name != "list_files" {
+			if err := s.snapshots.Refusal(); err != nil {
+				return nil, out, err
+			}
+		}
 		select {
 		case s.calls <- struct{}{}:
 			defer func() { <-s.calls }()

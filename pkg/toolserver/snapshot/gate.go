@@ -54,7 +54,7 @@ func (s *state) isRestored() bool { return s.snapshot != "" && !s.awaited }
 // isPast reports whether a request about this suspension has come too late.
 func (s *state) isPast(id int64) bool { return id == s.aborted || id < s.suspension.id }
 
-// refusal returns nil unless the gate will never open.
+// refusal returns nil unless commands will never run.
 func (s *state) refusal() error {
 	if s.suspension.refusal != "" {
 		return front.Unavailable(s.suspension.refusal)
@@ -140,7 +140,7 @@ func (g *gate) current() *state {
 func (g *gate) hold(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		passes := func(s *state) (bool, error) {
-			if front.IsDownload(r) {
+			if front.IsDownload(r) || r.URL.Path == "/mcp" { // see Refusal
 				return s.isReadable(), s.restoreFailure()
 			}
 			return s.isOpen(), s.refusal()

@@ -30,6 +30,10 @@ type suspension struct {
 // Suspending reports whether the sandbox's processes are being kept stopped.
 func (s *Service) Suspending() bool { return s.gate.current().suspension.id != 0 }
 
+// Refusal returns an error if the sandbox only serves downloads. Requests to /mcp pass the gate then, so that a model can
+// still read files, and gets this as the error of any other tool.
+func (s *Service) Refusal() error { return s.gate.current().refusal() }
+
 // suspensionOf returns a request's snapshotapi.SuspensionParameter; zero if it has no valid one.
 func suspensionOf(r *http.Request) int64 {
 	id, _ := strconv.ParseInt(r.URL.Query().Get(snapshotapi.SuspensionParameter), 10, 64)

@@ -77,16 +77,17 @@ func TestSuspension_ThatIsOverdue_ServesOnlyDownloads_AlsoIfNoTakeHasArrived(t *
 
 	assert.Equal(t, "wanted", c.call(http.MethodGet, "/files", nil).Body.String())
 	assert.Equal(t, http.StatusOK, c.call(http.MethodPost, "/filesystem.Filesystem/ListDir", nil).Code)
-	for _, url := range []string{"/files", "/execute", "/mcp", "/process.Process/Start", "/filesystem.Filesystem/Remove"} {
+	for _, url := range []string{"/files", "/execute", "/process.Process/Start", "/filesystem.Filesystem/Remove"} {
 		answer := c.call(http.MethodPost, url, nil)
 		assert.GreaterOrEqual(t, answer.Code, http.StatusBadRequest, url)
 		assert.Contains(t, answer.Body.String(), "it is overdue", url)
 	}
+	assert.Equal(t, http.StatusOK, c.call(http.MethodPost, "/mcp", nil).Code, "its tools ask for the Refusal")
 	assert.EqualError(t, AwaitOpen(c.config.StateDir), "it is overdue")
 
 	assert.Equal(t, snapshotapi.ResultComplete, c.takesFor("5").Trailer.Get(snapshotapi.ResultTrailer), "a retry")
 	assert.True(t, isStopped())
-	assert.Contains(t, c.call(http.MethodPost, "/mcp", nil).Body.String(), "it is overdue")
+	assert.EqualError(t, c.Refusal(), "it is overdue")
 }
 
 func TestSuspension_AProcessAppearsDuringTheTake_TheNextTakeStopsIt(t *testing.T) {
