@@ -165,6 +165,10 @@ test-snapshots: test-cluster ## Take snapshots of real sandboxes, restore them, 
 test-snapshot-faults: test-cluster ## Kill the server, the store and pods during transfers, fill the store, and damage an archive
 	$(SUITE) ./test/install -run='^TestSnapshotFaults$$'
 
+.PHONY: test-suspension-faults
+test-suspension-faults: test-cluster ## Do the same to sandboxes that are being suspended with their whole disk, or resumed
+	$(SUITE) ./test/install -run='^TestSuspensionFaults$$'
+
 .PHONY: test-evaluations
 test-evaluations: test-inspect test-inspect-batch test-harbor ## Test the providers for both evaluation harnesses
 
@@ -198,7 +202,7 @@ test-ha: test-cluster ## Roll three replicas out and back, and stop their leader
 
 .PHONY: test-install
 test-install: test-cluster ## Run the tests of test/install that have no target of their own, and test the monitoring
-	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Snapshots|SnapshotFaults|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
+	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Snapshots|SnapshotFaults|SuspensionFaults|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
 
 .PHONY: test-upgrade
 test-upgrade: $(addprefix test-upgrade-format-,1 2 3) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)

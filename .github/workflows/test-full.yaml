@@ -43,6 +43,7 @@ jobs:
           - test-nodes
           - test-release
           - test-snapshot-faults
+          - test-suspension-faults
           - test-snapshot-store
           - test-snapshots
           - test-upgrade-format-1

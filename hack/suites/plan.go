@@ -63,7 +63,7 @@ var parts = []stage{
 			"test-snapshots", "test-snapshot-store"),
 		slices.Concat(
 			onSideClusters("integration", "property", "test-isolation", "test-chaos", "test-ha", "test-doctor",
-				"test-snapshot-faults"),
+				"test-snapshot-faults", "test-suspension-faults"),
 			onMachine("test-nodes"), // it downloads first, and then starts its own side cluster
 		),
 	},

@@ -2,6 +2,7 @@
 // sandboxes. STRANGERS_KEY is of another runtime with such a class.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 
 import { RateLimitError, Sandbox, SandboxNotFoundError } from "e2b";
 
@@ -38,6 +39,30 @@ test("forks have the files and settings of their source, and diverge", async (t)
   assert.equal((await running.wait()).stdout, "still running");
   assert.deepEqual(await listed(), []);
   assert.equal((await Sandbox.list().nextItems()).length, 3);
+});
+
+test("a pause keeps every file, and a paused sandbox can be forked", async (t) => {
+  const sandbox = await Sandbox.create({ ...patient, envs: { OWN: "value" }, lifecycle: { onTimeout: "pause" } });
+  t.after(() => sandbox.kill());
+  const read = "echo $(cat ~/state /workspace/state /tmp/state) $OWN";
+  await prints(sandbox, "echo kept | tee ~/state /workspace/state /tmp/state");
+  await sandbox.commands.run("sleep 600", { background: true });
+
+  assert.equal(await sandbox.pause(patient), true);
+  assert.equal(await sandbox.pause(patient), false);
+  const [fork] = await sandbox.fork(patient);
+  assert.equal(await prints(fork, read), "kept kept kept value");
+  await fork.kill();
+  assert.equal((await sandbox.getInfo()).state, "paused");
+  assert.deepEqual(await listed(), []);
+
+  await sandbox.connect(patient);
+  assert.deepEqual(await sandbox.commands.list(), []);
+  await prints(sandbox, "echo later > /tmp/state");
+  await sandbox.setTimeout(1000);
+  while ((await sandbox.getInfo()).state !== "paused") await setTimeout(100, undefined, { signal: t.signal });
+  await sandbox.connect(patient);
+  assert.equal(await prints(sandbox, read), "kept kept later value");
 });
 
 test("a snapshot", async (t) => {

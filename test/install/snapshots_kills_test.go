@@ -130,9 +130,14 @@ type heldTransfer struct {
 
 // holdsATake starts a snapshot of the source.
 func (k kills) holdsATake() heldTransfer {
+	return k.holdsATakeOf("kubectl sandbox snapshot -n $NS $1 interrupted --timeout 5m")
+}
+
+// holdsATakeOf starts a script that takes a snapshot of the claim $1.
+func (k kills) holdsATakeOf(script string) heldTransfer {
 	held := heldTransfer{pod: k.podOfClaim(k.source)}
 	held.toolServer = k.processOf(held.pod, toolsProgram)
-	held.job = k.starts("kubectl sandbox snapshot -n $NS $1 interrupted --timeout 5m", k.source)
+	held.job = k.starts(script, k.source)
 	k.catches("the store has a part of the archive", func() bool {
 		unfinished, _ := storedFiles(k.folder, k.namespace)
 		if len(unfinished) != 1 {

@@ -24,6 +24,7 @@ func TestSnapshots(t *testing.T) {
 	require.NoError(t, e.LoadBusyboxImage(t.Context()))
 	e.runsInParallel(map[string]func(evaluator){
 		"three forks of PostgreSQL": evaluator.forksADatabase,
+		"suspensions":               evaluator.suspendsWithTheDisk,
 		"another runtime":           evaluator.keepsRuntimesApart,
 		"a pool":                    evaluator.restoresIntoAPool,
 		"a class without root":      evaluator.forksWithoutRoot,
@@ -69,6 +70,16 @@ func (e evaluator) forksADatabase() {
 	e.inits("--snapshots")
 	e.allowsMirror()
 	e.passesSnapshotTest("test_forks")
+
+	e.does(deleteClaims)
+	e.sees("No resources found", "kubectl get sbsnap -n $NS")
+	assert.NoDirExists(e.t, filepath.Join(e.storeFolder(), e.namespace))
+}
+
+func (e evaluator) suspendsWithTheDisk() {
+	e.inits("--snapshots")
+	e.allowsMirror()
+	e.passesSnapshotTest("test_suspensions")
 
 	e.does(deleteClaims)
 	e.sees("No resources found", "kubectl get sbsnap -n $NS")
@@ -133,6 +144,10 @@ func (e evaluator) usesThePluginForSnapshots() {
 	}
 	assert.Equal(e.t, "later", e.does(shell, source, "cat file"))
 	assert.Contains(e.t, e.prints("kubectl sandbox why -n $NS $1", forks[0]), "snapshot=snap-")
+
+	e.does("kubectl sandbox suspend -n $NS $1", source)
+	assert.Regexp(e.t, "(?m)^Saved: .* as snapshot snap-", e.prints("kubectl sandbox why -n $NS $1", source))
+	assert.Equal(e.t, "later", e.does(shell, e.forks(source), "cat file"))
 
 	assert.Equal(e.t, "snapshot base is deleted", e.does("kubectl sandbox snapshots delete -n $NS base"))
 	assert.Contains(e.t, e.fails("kubectl sandbox run -n $NS --snapshot base -- true"), `has no snapshot "base"`)

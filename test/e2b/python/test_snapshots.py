@@ -46,6 +46,14 @@ def test_a_snapshot_is_listed_used_and_deleted(sdk: Any, source: Any) -> None:
     assert sdk.Sandbox.list_snapshots().next_items() == []
 
 
+def test_a_pause_keeps_every_file(source: Any) -> None:
+    prints(source, "echo kept | tee ~/paused /workspace/paused /tmp/paused")
+    source.pause(request_timeout=PATIENCE)
+    assert source.get_info().state == "paused"
+    source.connect(request_timeout=PATIENCE)
+    assert prints(source, "echo $(cat ~/paused /workspace/paused /tmp/paused) $OWN") == "kept kept kept value"
+
+
 def test_another_runtime_cannot_list_use_or_delete_a_snapshot(sdk: Any, source: Any) -> None:
     stranger = os.environ["STRANGERS_KEY"]
     snapshot_id = source.create_snapshot(request_timeout=PATIENCE).snapshot_id

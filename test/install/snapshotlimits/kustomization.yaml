@@ -8,3 +8,4 @@ patches:
     patch: |
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --snapshot-max-size=64Mi}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --snapshot-namespace-size=128Mi}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --suspension-retry-time=90s}
