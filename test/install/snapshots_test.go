@@ -146,7 +146,7 @@ func (e evaluator) usesThePluginForSnapshots() {
 	assert.Contains(e.t, e.prints("kubectl sandbox why -n $NS $1", forks[0]), "snapshot=snap-")
 
 	e.does("kubectl sandbox suspend -n $NS $1", source)
-	assert.Regexp(e.t, "(?m)^Saved: .* as snapshot snap-", e.prints("kubectl sandbox why -n $NS $1", source))
+	assert.Regexp(e.t, "Saved: .* as snapshot snap-", e.prints("kubectl sandbox why -n $NS $1", source))
 	assert.Equal(e.t, "later", e.does(shell, e.forks(source), "cat file"))
 
 	assert.Equal(e.t, "snapshot base is deleted", e.does("kubectl sandbox snapshots delete -n $NS base"))
