@@ -91,6 +91,7 @@ type Sleep struct {
 }
 
 // Expire is the package's Expire, except that a claim that may sleep ends only by its release or after the retention.
+// In a class with snapshots, the files must be saved first.
 func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
 	expiry, after := s.expire(claim, runtime, now)
 	if s.Sandbox == nil || !s.Sandbox.Spec.Class.Snapshots {
@@ -102,7 +103,8 @@ func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 	return expiry, after
 }
 
-func (s Sleep) expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
+func (s Sleep) expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime,
+	now time.Time) (Expiry, time.Duration) {
 	expiry, after := Expire(claim, runtime, now)
 	switch {
 	case expiry.Cause == ExpiredRelease, expiry.Cause == ExpiredStopped, expiry.Cause == ExpiredUnsaved:

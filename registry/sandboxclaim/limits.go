@@ -130,7 +130,8 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 		class = &with.want.Class
 	}
 	from.warnings = []*metav1.Condition{
-		connections.Ignored(class, a.terms.owner, a.req.sandbox), lifecycle.SuspensionUnavailable(versionedClaim(fresh), with.want),
+		connections.Ignored(class, a.terms.owner, a.req.sandbox),
+		lifecycle.SuspensionUnavailable(versionedClaim(fresh), with.want),
 	}
 	if ending, known := a.waiters.endings.before(fresh); known {
 		from.disruption = ending.Disruption(versionedClaim(fresh), class, a.terms.owner.IdleTimeout())

@@ -148,7 +148,8 @@ func (a *acquisition) use(ctx context.Context, claim *sandbox.SandboxClaim) (pro
 	if err != nil {
 		return progress{}, err
 	}
-	if versioned := versionedClaim(claim); lifecycle.WantsNoPod(versioned) || lifecycle.AwaitsSuspension(versioned) { // its suspension was written first
+	versioned := versionedClaim(claim)
+	if lifecycle.WantsNoPod(versioned) || lifecycle.AwaitsSuspension(versioned) { // its suspension was written first
 		return progress{next: thenStep}, nil
 	}
 	claim, err = a.claims.changeLifetime(ctx, claim, a.req.lifetime.Extend)

@@ -42,14 +42,14 @@ func TestSuspensionFaults(t *testing.T) {
 	})
 }
 
-// resumes returns the output and the notice of the first command that the session "source" runs.
-func (e evaluator) resumes(command string) string {
+// resumes returns the checksum and the notice that the first command of the session "source" gets.
+func (e evaluator) resumes() string {
 	e.t.Helper()
 	const program = `from losses import after_loss
 from omnia_sandboxes import Sandbox
 result = after_loss(Sandbox.connect("my-agent", "source"), %q)
 print(result.stdout + result.notice)`
-	return e.does(e.exports()+inSnapshots+`python3 -c "$1"`, fmt.Sprintf(program, command))
+	return e.does(e.exports()+inSnapshots+`python3 -c "$1"`, fmt.Sprintf(program, checksum))
 }
 
 // startsSource returns the claim of the session "source", and the checksum of its data.
@@ -74,7 +74,7 @@ func (e evaluator) suspendsDespiteKills() {
 		k.killsPod(victim, k.processOf(victim, serverProgram))
 		require.NoError(e.t, take.toolServer.Signal(syscall.SIGCONT))
 		take.succeeds()
-		assert.Equal(e.t, k.want+kept, e.resumes(checksum), program)
+		assert.Equal(e.t, k.want+kept, e.resumes(), program)
 		k.seesArchives(k.folder, 1)
 	}
 
@@ -82,7 +82,7 @@ func (e evaluator) suspendsDespiteKills() {
 	take := k.holdsATakeOf(suspend)
 	k.killsPod(take.pod, take.toolServer)
 	assert.Contains(e.t, take.fails(), "(OriginLost)")
-	assert.Regexp(e.t, "^"+k.want+"\n.*The files are back as they were in the snapshot of", e.resumes(checksum))
+	assert.Regexp(e.t, "^"+k.want+"\n.*The files are back as they were in the snapshot of", e.resumes())
 	k.seesArchives(k.folder, 1)
 }
 
@@ -101,7 +101,7 @@ func (e evaluator) suspendsWithoutTheStore() {
 
 	e.does(scale + "1; " + awaitStore)
 	e.sees("Suspended", readyReason, due)
-	assert.Contains(e.t, e.resumes(checksum), want)
+	assert.Contains(e.t, e.resumes(), want)
 }
 
 func (e evaluator) isTooLargeToSuspend() {
@@ -128,5 +128,5 @@ func (e evaluator) resumesFromADamagedArchive() {
 	assert.Equal(e.t, "Suspended", e.does(readyReason, claim))
 
 	require.NoError(e.t, os.WriteFile(archives[0], intact, 0o600))
-	assert.Contains(e.t, e.resumes(checksum), want)
+	assert.Contains(e.t, e.resumes(), want)
 }

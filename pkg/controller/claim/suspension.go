@@ -27,7 +27,8 @@ func (r *Reconciler) save(ctx context.Context, claim *v1alpha1.SandboxClaim, s *
 	}
 	facts := lifecycle.SuspensionFacts{Sandbox: s, RetryTime: r.Snapshots.SuspensionRetryTime, Now: r.Clock.Now()}
 	snapshot := &v1alpha1.SandboxSnapshot{}
-	err := r.Own.Get(ctx, client.ObjectKey{Namespace: claim.Namespace, Name: lifecycle.SuspensionSnapshotID(claim)}, snapshot)
+	key := client.ObjectKey{Namespace: claim.Namespace, Name: lifecycle.SuspensionSnapshotID(claim)}
+	err := r.Own.Get(ctx, key, snapshot)
 	if client.IgnoreNotFound(err) != nil {
 		return 0, fmt.Errorf("reading the snapshot that suspends claim %s/%s: %w", claim.Namespace, claim.Name, err)
 	}

@@ -227,7 +227,8 @@ func (r *Reconciler) isNeeded(ctx context.Context, snapshot *v1alpha1.SandboxSna
 	}
 	if snapshot.Spec.Suspension {
 		var origin v1alpha1.SandboxClaim
-		err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: snapshot.Namespace, Name: snapshot.Spec.Origin.ClaimName}, &origin)
+		key := client.ObjectKey{Namespace: snapshot.Namespace, Name: snapshot.Spec.Origin.ClaimName}
+		err := r.Own.Live.Get(ctx, key, &origin)
 		return uses(origin), client.IgnoreNotFound(err)
 	}
 	var claims v1alpha1.SandboxClaimList

@@ -79,7 +79,9 @@ func TestSuspensionsSnapshot_TheStoreIsDown_FailsLongBeforeTheTimeout(t *testing
 	w.store.Stop()
 	id := w.beginsSuspension()
 	w.Now.Step(storeDownWait)
-	w.awaitQueued()
+	for !w.reconciled(id).Status.Phase.Ended() { // an earlier try may have queued it
+		w.awaitQueued()
+	}
 	assert.Equal(t, v1alpha1.ReasonStoreUnavailable, w.reconciled(id).Status.Reason)
 }
 

@@ -24,8 +24,9 @@ func suspendable(t *testing.T) *container {
 	return c
 }
 
-func (c *container) takesFor(suspension string) *http.Response {
-	return c.call(http.MethodGet, archiveURL+"&suspension="+suspension, nil).Result()
+// suspends takes the snapshot for suspension 5.
+func (c *container) suspends() *http.Response {
+	return c.call(http.MethodGet, archiveURL+"&suspension=5", nil).Result()
 }
 
 func (c *container) reports(method, suspension, refusal string) int {
@@ -47,7 +48,7 @@ func (c *container) holds(method, url string) bool {
 func TestSuspension_KeepsEverythingStopped_UntilTheServerAbortsIt(t *testing.T) {
 	c := suspendable(t)
 	isStopped := startProcess(t)
-	assert.Equal(t, snapshotapi.ResultComplete, c.takesFor("5").Trailer.Get(snapshotapi.ResultTrailer))
+	assert.Equal(t, snapshotapi.ResultComplete, c.suspends().Trailer.Get(snapshotapi.ResultTrailer))
 	assert.True(t, isStopped())
 	assert.True(t, c.holds(http.MethodPost, "/mcp"))
 	assert.True(t, c.holds(http.MethodGet, "/files"))
@@ -60,7 +61,7 @@ func TestSuspension_KeepsEverythingStopped_UntilTheServerAbortsIt(t *testing.T) 
 	assert.False(t, isStopped())
 	assert.Equal(t, http.StatusOK, c.call(http.MethodPost, "/mcp", nil).Code)
 
-	assert.Equal(t, http.StatusUnprocessableEntity, c.takesFor("5").StatusCode, "an order that comes too late")
+	assert.Equal(t, http.StatusUnprocessableEntity, c.suspends().StatusCode, "an order that comes too late")
 	assert.Equal(t, http.StatusNoContent, c.reports(http.MethodPut, "5", "too late"))
 	assert.False(t, isStopped())
 	assert.True(t, c.isOpen())
@@ -85,7 +86,7 @@ func TestSuspension_ThatIsOverdue_ServesOnlyDownloads_AlsoIfNoTakeHasArrived(t *
 	assert.Equal(t, http.StatusOK, c.call(http.MethodPost, "/mcp", nil).Code, "its tools ask for the Refusal")
 	assert.EqualError(t, AwaitOpen(c.config.StateDir), "it is overdue")
 
-	assert.Equal(t, snapshotapi.ResultComplete, c.takesFor("5").Trailer.Get(snapshotapi.ResultTrailer), "a retry")
+	assert.Equal(t, snapshotapi.ResultComplete, c.suspends().Trailer.Get(snapshotapi.ResultTrailer), "a retry")
 	assert.True(t, isStopped())
 	assert.EqualError(t, c.Refusal(), "it is overdue")
 }
@@ -107,7 +108,7 @@ func TestSuspension_AProcessAppearsDuringTheTake_TheNextTakeStopsIt(t *testing.T
 	require.NoError(t, err)
 	assert.Equal(t, snapshotapi.ResultContinued, answer.Trailer.Get(snapshotapi.ResultTrailer))
 
-	assert.Equal(t, snapshotapi.ResultComplete, c.takesFor("5").Trailer.Get(snapshotapi.ResultTrailer))
+	assert.Equal(t, snapshotapi.ResultComplete, c.suspends().Trailer.Get(snapshotapi.ResultTrailer))
 	assert.True(t, isStopped())
 	c.reports(http.MethodDelete, "5", "")
 	assert.Eventually(t, func() bool { return !isStopped() }, waittest.Patience, tick)
