@@ -160,10 +160,14 @@ func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testin
 func TestEverySetting_IsFixedAtCreation(t *testing.T) {
 	w := newPermissiveWorld(t)
 	w.hold("s", "shell/default")
-	for name, settings := range withEachField(sandbox.SandboxSettings{}) {
-		_, err := w.acquire(w.agent(), anyClaim, acquireWith("s", settings))
-		require.True(t, v1alpha1.IsDeclarationMismatch(err), "%s: %v", name, err)
-		assert.Contains(t, strings.ToLower(err.Error()), "settings."+strings.ToLower(name)+",")
+	// If the cache does not have the claim yet, the call first tries to create one with its own settings.
+	for _, lagging := range []bool{true, false} {
+		w.reads.lagging.Store(lagging)
+		for name, settings := range withEachField(sandbox.SandboxSettings{}) {
+			_, err := w.acquire(w.agent(), anyClaim, acquireWith("s", settings))
+			require.True(t, v1alpha1.IsDeclarationMismatch(err), "%s, lagging cache %t: %v", name, lagging, err)
+			assert.Contains(t, strings.ToLower(err.Error()), "settings."+strings.ToLower(name)+",")
+		}
 	}
 	_, err := w.acquire(w.agent(), anyClaim, acquireWith("s", sandbox.SandboxSettings{Metadata: map[string]string{}}))
 	assert.NoError(t, err, "the packages send empty maps")

@@ -22,22 +22,17 @@ import (
 
 const maxSnapshots = 3
 
-// servesSnapshots adds the registry of snapshots, which most tests do without.
-func (w *world) servesSnapshots() {
+func (w *world) newSnapshots() *records.Snapshots {
 	snapshots, err := records.NewSnapshots(w.etcd.Scheme, w.etcd, w.clock, maxSnapshots)
 	require.NoError(w.t, err)
 	w.t.Cleanup(snapshots.Destroy)
 	require.Eventually(w.t, func() bool { return snapshots.ReadinessCheck() == nil }, patience, time.Millisecond)
-	w.Acquire.snapshots = snapshots
-	w.TakeSnapshot.snapshots = snapshots
-	w.SearchSnapshots.snapshots = snapshots
-	w.RemoveSnapshot.snapshots = snapshots
+	return snapshots
 }
 
 // withSnapshotOrigin has a Bound claim of the session s with these settings, in a class with snapshots.
 func withSnapshotOrigin(t *testing.T, settings sandbox.SandboxSettings) *world {
 	w := newPermissiveWorld(t)
-	w.servesSnapshots()
 	w.TakeSnapshot.sandboxes = func(ctx context.Context, _ string) (*v1alpha1.Sandbox, error) {
 		class, _, err := w.Acquire.classes(ctx, namespace, v1alpha1.ClassReference{}, txn.FromStore)
 		class = lifecycle.WithSettings(class, v1alpha1.SandboxSettings(settings))
