@@ -2,7 +2,6 @@ package portproxy
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -18,10 +17,6 @@ func ReportFailedSuspension(ctx context.Context, pod snapshotapi.Pod, suspension
 	if refusal == "" {
 		method = http.MethodDelete
 	}
-	query := url.Values{
-		snapshotapi.SandboxParameter:    {pod.Sandbox},
-		snapshotapi.SuspensionParameter: {strconv.FormatInt(suspension, 10)},
-	}
-	address := fmt.Sprintf("http://%s%s?%s", pod.Address, snapshotapi.SuspensionPath, query.Encode())
-	return send(ctx, method, address, strings.NewReader(refusal))
+	query := url.Values{snapshotapi.SuspensionParameter: {strconv.FormatInt(suspension, 10)}}
+	return send(ctx, method, pod.URL(snapshotapi.SuspensionPath, query), strings.NewReader(refusal))
 }

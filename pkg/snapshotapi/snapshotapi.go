@@ -2,7 +2,10 @@
 // of the tool server that it calls. It imports nothing of Kubernetes, because the tool server uses it.
 package snapshotapi
 
-import "fmt"
+import (
+	"fmt"
+	"net/url"
+)
 
 const (
 	// StoreName is the name of the store's Service, in the server's namespace, and the app.kubernetes.io/name of its pods.
@@ -31,6 +34,12 @@ type Pod struct {
 	Address string `json:"address"`
 	// Sandbox is the UID of its Sandbox. Another pod that has got the same address refuses the call.
 	Sandbox string `json:"sandbox"`
+}
+
+// URL returns the address of one of the tool server's routes. It adds SandboxParameter to the query.
+func (p Pod) URL(path string, query url.Values) string {
+	query.Set(SandboxParameter, p.Sandbox)
+	return "http://" + p.Address + path + "?" + query.Encode()
 }
 
 // Archive is what the store knows about an archive's content.

@@ -55,7 +55,7 @@ func getArchive(ctx context.Context, order snapshotapi.Take) (*podArchive, error
 	if order.Suspension != 0 {
 		query.Set(snapshotapi.SuspensionParameter, strconv.FormatInt(order.Suspension, 10))
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, archiveURL(order.Pod, query), nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, order.Pod.URL(snapshotapi.ArchivePath, query), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func putArchive(ctx context.Context, order snapshotapi.Restore, archive io.Reade
 	if order.KeepVolumes {
 		query.Set(snapshotapi.KeepVolumesParameter, "true")
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, archiveURL(order.Pod, query), archive)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, order.Pod.URL(snapshotapi.ArchivePath, query), archive)
 	if err != nil {
 		return err
 	}
@@ -106,11 +106,6 @@ func putArchive(ctx context.Context, order snapshotapi.Restore, archive io.Reade
 	}
 	_ = response.Body.Close()
 	return nil
-}
-
-func archiveURL(pod snapshotapi.Pod, query url.Values) string {
-	query.Set(snapshotapi.SandboxParameter, pod.Sandbox)
-	return "http://" + pod.Address + snapshotapi.ArchivePath + "?" + query.Encode()
 }
 
 // callPod returns the response if it has the expected status.

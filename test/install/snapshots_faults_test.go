@@ -27,11 +27,7 @@ const (
 
 // TestSnapshotFaults breaks what snapshots depend on. Most subtests disturb the whole installation, so they run in turn.
 func TestSnapshotFaults(t *testing.T) {
-	p := installWithPlugin(t, snapshotLimitsOverlay)
-	require.NoError(t, p.LoadBusyboxImage(t.Context()))
-	e := evaluator{person: p, registry: p.runsRegistry("")}
-	folder := e.storeFolder()
-
+	e := installWithSnapshotLimits(t)
 	t.Run("killed", func(t *testing.T) { e.in(t).survivesKills() })
 	t.Run("the store is down", func(t *testing.T) { e.in(t).worksWithoutTheStore() })
 	t.Run("refused", func(t *testing.T) {
@@ -40,13 +36,43 @@ func TestSnapshotFaults(t *testing.T) {
 			"a damaged archive": evaluator.meetsADamagedArchive,
 		})
 	})
-	t.Run("deleted namespaces leave nothing", func(t *testing.T) {
-		e.in(t).sees("No resources found", "kubectl get sbsnap --all-namespaces")
-		left, err := os.ReadDir(folder)
-		require.NoError(t, err)
-		assert.Empty(t, left)
-	})
+	t.Run("deleted namespaces leave nothing", func(t *testing.T) { e.in(t).seesAnEmptyStore() })
 	t.Run("a full disk", func(t *testing.T) { e.in(t).fillsTheDisk() })
+}
+
+func installWithSnapshotLimits(t *testing.T) evaluator {
+	p := installWithPlugin(t, snapshotLimitsOverlay)
+	require.NoError(t, p.LoadBusyboxImage(t.Context()))
+	return evaluator{person: p, registry: p.runsRegistry("")}
+}
+
+func (p person) seesAnEmptyStore() {
+	p.t.Helper()
+	p.sees("No resources found", "kubectl get sbsnap --all-namespaces")
+	left, err := os.ReadDir(p.storeFolder())
+	require.NoError(p.t, err)
+	assert.Empty(p.t, left)
+}
+
+func (p person) stopsTheStore() (start func()) {
+	p.t.Helper()
+	const scale = "kubectl scale -n sandbox-system " + framework.SnapshotStoreWorkload + " --replicas="
+	store := p.podOfProgram(snapshotapi.StoreName)
+	p.does(scale+"0; kubectl wait -n sandbox-system --for=delete pod/$1 --timeout=2m", store.Name)
+	return func() { p.does(scale + "1; " + awaitStore) }
+}
+
+// damagesTheArchive flips one bit of the namespace's only archive, and returns its path and its earlier content.
+func (p person) damagesTheArchive() (archive string, intact []byte) {
+	p.t.Helper()
+	_, archives := storedFiles(p.storeFolder(), p.namespace)
+	require.Len(p.t, archives, 1)
+	intact, err := os.ReadFile(archives[0])
+	require.NoError(p.t, err)
+	changed := slices.Clone(intact)
+	changed[len(changed)/2] ^= 1
+	require.NoError(p.t, os.WriteFile(archives[0], changed, 0o600))
+	return archives[0], intact
 }
 
 // startsWithData returns the claim of a new busybox sandbox with full root. Its /data has so many MiB of random bytes.
@@ -116,12 +142,10 @@ func (p person) seesArchives(folder string, count int) {
 }
 
 func (e evaluator) worksWithoutTheStore() {
-	const scale = "kubectl scale -n sandbox-system " + framework.SnapshotStoreWorkload + " --replicas="
 	source := e.startsWithData(1)
 	e.does("kubectl sandbox snapshot -n $NS $1 before", source)
 	plain := e.person.in(e.t).inits()
-	store := e.podOfProgram(snapshotapi.StoreName)
-	e.does(scale+"0; kubectl wait -n sandbox-system --for=delete pod/$1 --timeout=2m", store.Name)
+	startStore := e.stopsTheStore()
 
 	take := e.starts("kubectl sandbox snapshot -n $NS $1 meanwhile --timeout 5m", source)
 	restore := e.starts(`kubectl sandbox run -n $NS --snapshot before --timeout 5m -- sh -c "$1"`, checksum)
@@ -131,7 +155,7 @@ func (e evaluator) worksWithoutTheStore() {
 	assert.Equal(e.t, "kept", e.runsIn(e.keeps(), "cat file"), "a class with snapshots")
 	want := e.runsIn(source, checksum)
 
-	e.does(scale + "1; " + awaitStore)
+	startStore()
 	take.succeeds()
 	assert.Contains(e.t, restore.succeeds(), want)
 	e.restoresDataOf(source, "meanwhile")
@@ -162,20 +186,13 @@ func (e evaluator) exceedsSnapshotLimits() {
 func (e evaluator) meetsADamagedArchive() {
 	source := e.startsWithData(1)
 	e.takesAndRestores(source, "base")
-	_, archives := storedFiles(e.storeFolder(), e.namespace)
-	require.Len(e.t, archives, 1)
-	archive := archives[0]
-	intact, err := os.ReadFile(archive)
-	require.NoError(e.t, err)
 	isRefused := func(why string) {
 		said := e.fails("kubectl sandbox run -n $NS --snapshot base -- sh -c 'echo $((6 * 7))!'")
 		assert.Regexp(e.t, "(?m)^error: .*cannot be restored: .*"+why, said)
 		assert.NotContains(e.t, said, "42!")
 	}
 
-	changed := slices.Clone(intact)
-	changed[len(changed)/2] ^= 1
-	require.NoError(e.t, os.WriteFile(archive, changed, 0o600))
+	archive, intact := e.damagesTheArchive()
 	isRefused("has changed since the snapshot was taken")
 	require.NoError(e.t, os.Truncate(archive, int64(len(intact)/2)))
 	isRefused("bytes instead of")

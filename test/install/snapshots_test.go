@@ -66,20 +66,13 @@ func (p person) patchesClass(patch string) {
 	p.does(`kubectl patch -n $NS sbc my-agent-shell --type=merge -p "$1"`, patch)
 }
 
-func (e evaluator) forksADatabase() {
+func (e evaluator) forksADatabase()      { e.passesWithPackagesAndLeavesNothing("test_forks") }
+func (e evaluator) suspendsWithTheDisk() { e.passesWithPackagesAndLeavesNothing("test_suspensions") }
+
+func (e evaluator) passesWithPackagesAndLeavesNothing(module string) {
 	e.inits("--snapshots")
 	e.allowsMirror()
-	e.passesSnapshotTest("test_forks")
-
-	e.does(deleteClaims)
-	e.sees("No resources found", "kubectl get sbsnap -n $NS")
-	assert.NoDirExists(e.t, filepath.Join(e.storeFolder(), e.namespace))
-}
-
-func (e evaluator) suspendsWithTheDisk() {
-	e.inits("--snapshots")
-	e.allowsMirror()
-	e.passesSnapshotTest("test_suspensions")
+	e.passesSnapshotTest(module)
 
 	e.does(deleteClaims)
 	e.sees("No resources found", "kubectl get sbsnap -n $NS")

@@ -3,7 +3,6 @@ package install
 import (
 	"fmt"
 	"os"
-	"slices"
 	"syscall"
 	"testing"
 
@@ -21,11 +20,7 @@ const (
 
 // TestSuspensionFaults breaks what the suspension of a class with snapshots depends on.
 func TestSuspensionFaults(t *testing.T) {
-	p := installWithPlugin(t, snapshotLimitsOverlay)
-	require.NoError(t, p.LoadBusyboxImage(t.Context()))
-	e := evaluator{person: p, registry: p.runsRegistry("")}
-	folder := e.storeFolder()
-
+	e := installWithSnapshotLimits(t)
 	t.Run("killed", func(t *testing.T) { e.in(t).suspendsDespiteKills() })
 	t.Run("the store is down", func(t *testing.T) { e.in(t).suspendsWithoutTheStore() })
 	t.Run("refused", func(t *testing.T) {
@@ -34,12 +29,7 @@ func TestSuspensionFaults(t *testing.T) {
 			"a damaged archive": evaluator.resumesFromADamagedArchive,
 		})
 	})
-	t.Run("deleted namespaces leave nothing", func(t *testing.T) {
-		e.in(t).sees("No resources found", "kubectl get sbsnap --all-namespaces")
-		left, err := os.ReadDir(folder)
-		require.NoError(t, err)
-		assert.Empty(t, left)
-	})
+	t.Run("deleted namespaces leave nothing", func(t *testing.T) { e.in(t).seesAnEmptyStore() })
 }
 
 // resumes returns the checksum and the notice that the first command of the session "source" gets.
@@ -65,7 +55,7 @@ func (e evaluator) startsSource(mebibytes int, options string) (claim, want stri
 func (e evaluator) suspendsDespiteKills() {
 	const kept = "\nThe sandbox was suspended. All processes from before are gone. The files on its disk were kept."
 	k := kills{evaluator: e, folder: e.storeFolder()}
-	k.source, k.want = e.startsSource(transferMiB/2, fmt.Sprintf("cpu=%q", slowCPU))
+	k.source, _ = e.startsSource(transferMiB/2, fmt.Sprintf("cpu=%q", slowCPU))
 	for _, program := range []string{framework.ServerName, snapshotapi.StoreName} {
 		k.runsIn(k.source, "echo $RANDOM >/data/1")
 		k.want = k.runsIn(k.source, checksum)
@@ -87,19 +77,17 @@ func (e evaluator) suspendsDespiteKills() {
 }
 
 func (e evaluator) suspendsWithoutTheStore() {
-	const scale = "kubectl scale -n sandbox-system " + framework.SnapshotStoreWorkload + " --replicas="
 	due, want := e.startsSource(1, "suspend_at_end=True")
 	requested := e.keeps()
 	e.startsTicking(requested)
-	store := e.podOfProgram(snapshotapi.StoreName)
-	e.does(scale+"0; kubectl wait -n sandbox-system --for=delete pod/$1 --timeout=2m", store.Name)
+	startStore := e.stopsTheStore()
 
 	e.runsPython(`Sandbox.connect("my-agent", "source").end_after(1)`)
 	assert.Regexp(e.t, `keeps running.*\(StoreUnavailable\)`, e.fails(suspend, requested))
 	e.seesTicking(requested)
 	e.sees("runs no more commands", "kubectl sandbox why -n $NS $1", due)
 
-	e.does(scale + "1; " + awaitStore)
+	startStore()
 	e.sees("Suspended", readyReason, due)
 	assert.Contains(e.t, e.resumes(), want)
 }
@@ -114,19 +102,13 @@ func (e evaluator) isTooLargeToSuspend() {
 func (e evaluator) resumesFromADamagedArchive() {
 	claim, want := e.startsSource(1, "")
 	e.does(suspend, claim)
-	_, archives := storedFiles(e.storeFolder(), e.namespace)
-	require.Len(e.t, archives, 1)
-	intact, err := os.ReadFile(archives[0])
-	require.NoError(e.t, err)
-	changed := slices.Clone(intact)
-	changed[len(changed)/2] ^= 1
-	require.NoError(e.t, os.WriteFile(archives[0], changed, 0o600))
+	archive, intact := e.damagesTheArchive()
 
 	const program = `from omnia_sandboxes import Sandbox; Sandbox.connect("my-agent", "source").commands.run("true")`
 	said := e.fails(e.exports()+inFullRoot+`python3 -c "$1"`, program)
 	assert.Regexp(e.t, "could not be resumed, and stays suspended: .*has changed since the snapshot was taken", said)
 	assert.Equal(e.t, "Suspended", e.does(readyReason, claim))
 
-	require.NoError(e.t, os.WriteFile(archives[0], intact, 0o600))
+	require.NoError(e.t, os.WriteFile(archive, intact, 0o600))
 	assert.Contains(e.t, e.resumes(), want)
 }

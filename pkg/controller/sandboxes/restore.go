@@ -104,12 +104,11 @@ func (o restoreOrder) attempt(ctx context.Context, progress func(int64)) (lifecy
 
 // readSnapshot also checks the class, which may have changed since the claim was created.
 func (o restoreOrder) readSnapshot(ctx context.Context) (*v1alpha1.SandboxSnapshot, error) {
-	snapshot := &v1alpha1.SandboxSnapshot{}
-	err := o.Own.Live.Get(ctx, client.ObjectKey{Namespace: o.sandbox.Namespace, Name: o.snapshot.Name}, snapshot)
+	snapshot, err := o.ReadSnapshot(ctx, o.sandbox.Namespace, o.snapshot)
 	switch {
-	case client.IgnoreNotFound(err) != nil:
+	case err != nil:
 		return nil, err
-	case snapshot.UID != o.snapshot.UID:
+	case snapshot == nil:
 		return nil, o.failure(v1alpha1.ReasonRestoreFailed, "it no longer exists")
 	}
 	if why := lifecycle.NotRestorable(snapshot, &o.sandbox.Spec); why != "" {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
@@ -37,6 +38,17 @@ func (c Clusters) SnapshotStore(ctx context.Context) (snapshotapi.Client, error)
 	}
 	address := net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(service.Spec.Ports[0].Port)))
 	return snapshotapi.Client{Address: address, TokenFile: c.Snapshots.TokenFile}, nil
+}
+
+// ReadSnapshot reads the snapshot of a reference live. It returns nil if that no longer exists, even if another has its name.
+func (c Clusters) ReadSnapshot(ctx context.Context, namespace string,
+	ref v1alpha1.SnapshotReference) (*v1alpha1.SandboxSnapshot, error) {
+	snapshot := &v1alpha1.SandboxSnapshot{}
+	err := c.Own.Live.Get(ctx, client.ObjectKey{Namespace: namespace, Name: ref.Name}, snapshot)
+	if err != nil || snapshot.UID != ref.UID {
+		return nil, client.IgnoreNotFound(err)
+	}
+	return snapshot, nil
 }
 
 // ArchiveOf returns the store's key for a SandboxSnapshot.

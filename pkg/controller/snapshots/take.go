@@ -83,12 +83,12 @@ type source struct {
 
 // findOriginal returns the archive of the suspension that a snapshot copies.
 func (r *Reconciler) findOriginal(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (source, error) {
-	ref, original := snapshot.Spec.CopyOf, &v1alpha1.SandboxSnapshot{}
-	err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: snapshot.Namespace, Name: ref.Name}, original)
-	if client.IgnoreNotFound(err) != nil {
+	ref := *snapshot.Spec.CopyOf
+	original, err := r.ReadSnapshot(ctx, snapshot.Namespace, ref)
+	if err != nil {
 		return source{}, err
 	}
-	if original.UID != ref.UID {
+	if original == nil {
 		return source{}, &lifecycle.TransferFailure{
 			Reason:  v1alpha1.ReasonOriginLost,
 			Message: "the sandbox ended or was suspended again before the snapshot was finished",
