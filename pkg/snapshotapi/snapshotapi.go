@@ -52,6 +52,8 @@ type Archive struct {
 type Take struct {
 	Key Key `json:"key"`
 	Pod Pod `json:"pod"`
+	// Restarts is how often the pod's container has restarted, as far as the server knows.
+	Restarts int32 `json:"restarts,omitempty"`
 	// Suspension is passed on to the pod as SuspensionParameter, unless it is zero.
 	Suspension int64 `json:"suspension,omitempty"`
 	// CopyOf takes the place of Pod.
@@ -95,6 +97,8 @@ const (
 	// Interrupted means that a connection broke, or that the pod is not the one that the order is for. The store may
 	// still be carrying out the order.
 	Interrupted Cause = "Interrupted"
+	// Restarted means that the container has restarted more often than the Take says, and so has lost files.
+	Restarted Cause = "Restarted"
 	// TimedOut means that the order took longer than its TimeoutSeconds.
 	TimedOut Cause = "TimedOut"
 	// TooLarge means that the archive has more than MaxBytes.
@@ -124,9 +128,10 @@ func (e *Error) Error() string { return e.Message }
 
 // ArchivePath is the tool server's route.
 //
-// A GET answers with an archive of the sandbox's changes, and then with ResultTrailer. A PUT unpacks its body and answers
-// 204, at once if this run of the tool server has already restored the same snapshot. It answers 422, with a line of text,
-// if trying again cannot help. Both answer 421 if SandboxParameter names another sandbox.
+// A GET answers with an archive of the sandbox's changes, and then with ResultTrailer. It answers 412 if the container
+// has restarted more often than RestartsParameter says. A PUT unpacks its body and answers 204, at once if this run of
+// the tool server has already restored the same snapshot. It answers 422, with a line of text, if trying again cannot
+// help. Both answer 421 if SandboxParameter names another sandbox.
 const ArchivePath = "/snapshot"
 
 // SuspensionPath is the tool server's route for a suspension whose snapshot has failed. The server calls it directly, so
@@ -140,6 +145,7 @@ const SuspensionPath = "/suspension"
 // The query parameters of both routes.
 const (
 	SandboxParameter     = "sandbox"     // Pod.Sandbox
+	RestartsParameter    = "restarts"    // Take.Restarts, for a GET
 	SnapshotParameter    = "snapshot"    // Key.UID, for a PUT
 	KeepVolumesParameter = "keepVolumes" // Restore.KeepVolumes, for a PUT
 	SuspensionParameter  = "suspension"  // a positive number, which is larger for a later suspension

@@ -51,7 +51,7 @@ func (c podConn) Write(data []byte) (int, error) {
 type podArchive struct{ response *http.Response }
 
 func getArchive(ctx context.Context, order snapshotapi.Take) (*podArchive, error) {
-	query := url.Values{}
+	query := url.Values{snapshotapi.RestartsParameter: {strconv.Itoa(int(order.Restarts))}}
 	if order.Suspension != 0 {
 		query.Set(snapshotapi.SuspensionParameter, strconv.FormatInt(order.Suspension, 10))
 	}
@@ -134,6 +134,8 @@ func refusal(response *http.Response) error {
 	switch {
 	case code == http.StatusMisdirectedRequest:
 		return snapshotapi.Errorf(snapshotapi.Interrupted, "another pod has taken the sandbox's address")
+	case code == http.StatusPreconditionFailed:
+		return snapshotapi.Errorf(snapshotapi.Restarted, "the sandbox's container has restarted")
 	case code == http.StatusUnprocessableEntity:
 		return snapshotapi.Errorf(snapshotapi.RefusedByPod, "the sandbox refused: %s", reason)
 	case code == http.StatusConflict, code == http.StatusTooManyRequests, code >= http.StatusInternalServerError:

@@ -105,6 +105,16 @@ func TestRestore_PodHasItAlready_NothingIsSent(t *testing.T) {
 	assert.Contains(t, metrics, `sandbox_snapshot_store_transferred_bytes_total{order="restore"} 0`)
 }
 
+func TestTake_NamesTheKnownRestarts_AndFailsIfThePodHasHadMore(t *testing.T) {
+	store := storetest.Start(t, storetest.Directory(t.TempDir()).Configure)
+	order := storetest.TakeOrder(storetest.Key, storetest.NewPod(t, func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, "2", r.URL.Query().Get(snapshotapi.RestartsParameter))
+		w.WriteHeader(http.StatusPreconditionFailed)
+	}))
+	order.Restarts = 2
+	storetest.AssertCause(t, snapshotapi.Restarted, store.TryTake(t, order))
+}
+
 func TestTake_ForASuspension_NamesIt_AndIsInterruptedIfAProcessHasRun(t *testing.T) {
 	store := storetest.Start(t, storetest.Directory(t.TempDir()).Configure)
 	order := storetest.TakeOrder(storetest.Key, storetest.NewPod(t, func(w http.ResponseWriter, r *http.Request) {

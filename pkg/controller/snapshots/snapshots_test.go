@@ -101,6 +101,7 @@ func TestTake_WaitsForABusyStore_AndIsReadyWhenThatHasTheArchive(t *testing.T) {
 func TestTake_ThatTheStoreHasStarted_FailsWithoutASecondAttempt_AndLeavesNoArchive(t *testing.T) {
 	for cause, want := range map[snapshotapi.Cause][2]string{
 		snapshotapi.Interrupted:  {v1alpha1.ReasonInterrupted, "take the snapshot again"},
+		snapshotapi.Restarted:    {v1alpha1.ReasonOriginLost, "was restarted"},
 		snapshotapi.TimedOut:     {v1alpha1.ReasonTimedOut, "--snapshot-timeout"},
 		snapshotapi.TooLarge:     {v1alpha1.ReasonTooLarge, "exceed 500 B"},
 		snapshotapi.Full:         {v1alpha1.ReasonStoreFull, "no space left"},
@@ -203,20 +204,15 @@ func TestDelete_LeavesTimeToReplaceAFailedClaim(t *testing.T) {
 	assert.Nil(t, w.reconciled("base"))
 }
 
-func TestTake_OfAContainerThatTurnsOutToHaveRestarted_IsDiscarded(t *testing.T) {
+func TestTake_TellsTheStoreOfTheReportedRestarts(t *testing.T) {
 	w := newWorld(t, setuptest.Snapshot("new"))
-	setuptest.Update(w.World, w.sandbox.Name, w.sandbox, func(s *v1alpha1.Sandbox) { s.Status.Restarts = new(int32(0)) })
-	reads := 0
-	w.Before["read Pod"] = func(client.Object) {
-		if reads++; reads == 2 {
-			setuptest.Update(w.World, w.sandbox.Status.PodName, &corev1.Pod{}, func(pod *corev1.Pod) {
-				setuptest.Running(pod, setuptest.ImageID, 1)
-			})
-		}
-	}
-	status, _ := w.takes(snapshotapi.Report{Done: true})
-	assert.Equal(t, v1alpha1.ReasonOriginLost, status.Reason)
-	assert.Len(t, w.store.Deleted, 1)
+	setuptest.Update(w.World, w.sandbox.Name, w.sandbox, func(s *v1alpha1.Sandbox) { s.Status.Restarts = new(int32(2)) })
+	setuptest.Update(w.World, w.sandbox.Status.PodName, &corev1.Pod{}, func(pod *corev1.Pod) {
+		setuptest.Running(pod, setuptest.ImageID, 2)
+	})
+	status, order := w.takes(snapshotapi.Report{Done: true})
+	assert.EqualValues(t, 2, order.Restarts)
+	assert.Equal(t, v1alpha1.SnapshotReady, status.Phase)
 }
 
 func TestDelete_WithoutAStore_KeepsOnlyTheRecordOfAnArchive(t *testing.T) {

@@ -60,19 +60,16 @@ func (r *Reconciler) order(ctx context.Context, snapshot *v1alpha1.SandboxSnapsh
 		return lifecycle.Transfer{}, err
 	}
 	archive, err := store.Take(ctx, snapshotapi.Take{
-		Key: setup.ArchiveOf(snapshot), Pod: from.pod, Suspension: from.suspension, CopyOf: from.original,
-		MaxBytes: r.Snapshots.MaxBytes, TimeoutSeconds: int64(timeout.Seconds()) + 1,
+		Key: setup.ArchiveOf(snapshot), Pod: from.pod, Restarts: from.restarts, Suspension: from.suspension,
+		CopyOf: from.original, MaxBytes: r.Snapshots.MaxBytes, TimeoutSeconds: int64(timeout.Seconds()) + 1,
 	}, progress)
-	// The kubelet may only now have reported a restart, after which the archive would have the bare image.
-	if err == nil && from.original == nil {
-		_, err = r.findOrigin(ctx, snapshot)
-	}
 	return lifecycle.Transfer{Bytes: archive.Bytes, SHA256: archive.SHA256, ImageID: from.imageID, StartedAt: from.at}, err
 }
 
 // source is where an archive comes from: a pod, or another archive.
 type source struct {
 	pod        snapshotapi.Pod
+	restarts   int32
 	suspension int64
 	original   *snapshotapi.Original
 
@@ -122,7 +119,7 @@ func (r *Reconciler) findOrigin(ctx context.Context, snapshot *v1alpha1.SandboxS
 	if !runs || !s.IsFor(claim) || hostobjects.DisruptionPending(claim, s, pod) {
 		return source{}, errPodLost
 	}
-	from := source{pod: target, imageID: image.ID, at: r.Clock.Now()}
+	from := source{pod: target, restarts: hostobjects.Restarts(pod), imageID: image.ID, at: r.Clock.Now()}
 	if ref := claim.Snapshot(); ref != nil { // the same image, and perhaps a better name for it
 		from.imageID = ref.ImageID
 	}
@@ -147,6 +144,8 @@ func (r *Reconciler) explain(err error, overdue bool) error {
 			"remove files that it does not need, or give the sandbox more CPU", r.Snapshots.Timeout)
 	case errors.Is(err, setup.ErrNoSnapshotStore), cause == snapshotapi.StoreFailed:
 		return fail(v1alpha1.ReasonStoreUnavailable, "%v", err)
+	case cause == snapshotapi.Restarted:
+		return errPodLost
 	case cause == snapshotapi.TooLarge:
 		return fail(v1alpha1.ReasonTooLarge, "the compressed changes of the sandbox exceed %s (the server's "+
 			"--snapshot-max-size): remove files that it does not need, or put them into an image",

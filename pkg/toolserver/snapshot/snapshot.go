@@ -36,6 +36,8 @@ type Config struct {
 type Service struct {
 	config Config
 	gate   *gate
+	// restarts is how often the tool server has run in this pod before.
+	restarts int
 	// baseline or listErr is set before the gate lets any request pass.
 	baseline *archive.Baseline
 	listErr  error
@@ -48,7 +50,11 @@ func New(config Config) *Service {
 		config.StallTimeout = defaultStallTimeout
 	}
 	_, restoredBefore := readMarker(config.StateDir)
-	return &Service{config: config, gate: newGate(config.StateDir, config.Await || restoredBefore)}
+	return &Service{
+		config:   config,
+		gate:     newGate(config.StateDir, config.Await || restoredBefore),
+		restarts: countStart(config.StateDir),
+	}
 }
 
 // List records the image's files, and returns how many bytes of memory that takes. If it fails, only snapshots do.

@@ -286,6 +286,22 @@ func startProcess(t *testing.T) (isStopped func() bool) {
 	}
 }
 
+func TestTake_ThatDoesNotKnowOfARestart_IsRefused_AndStopsNothing(t *testing.T) {
+	pod := Config{StateDir: t.TempDir()}
+	for restarts := range 3 {
+		c := listed(t, pod)
+		for known := range restarts {
+			answer := c.call(http.MethodGet, fmt.Sprint(archiveURL, "&suspension=5&restarts=", known), nil)
+			assert.Equal(t, http.StatusPreconditionFailed, answer.Code, "%d of %d restarts", known, restarts)
+			assert.True(t, c.isOpen())
+		}
+		for _, known := range []int{restarts, restarts + 1} {
+			answer := c.call(http.MethodGet, fmt.Sprint(archiveURL, "&restarts=", known), nil)
+			assert.Equal(t, http.StatusOK, answer.Code, "%d of %d restarts", known, restarts)
+		}
+	}
+}
+
 func TestTake_ItFails_TheTrailerSaysWhy(t *testing.T) {
 	c := listed(t, Config{})
 	require.NoError(t, os.Remove(filepath.Join(c.root, "volume")))

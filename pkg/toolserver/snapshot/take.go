@@ -12,6 +12,10 @@ import (
 )
 
 func (s *Service) take(w http.ResponseWriter, r *http.Request) {
+	if s.missesRestart(r) {
+		http.Error(w, "the container has restarted", http.StatusPreconditionFailed)
+		return
+	}
 	id := suspensionOf(r)
 	err := s.gate.await(r.Context(), func(now *state) (bool, error) {
 		switch {

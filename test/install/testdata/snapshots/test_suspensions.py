@@ -2,7 +2,7 @@
 
 import unittest
 
-from losses import after_loss, delete_pod
+from losses import after_loss, delete_pod, restart_container
 from omnia_sandboxes import Sandbox, SandboxError
 from store import archives
 from support import RUNTIME, kubectl, output_of
@@ -78,3 +78,16 @@ class SuspensionsTest(unittest.TestCase):
 
         await_suspension(sandbox)
         self.assertGreaterEqual(int(output_of(sandbox, "tail -1 /etc/count")), int(seen.split()[-1]))
+
+    def test_a_restarted_sandbox_is_suspended_and_its_next_notice_still_reports_the_loss(self) -> None:
+        sandbox = Sandbox.create(RUNTIME, suspend_at_end=True)
+        self.addCleanup(sandbox.kill, now=True)
+        output_of(sandbox, "touch /before")
+        restart_container(sandbox)
+        sandbox.end_after(5)
+        await_suspension(sandbox)
+
+        result = sandbox.commands.run("ls /before")
+        self.assertNotEqual(result.exit_code, 0)
+        self.assertRegex(result.notice, "^The sandbox was restarted .* The sandbox was suspended.")
+        self.assertNotIn("kept", result.notice)
