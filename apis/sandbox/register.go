@@ -41,6 +41,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SandboxSearch{}, &SandboxPreview{},
 		&SandboxKey{}, &SandboxKeyList{},
 		&SandboxSnapshot{}, &SandboxSnapshotList{}, &SnapshotTake{}, &SnapshotSearch{}, &SnapshotRemove{},
+		&SandboxBuild{}, &SandboxBuildList{}, &BuildStart{}, &BuildProgress{},
 	)
 	return nil
 }

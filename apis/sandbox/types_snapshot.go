@@ -35,6 +35,13 @@ type SandboxSnapshotSpec struct {
 	TTLSeconds      int32
 	Suspension      bool
 	CopyOf          *SnapshotReference
+	Template        *TemplateOrigin
+	Files           string
+}
+
+type TemplateOrigin struct {
+	BuildID string
+	Key     string
 }
 
 type SnapshotOrigin struct {
@@ -71,6 +78,7 @@ type SnapshotInfo struct {
 	Reason    string
 	Message   string
 	Origin    SnapshotOrigin
+	BuildID   string
 	Image     string
 	Bytes     int64
 	CreatedAt metav1.MicroTime
@@ -107,6 +115,7 @@ type SnapshotSearch struct {
 type SnapshotSearchSpec struct {
 	AgentRuntime string
 	Snapshot     string
+	Untagged     string
 	ClaimUID     types.UID
 	Limit        int32
 	Continue     string

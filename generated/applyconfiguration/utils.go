@@ -53,6 +53,12 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.BoundSessionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("BrowserSession"):
 		return &sandboxv1alpha1.BrowserSessionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("BuildLog"):
+		return &sandboxv1alpha1.BuildLogApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("BuildRecipe"):
+		return &sandboxv1alpha1.BuildRecipeApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("BuildStep"):
+		return &sandboxv1alpha1.BuildStepApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClaimReference"):
 		return &sandboxv1alpha1.ClaimReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassConnection"):
@@ -133,6 +139,12 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxAgent"):
 		return &sandboxv1alpha1.SandboxAgentApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxBuild"):
+		return &sandboxv1alpha1.SandboxBuildApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxBuildSpec"):
+		return &sandboxv1alpha1.SandboxBuildSpecApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxBuildStatus"):
+		return &sandboxv1alpha1.SandboxBuildStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxClaim"):
 		return &sandboxv1alpha1.SandboxClaimApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxClaimSpec"):
@@ -211,6 +223,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.StopApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Suspension"):
 		return &sandboxv1alpha1.SuspensionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("TemplateOrigin"):
+		return &sandboxv1alpha1.TemplateOriginApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ToolServer"):
 		return &sandboxv1alpha1.ToolServerApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("TrustTier"):

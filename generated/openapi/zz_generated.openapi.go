@@ -44,6 +44,14 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.BoundConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref),
 		v1alpha1.BoundSession{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundSession(ref),
 		v1alpha1.BrowserSession{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_BrowserSession(ref),
+		v1alpha1.BuildInfo{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildInfo(ref),
+		v1alpha1.BuildLog{}.OpenAPIModelName():                         schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildLog(ref),
+		v1alpha1.BuildProgress{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildProgress(ref),
+		v1alpha1.BuildProgressSpec{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildProgressSpec(ref),
+		v1alpha1.BuildRecipe{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildRecipe(ref),
+		v1alpha1.BuildStart{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStart(ref),
+		v1alpha1.BuildStartSpec{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStartSpec(ref),
+		v1alpha1.BuildStep{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStep(ref),
 		v1alpha1.ClaimReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref),
 		v1alpha1.ClassConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassConnection(ref),
 		v1alpha1.ClassEnrolment{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassEnrolment(ref),
@@ -69,6 +77,8 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.DeclaredMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref),
 		v1alpha1.DeploymentRecord{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeploymentRecord(ref),
 		v1alpha1.Disruption{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref),
+		v1alpha1.Dockerfile{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Dockerfile(ref),
+		v1alpha1.DockerfileInfo{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_DockerfileInfo(ref),
 		v1alpha1.Egress{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_Egress(ref),
 		v1alpha1.Enrolment{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Enrolment(ref),
 		v1alpha1.EnvVar{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_EnvVar(ref),
@@ -97,6 +107,10 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxAcquireSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireSpec(ref),
 		v1alpha1.SandboxAcquireStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref),
 		v1alpha1.SandboxAgent{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAgent(ref),
+		v1alpha1.SandboxBuild{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuild(ref),
+		v1alpha1.SandboxBuildList{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildList(ref),
+		v1alpha1.SandboxBuildSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildSpec(ref),
+		v1alpha1.SandboxBuildStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildStatus(ref),
 		v1alpha1.SandboxClaim{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaim(ref),
 		v1alpha1.SandboxClaimList{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimList(ref),
 		v1alpha1.SandboxClaimSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref),
@@ -171,6 +185,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref),
 		v1alpha1.Stop{}.OpenAPIModelName():                             schema_omnia_sandboxes_apis_sandbox_v1alpha1_Stop(ref),
 		v1alpha1.Suspension{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Suspension(ref),
+		v1alpha1.TemplateOrigin{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_TemplateOrigin(ref),
 		v1alpha1.ToolServer{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref),
 		v1alpha1.TrustTier{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTier(ref),
 		v1alpha1.TrustTierList{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierList(ref),
@@ -1761,6 +1776,512 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BrowserSession(ref common.Refe
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildInfo(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildInfo describes a build to a caller who may not read SandboxBuilds.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"id": {
+						SchemaProps: spec.SchemaProps{
+							Description: "id is the SandboxBuild's object name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is Pending, Running, Ready or Failed.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is the build's status.reason.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message is the build's status.message.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"failedStep": {
+						SchemaProps: spec.SchemaProps{
+							Description: "failedStep is the build's status.failedStep.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"snapshotID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshotID is the ID of the template, once the build is Ready.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"log": {
+						SchemaProps: spec.SchemaProps{
+							Description: "log has lines from the offset that was asked for, or from a later one if those are no longer kept.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.BuildLog{}.OpenAPIModelName()),
+						},
+					},
+					"dockerfile": {
+						SchemaProps: spec.SchemaProps{
+							Description: "dockerfile describes the Dockerfile of a BuildStart.",
+							Ref:         ref(v1alpha1.DockerfileInfo{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"id", "phase"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.BuildLog{}.OpenAPIModelName(), v1alpha1.DockerfileInfo{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildLog(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildLog is a part of a build's log.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"offset": {
+						SchemaProps: spec.SchemaProps{
+							Description: "offset is how many lines precede these.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"lines": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "lines have no control characters other than tabs.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildProgress(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildProgress returns the state and the log of a build at once. It is the request and the response of sandboxbuilds/{id}/progress.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.BuildProgressSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the response. It is ignored in a request.",
+							Ref:         ref(v1alpha1.BuildInfo{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.BuildInfo{}.OpenAPIModelName(), v1alpha1.BuildProgressSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildProgressSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildProgressSpec is a request for the progress of a build.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntime": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntime is the name of the caller's AgentRuntime.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"logOffset": {
+						SchemaProps: spec.SchemaProps{
+							Description: "logOffset is how many lines of the log the caller already has.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"agentRuntime"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildRecipe(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildRecipe is the source of a template, its steps and its start command.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"sandbox": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sandbox names the sandbox of the ToolRegistry in which the steps run. Defaults to the only one, or else to \"base\".",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image is the image to start from. Defaults to the class's.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"snapshot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshot is the name or ID of a snapshot to start from.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"architecture": {
+						SchemaProps: spec.SchemaProps{
+							Description: "architecture, such as amd64, fails the build on a node that has another.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"steps": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "steps run in order. There may be 500.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.BuildStep{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"start": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "start is a program and its arguments. It runs in the background whenever a sandbox starts from the template or is resumed.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"ready": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "ready is a program and its arguments. After start, it is repeated until it succeeds, for at most 40 seconds.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"e2b": {
+						SchemaProps: spec.SchemaProps{
+							Description: "e2b follows E2B's conventions in place of Docker's. Steps begin as the class's user and not as root, copied files belong to the current user, the start command also gets the variables of ARG steps, \"user\" means the class's user unless the image has one of that name, and /bin/bash means /bin/sh in an image without it.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"skipCache": {
+						SchemaProps: spec.SchemaProps{
+							Description: "skipCache runs the steps even if an equal build has done so.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.BuildStep{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStart(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildStart starts a build, for callers who may acquire the sandboxes of its AgentRuntime. It does not wait, and may be repeated. It is the request and the response of sandboxbuilds/{id}/start.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.BuildStartSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the response. It is ignored in a request.",
+							Ref:         ref(v1alpha1.BuildInfo{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.BuildInfo{}.OpenAPIModelName(), v1alpha1.BuildStartSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStartSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildStartSpec is a request for a build. Without a recipe or a dockerfile, the build waits for an hour for a second request that has one. Only the first request sets names, keep and settings.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntime": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntime is the name of the caller's AgentRuntime.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"names": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "names are up to 8 names for the template, as for any snapshot.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"keep": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keep keeps the template until it is deleted. Otherwise it expires as any snapshot does.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"settings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "settings may have cpu, memory, disk and noNetwork, for the build's sandbox. The first three are also the template's defaults.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
+						},
+					},
+					"recipe": {
+						SchemaProps: spec.SchemaProps{
+							Description: "recipe is what to build. Beside a dockerfile, it may only have sandbox and skipCache.",
+							Ref:         ref(v1alpha1.BuildRecipe{}.OpenAPIModelName()),
+						},
+					},
+					"dockerfile": {
+						SchemaProps: spec.SchemaProps{
+							Description: "dockerfile is converted into the recipe.",
+							Ref:         ref(v1alpha1.Dockerfile{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"agentRuntime"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.BuildRecipe{}.OpenAPIModelName(), v1alpha1.Dockerfile{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStep(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildStep is one step of a build. Except for the args of RUN, its args, user and mode are words of a Dockerfile: their quotes, backslashes and variables are evaluated when the step runs.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"instruction": {
+						SchemaProps: spec.SchemaProps{
+							Description: "instruction is RUN, COPY, ENV, ARG, WORKDIR or USER. ARG sets variables for the build only.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"args": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "args are a program and its arguments for RUN, the sources and then the destination for COPY, pairs of a name and a value for ENV and ARG, and one word for WORKDIR and USER.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user replaces the current user for a RUN, and is the owner of the files of a COPY, as USER or USER:GROUP.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"mode": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mode is the octal mode of the files of a COPY. By default they keep their own.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"files": {
+						SchemaProps: spec.SchemaProps{
+							Description: "files is the hash under which the archive with the sources of a COPY was uploaded.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"content": {
+						SchemaProps: spec.SchemaProps{
+							Description: "content takes the place of files. It is the text of a COPY's only source, which args then only names.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"expand": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expand evaluates the variables in content.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"title": {
+						SchemaProps: spec.SchemaProps{
+							Description: "title describes the step in the log and in errors. It does not count for the cache.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"instruction", "args"},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -3262,6 +3783,127 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.Referenc
 		},
 		Dependencies: []string{
 			metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Dockerfile(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Dockerfile is a Dockerfile with one stage, and what it needs.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"text": {
+						SchemaProps: spec.SchemaProps{
+							Description: "text is its content.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"args": {
+						SchemaProps: spec.SchemaProps{
+							Description: "args are the values of its ARGs. They are stored in the SandboxBuild, so they must not be secret.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"files": {
+						SchemaProps: spec.SchemaProps{
+							Description: "files is the hash under which its context was uploaded. A dry run needs none, and returns what to upload.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"noStart": {
+						SchemaProps: spec.SchemaProps{
+							Description: "noStart keeps its ENTRYPOINT and CMD from becoming the start command.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"text"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DockerfileInfo(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "DockerfileInfo is what a client needs to know of a Dockerfile.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"sources": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "sources are the patterns of the paths that it copies from its context. \".\" stands for all.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"entrypoint": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "entrypoint is its ENTRYPOINT, as a program and its arguments.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"cmd": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "cmd is its CMD, in the same form.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -4827,6 +5469,281 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAgent(ref common.Refere
 				Required: []string{"delivery"},
 			},
 		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuild(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxBuild runs steps in a sandbox of an AgentRuntime, and takes a snapshot of the result, which is called a template. Only the server creates and updates it, and deletes it an hour after its end. Deleting it earlier cancels it. The template does not depend on it.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata. The name is the build's ID, a UUID that the caller has chosen.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec describes the build. It is immutable once it has a recipe.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxBuildSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the observed state of the build.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxBuildStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxBuildSpec{}.OpenAPIModelName(), v1alpha1.SandboxBuildStatus{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxBuildList is a list of SandboxBuilds.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the builds.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.SandboxBuild{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxBuild{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxBuildSpec describes a build.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"agentRuntimeRef": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntimeRef names the AgentRuntime, in the build's namespace, that it belongs to.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.AgentRuntimeReference{}.OpenAPIModelName()),
+						},
+					},
+					"agentRuntimeUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntimeUID keeps a later AgentRuntime of the same name from using the build.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"names": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "names are the names of the template. Each gets a snapshot of its own.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"keep": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keep keeps the template until it is deleted.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"settings": {
+						SchemaProps: spec.SchemaProps{
+							Description: "settings are the cpu, memory, disk and noNetwork of the build's sandbox.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
+						},
+					},
+					"recipe": {
+						SchemaProps: spec.SchemaProps{
+							Description: "recipe is what to build. The build is Pending until it has one.",
+							Ref:         ref(v1alpha1.BuildRecipe{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"agentRuntimeRef", "agentRuntimeUID"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.BuildRecipe{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxBuildStatus is the observed state of a build.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is Pending, Running, Ready or Failed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason says what the build is doing, how it got its template, or why it failed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says the same for a person.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"startedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "startedAt is when the build became Running. Of two builds with the same name, the later one's template has it.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"follows": {
+						SchemaProps: spec.SchemaProps{
+							Description: "follows is the ID of an equal build whose result this one shares.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claimName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimName is the name of the claim in which the steps run.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claimUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claimUID is that claim's UID.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"key": {
+						SchemaProps: spec.SchemaProps{
+							Description: "key is a hash of all that the template depends on: the class, its network, the image's digest and the recipe.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"stepsDone": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stepsDone is true once all steps have succeeded.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"failedStep": {
+						SchemaProps: spec.SchemaProps{
+							Description: "failedStep is the number of the step that has failed, counted from 1.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"log": {
+						SchemaProps: spec.SchemaProps{
+							Description: "log is the last 16 KiB of the log, once the steps have ended.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.BuildLog{}.OpenAPIModelName()),
+						},
+					},
+					"snapshotID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "snapshotID is the ID of the template. With several names, it is the first one's.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is when the server deletes the build.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.BuildLog{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -7524,8 +8441,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref common
 					},
 					"copyOf": {
 						SchemaProps: spec.SchemaProps{
-							Description: "copyOf is set if the origin was suspended. The archive is then a copy of this snapshot's.",
+							Description: "copyOf is set if the origin was suspended, or if a template gets a further name. The archive is then a copy of this snapshot's.",
 							Ref:         ref(v1alpha1.SnapshotReference{}.OpenAPIModelName()),
+						},
+					},
+					"template": {
+						SchemaProps: spec.SchemaProps{
+							Description: "template is set if a build has made the snapshot.",
+							Ref:         ref(v1alpha1.TemplateOrigin{}.OpenAPIModelName()),
+						},
+					},
+					"files": {
+						SchemaProps: spec.SchemaProps{
+							Description: "files is set if this is not a snapshot of a sandbox, but an upload for the COPY steps of builds. It is the hash that the caller gave it. No sandbox can start from an upload.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 				},
@@ -7533,7 +8463,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref common
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.SnapshotOrigin{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.SnapshotOrigin{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName(), v1alpha1.TemplateOrigin{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -8964,6 +9894,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotInfo(ref common.Refere
 							Ref:         ref(v1alpha1.SnapshotOrigin{}.OpenAPIModelName()),
 						},
 					},
+					"buildID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "buildID is the ID of the build that has made it, if any.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"image": {
 						SchemaProps: spec.SchemaProps{
 							Description: "image is the origin's image.",
@@ -9161,7 +10098,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemoveSpec(ref common.
 					},
 					"snapshot": {
 						SchemaProps: spec.SchemaProps{
-							Description: "snapshot is the name of a Ready snapshot, or the ID of any. Deleting one that is being taken cancels it.",
+							Description: "snapshot is the name of a Ready snapshot, or the ID of any. Deleting one that is being taken cancels it. It also deletes the finished builds of this name, and the build with this ID, which cancels that.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -9183,7 +10120,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemoveStatus(ref commo
 				Properties: map[string]spec.Schema{
 					"deleted": {
 						SchemaProps: spec.SchemaProps{
-							Description: "deleted is false if the runtime had no such snapshot.",
+							Description: "deleted is false if the runtime had no such snapshot or build.",
 							Default:     false,
 							Type:        []string{"boolean"},
 							Format:      "",
@@ -9265,6 +10202,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotSearchSpec(ref common.
 					"snapshot": {
 						SchemaProps: spec.SchemaProps{
 							Description: "snapshot selects the snapshot with this name or ID.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"untagged": {
+						SchemaProps: spec.SchemaProps{
+							Description: "untagged selects the snapshots that have this name, alone or followed by a colon and a tag.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -9706,6 +10650,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Suspension(ref common.Referenc
 		},
 		Dependencies: []string{
 			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TemplateOrigin(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TemplateOrigin identifies the build that has made a snapshot.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"buildID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "buildID is the SandboxBuild's name. It can be used wherever the snapshot's name can.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"key": {
+						SchemaProps: spec.SchemaProps{
+							Description: "key is the build's status.key. A later build with the same key uses this snapshot, and runs no step.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"buildID", "key"},
+			},
+		},
 	}
 }
 

@@ -54,9 +54,9 @@ func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
 			slices.Contains([]string{"acquire", "enrol", "sync", "undo", "retry", "snapshot"}, info.Subresource)
 }
 
-// isProxied says whether a request is forwarded to a sandbox. Its body is streamed, and never decoded.
+// isProxied says whether a request is forwarded to a sandbox or to the snapshot store. Its body is streamed, and never decoded.
 func isProxied(info *request.RequestInfo) bool {
-	return isOf(info, "sandboxclaims") && info.Subresource == "proxy"
+	return isOf(info, "sandboxclaims", "sandboxbuilds") && info.Subresource == "proxy"
 }
 
 func isOf(info *request.RequestInfo, resources ...string) bool {
@@ -79,7 +79,7 @@ func limitCallers(next http.Handler) http.Handler {
 			}
 			defer open.Return(user.GetName())
 		case isOf(info, "sandboxclaims", "sandboxpools", "sandboxkeys", "projectversions", "agentsessions", "agents",
-			"sandboxsnapshots") && !isProxied(info) && r.Body != nil:
+			"sandboxsnapshots", "sandboxbuilds") && !isProxied(info) && r.Body != nil:
 			if err := limitBody(r, info); err != nil {
 				refuse(w, r, err)
 				return

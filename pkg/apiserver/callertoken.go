@@ -23,7 +23,7 @@ const (
 )
 
 // withCallerToken makes the user of CallerTokenHeader the caller of an acquire, touch, release or search, or of an action
-// on snapshots. So the gateway can act for a caller only while it holds a valid token of that caller.
+// on snapshots or builds. So the gateway can act for a caller only while it holds a valid token of that caller.
 // With any other token the request is refused: it never falls back to the sender's own rights.
 func withCallerToken(ordinary authenticator.Request, known *credentials) authenticator.Request {
 	return authenticator.RequestFunc(func(r *http.Request) (*authenticator.Response, bool, error) {
@@ -63,6 +63,9 @@ func refuseUnverified(next http.Handler) http.Handler {
 
 func takesCallerToken(r *http.Request) bool {
 	info, ok := request.RequestInfoFrom(r.Context())
+	if ok && isOf(info, "sandboxbuilds") {
+		return info.Subresource != ""
+	}
 	return ok && isOf(info, "sandboxclaims", "sandboxsnapshots") &&
 		slices.Contains([]string{"acquire", "touch", "release", "search", "snapshot", "remove"}, info.Subresource)
 }

@@ -43,8 +43,9 @@ type Config struct {
 	// MaxKeep limits a claim's keepUntil.
 	MaxKeep       time.Duration
 	PreviewDomain preview.Domain
-	// MaxSnapshots is how many snapshots a namespace may have.
-	MaxSnapshots int
+	Snapshots     setup.Snapshots
+	// Namespace is where the server and the snapshot store run.
+	Namespace string
 
 	credentials *credentials
 }
@@ -101,6 +102,6 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	return &Config{
 		Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces,
 		ClassPodKeys: o.Platform.ClassKeys, MaxKeep: o.MaxKeep, PreviewDomain: o.PreviewDomain, credentials: known,
-		MaxSnapshots: o.Snapshots.NamespaceCount,
+		Snapshots: o.Snapshots.forControllers(), Namespace: o.Namespace,
 	}, nil
 }

@@ -118,7 +118,7 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 		Host: host, Loopback: config.Generic.LoopbackClientConfig, Namespace: o.Namespace, Election: o.Election,
 		Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
 		Workspaces: o.Workspaces.forControllers(), Network: o.Egress.forControllers(o.ServiceName, resolver), Keys: config.Keys.Ring, Sessions: config.Sessions,
-		MigrateClaim: server.claims.Migrate, Platform: o.Platform.Platform, Snapshots: o.Snapshots.forControllers(),
+		MigrateClaim: server.claims.Migrate, Platform: o.Platform.Platform, Snapshots: config.Snapshots,
 	}
 	controllers.Network.HasDNS = len(nameServers) > 0
 	controllers.Network.Control = o.Egress.control(o.Generic.SecureServing.BindAddress)

@@ -114,7 +114,11 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
-	if s.snapshots, err = records.NewSnapshots(Scheme, completed.RESTOptionsGetter, c.Clock, c.MaxSnapshots); err != nil {
+	if s.snapshots, err = records.NewSnapshots(Scheme, completed.RESTOptionsGetter, c.Clock, c.Snapshots.NamespaceCount); err != nil {
+		return nil, err
+	}
+	builds, err := records.NewBuilds(Scheme, completed.RESTOptionsGetter, c.Snapshots.NamespaceCount)
+	if err != nil {
 		return nil, err
 	}
 	callerKeys, err := sandboxkey.NewREST(sandboxkey.Config{
@@ -132,6 +136,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
 		Sessions: sessions.Find, EnrolmentClass: c.EnrolmentClass, MaxKeep: c.MaxKeep, PreviewDomain: c.PreviewDomain,
 		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables, Namespaces: namespaces, Snapshots: s.snapshots,
+		Builds: builds, Uploads: c.uploads(),
 	})
 	if err != nil {
 		return nil, err
@@ -171,6 +176,10 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"sandboxsnapshots":        s.snapshots,
 		"sandboxsnapshots/search": claims.SearchSnapshots,
 		"sandboxsnapshots/remove": claims.RemoveSnapshot,
+		"sandboxbuilds":           builds,
+		"sandboxbuilds/start":     claims.StartBuild,
+		"sandboxbuilds/progress":  claims.BuildProgress,
+		"sandboxbuilds/proxy":     claims.Upload,
 	})
 	return claims, s.install(claims, resources)
 }

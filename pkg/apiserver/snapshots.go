@@ -1,17 +1,20 @@
 package apiserver
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // SnapshotOptions are the options of snapshots. The help of their flags describes them.
@@ -20,6 +23,7 @@ type SnapshotOptions struct {
 	NamespaceCount         int
 	Timeout, TTL           time.Duration
 	SuspensionRetryTime    time.Duration
+	BuildTimeout           time.Duration
 	TokenFile              string
 }
 
@@ -31,6 +35,7 @@ func defaultSnapshotOptions() SnapshotOptions {
 		Timeout:             10 * time.Minute,
 		TTL:                 168 * time.Hour,
 		SuspensionRetryTime: time.Hour,
+		BuildTimeout:        time.Hour,
 		TokenFile:           "/var/run/secrets/sandbox.omnia/snapshot-store/token",
 	}
 }
@@ -43,6 +48,8 @@ func (o *SnapshotOptions) addFlags(fs *pflag.FlagSet) {
 	fs.DurationVar(&o.TTL, "snapshot-ttl", o.TTL, "How long a snapshot stays after it was last used, unless it is kept.")
 	fs.DurationVar(&o.SuspensionRetryTime, "suspension-retry-time", o.SuspensionRetryTime,
 		"How long the snapshot of a sandbox that is idle or has reached its endAt is retried, before the sandbox ends.")
+	fs.DurationVar(&o.BuildTimeout, "build-timeout", o.BuildTimeout,
+		"How long the build of a template may wait for its sandbox and run its steps.")
 	fs.StringVar(&o.TokenFile, "snapshot-store-token-file", o.TokenFile,
 		"File with a token of the server's ServiceAccount for the audience "+snapshotapi.Audience+".")
 }
@@ -68,13 +75,23 @@ func (o *SnapshotOptions) validate() []error {
 	if o.SuspensionRetryTime < time.Second {
 		errs = append(errs, fmt.Errorf("--suspension-retry-time is %s: it must be at least 1s", o.SuspensionRetryTime))
 	}
+	if o.BuildTimeout < time.Second {
+		errs = append(errs, fmt.Errorf("--build-timeout is %s: it must be at least 1s", o.BuildTimeout))
+	}
 	return errs
 }
 
 func (o *SnapshotOptions) forControllers() setup.Snapshots {
 	limits := lifecycle.SnapshotLimits{
 		MaxBytes: o.MaxSize.Value(), NamespaceBytes: o.NamespaceSize.Value(), Timeout: o.Timeout, TTL: o.TTL,
-		SuspensionRetryTime: o.SuspensionRetryTime,
+		SuspensionRetryTime: o.SuspensionRetryTime, BuildTimeout: o.BuildTimeout, NamespaceCount: o.NamespaceCount,
 	}
 	return setup.Snapshots{SnapshotLimits: limits, TokenFile: o.TokenFile}
+}
+
+func (c *Config) uploads() sandboxclaim.Uploads {
+	store := func(ctx context.Context) (snapshotapi.Client, error) {
+		return c.Snapshots.StoreAt(c.Host.CoreV1().Services(c.Namespace).Get(ctx, snapshotapi.StoreName, metav1.GetOptions{}))
+	}
+	return sandboxclaim.Uploads{Limits: c.Snapshots.SnapshotLimits, Store: store}
 }

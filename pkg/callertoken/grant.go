@@ -51,6 +51,13 @@ type Grant struct {
 	Expires int64 `json:"e,omitempty"`
 	// Renewal is set for a renewal token. It opens nothing, and only keeps the claim in use for calls that have begun.
 	Renewal bool `json:"l,omitempty"`
+	// Files and Expires are set for the token of an upload. It opens no sandbox, and only stores files under this hash.
+	Files string `json:"f,omitempty"`
+}
+
+// UploadGrant returns the grant for the files of a build. Claim is set so that it can be verified as any other.
+func UploadGrant(namespace, runtime, hash string, now time.Time) Grant {
+	return Grant{Namespace: namespace, Runtime: runtime, Claim: "upload", Files: hash, Expires: now.Add(time.Hour).Unix()}
 }
 
 // GrantFor returns the grant of a sandbox's own token.
@@ -75,8 +82,10 @@ func (g Grant) Link(asked v1alpha1.PreviewLinkRequest, now time.Time) Grant {
 // IsLink reports whether the grant opens only one preview.
 func (g Grant) IsLink() bool { return g.Port != 0 }
 
-// Expired reports whether the grant is a link whose time is over.
-func (g Grant) Expired(now time.Time) bool { return g.IsLink() && now.Unix() >= g.Expires }
+// Expired reports whether the grant is a link or an upload whose time is over.
+func (g Grant) Expired(now time.Time) bool {
+	return (g.IsLink() || g.Files != "") && now.Unix() >= g.Expires
+}
 
 // Confine limits an acquire to finding the grant's claim.
 func (g Grant) Confine(spec *v1alpha1.SandboxAcquireSpec) {

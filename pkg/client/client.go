@@ -44,8 +44,9 @@ type Dialer interface {
 type Client struct {
 	claims   sandboxv1alpha1.SandboxClaimInterface
 	versions sandboxv1alpha1.ProjectVersionInterface
-	// snapshots is asked only when it is needed, because a program's own fake clientset may lack it.
+	// These are asked only when they are needed, because a program's own fake clientset may lack them.
 	snapshots sandboxv1alpha1.SandboxSnapshotsGetter
+	builds    sandboxv1alpha1.SandboxBuildsGetter
 	// rest makes the calls that the generated methods cannot: with a header, or without retries. A fake clientset has none.
 	rest      *rest.RESTClient
 	namespace string
@@ -67,7 +68,7 @@ func New(clientset sandboxv1alpha1.SandboxV1alpha1Interface, namespace string) *
 	return &Client{
 		claims: clientset.SandboxClaims(namespace), versions: clientset.ProjectVersions(namespace), rest: restClient, namespace: namespace,
 		Deadline: DefaultDeadline, DialTimeout: DefaultDialTimeout, Dialer: &net.Dialer{Timeout: dialAttemptTimeout}, Clock: clock.RealClock{},
-		snapshots: clientset, callSlack: callSlack,
+		snapshots: clientset, builds: clientset, callSlack: callSlack,
 	}
 }
 

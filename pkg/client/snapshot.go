@@ -184,7 +184,7 @@ func (c *Client) retrySnapshotCall(ctx context.Context, deadline time.Time, call
 		case !apierrors.IsNotFound(err):
 			lastServed = now
 		case now.Sub(lastServed) >= authorizerGrace:
-			return fmt.Errorf("the server may be too old for snapshots, so upgrade all of its replicas: %w", err)
+			return fmt.Errorf("the server may be too old for snapshots and builds, so upgrade all of its replicas: %w", err)
 		}
 		if c.sleep(ctx, min(pauseAfter(err, &delay), deadline.Sub(now))) != nil || !c.Clock.Now().Before(deadline) {
 			return fmt.Errorf("%w; the last call failed: %w", cmp.Or(ctx.Err(), context.DeadlineExceeded), err)

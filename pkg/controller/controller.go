@@ -35,8 +35,10 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/agentsessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/browsersessions"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/builds"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/cachetrim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/enforcement"
@@ -161,6 +163,9 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 	if to.Uncached, err = kubernetes.NewForConfigAndClient(manager.GetConfig(), manager.GetHTTPClient()); err != nil {
 		return fmt.Errorf("making a client of the host cluster: %w", err)
 	}
+	if to.API, err = sandboxv1alpha1.NewForConfigAndClient(own.GetConfig(), own.GetHTTPClient()); err != nil {
+		return fmt.Errorf("making a client of our own group: %w", err)
+	}
 	if err := addControllers(t.Context(), to); err != nil {
 		return err
 	}
@@ -223,7 +228,7 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 	if err := browsersessions.Add(ctx, to); err != nil {
 		return err
 	}
-	if err := snapshots.Add(ctx, to); err != nil {
+	if err := errors.Join(snapshots.Add(ctx, to), builds.Add(ctx, to)); err != nil {
 		return err
 	}
 	if err := issuer.Add(to); err != nil {

@@ -85,6 +85,7 @@ func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler 
 	g.mcp.Register(mux, callers)
 	native.Register(mux, g.Gateway, callers, maxCalls)
 	e2b.Register(mux, e2b.ConfigOf(g.Gateway, callers), edge.Counted)
+	edge.RegisterUpload(mux, g.Gateway, callers)
 	streaming.Register(mux)
 	mux.HandleFunc("GET /{$}", serveRoot)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 // A snapshot gets one attempt, which begins after its phase Running is written. So no two transfers ever write the same
@@ -32,6 +33,8 @@ type SnapshotLimits struct {
 	MaxBytes, NamespaceBytes int64
 	Timeout, TTL             time.Duration
 	SuspensionRetryTime      time.Duration
+	BuildTimeout             time.Duration
+	NamespaceCount           int
 }
 
 // SnapshotID returns the object name of the snapshot that a request is about.
@@ -59,25 +62,29 @@ func SnapshotRefusal(spec *v1alpha1.SandboxSpec) string {
 func NewSnapshot(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, asked v1alpha1.SnapshotTakeSpec,
 	now time.Time) *v1alpha1.SandboxSnapshot {
 	class, chosen := &s.Spec.Class, SettingsOf(&claim.Spec)
+	return newPendingSnapshot(claim.Namespace, SnapshotID(claim, asked.RequestID), v1alpha1.SandboxSnapshotSpec{
+		AgentRuntimeRef: *claim.Spec.AgentRuntimeRef,
+		Name:            asked.Name,
+		Origin: v1alpha1.SnapshotOrigin{
+			ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: claim.Spec.SessionID, Handle: claim.Spec.Handle,
+		},
+		RequestedAt: metav1.MicroTime{Time: now},
+		Settings:    v1alpha1.SandboxSettings{Image: class.Image, CPU: chosen.CPU, Memory: chosen.Memory, Disk: chosen.Disk},
+		FullRoot:    class.FullRoot,
+		User:        userOf(class),
+		Keep:        asked.Keep,
+		TTLSeconds:  asked.TTLSeconds,
+	})
+}
+
+func newPendingSnapshot(namespace, id string, spec v1alpha1.SandboxSnapshotSpec) *v1alpha1.SandboxSnapshot {
 	return &v1alpha1.SandboxSnapshot{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: claim.Namespace, Name: SnapshotID(claim, asked.RequestID),
-			Labels:     map[string]string{v1alpha1.LabelAgentRuntime: claim.RuntimeName()},
+			Namespace: namespace, Name: id,
+			Labels:     map[string]string{v1alpha1.LabelAgentRuntime: spec.AgentRuntimeRef.Name},
 			Finalizers: []string{v1alpha1.FinalizerArchive},
 		},
-		Spec: v1alpha1.SandboxSnapshotSpec{
-			AgentRuntimeRef: *claim.Spec.AgentRuntimeRef,
-			Name:            asked.Name,
-			Origin: v1alpha1.SnapshotOrigin{
-				ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: claim.Spec.SessionID, Handle: claim.Spec.Handle,
-			},
-			RequestedAt: metav1.MicroTime{Time: now},
-			Settings:    v1alpha1.SandboxSettings{Image: class.Image, CPU: chosen.CPU, Memory: chosen.Memory, Disk: chosen.Disk},
-			FullRoot:    class.FullRoot,
-			User:        userOf(class),
-			Keep:        asked.Keep,
-			TTLSeconds:  asked.TTLSeconds,
-		},
+		Spec:   spec,
 		Status: v1alpha1.SandboxSnapshotStatus{Phase: v1alpha1.SnapshotPending},
 	}
 }
@@ -110,7 +117,8 @@ func SplitSuperseded(all []*v1alpha1.SandboxSnapshot) (current, superseded []*v1
 func ToRemove(all []*v1alpha1.SandboxSnapshot, nameOrID string) []*v1alpha1.SandboxSnapshot {
 	var out []*v1alpha1.SandboxSnapshot
 	for _, snapshot := range slices.Backward(slices.SortedFunc(slices.Values(all), newestFirst)) {
-		if snapshot.Name == nameOrID && snapshot.DeletionTimestamp == nil || snapshot.IsCalled(nameOrID) && snapshot.Usable() {
+		hasID := snapshot.Name == nameOrID || snapshot.Template().BuildID == nameOrID && !snapshot.Status.Phase.Ended()
+		if hasID && snapshot.DeletionTimestamp == nil || snapshot.IsCalled(nameOrID) && snapshot.Usable() {
 			out = append(out, snapshot)
 		}
 	}
@@ -127,9 +135,11 @@ type Transfer struct {
 	Done    bool
 	Failure *TransferFailure
 
-	// The rest is set when a snapshot has been taken.
+	// These are set when a snapshot has been taken.
 	SHA256, ImageID string
 	StartedAt       time.Time
+	// Steps is set when the steps of a build have ended, or its time is over.
+	Steps snapshotapi.BuildState
 }
 
 // TransferFailure has a reason of the API and its message.
@@ -157,7 +167,7 @@ func (f SnapshotFacts) NextStatus() v1alpha1.SandboxSnapshotStatus {
 	switch {
 	case status.Phase == v1alpha1.SnapshotReady && f.InUse:
 		return f.renewed()
-	case status.Phase.Ended():
+	case status.Phase.Ended(), f.Snapshot.Spec.Files != "": // the replica that receives an upload writes its status
 		return status
 	case transfer.Failure != nil:
 		return f.failed(transfer.Failure.Reason, transfer.Failure.Message)

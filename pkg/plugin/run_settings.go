@@ -21,16 +21,22 @@ type settingsFlags struct {
 	noNetwork                bool
 }
 
+const ifAllowed = ", if the class's allowedSettings cover it"
+
 func (s *settingsFlags) addFlags(flags *pflag.FlagSet) {
-	const allowed = ", if the class's allowedSettings cover it"
 	flags.StringArrayVarP(&s.env, "env", "e", nil, "Set the environment variable `NAME=VALUE` in the sandbox. "+
 		"NAME alone copies its local value. May be repeated")
-	flags.StringVar(&s.image, "image", "", "Use this image"+allowed)
-	flags.StringVar(&s.cpu, "cpu", "", "Use this CPU limit, such as 2 or 500m"+allowed)
-	flags.StringVar(&s.memory, "memory", "", "Use this memory limit, such as 2Gi"+allowed)
-	flags.StringVar(&s.disk, "disk", "", "Use this disk limit, such as 10Gi"+allowed)
+	flags.StringVar(&s.image, "image", "", "Use this image"+ifAllowed)
 	flags.StringVar(&s.snapshot, "snapshot", "",
 		"Start with the files and the image of the snapshot with this `NAME` or ID")
+	s.addSizeFlags(flags)
+}
+
+// addSizeFlags adds the flags that a build has too.
+func (s *settingsFlags) addSizeFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&s.cpu, "cpu", "", "Use this CPU limit, such as 2 or 500m"+ifAllowed)
+	flags.StringVar(&s.memory, "memory", "", "Use this memory limit, such as 2Gi"+ifAllowed)
+	flags.StringVar(&s.disk, "disk", "", "Use this disk limit, such as 10Gi"+ifAllowed)
 	flags.BoolVar(&s.noNetwork, "no-network", false,
 		"Give the sandbox none of the Connections, Services and DNS of its class")
 }
@@ -43,7 +49,7 @@ func (s *settingsFlags) settings(flags *pflag.FlagSet) (*v1alpha1.SandboxSetting
 	}
 	out := &v1alpha1.SandboxSettings{Image: s.image, NoNetwork: s.noNetwork, Snapshot: s.snapshot}
 	var envErr, imageErr, cpuErr, memoryErr, diskErr error
-	out.Variables, envErr = variablesOf(s.env)
+	out.Variables, envErr = variablesOf("--env", s.env)
 	if flags.Changed("image") {
 		imageErr = checkImage(s.image)
 	}
@@ -65,15 +71,15 @@ func (s *settingsFlags) settings(flags *pflag.FlagSet) (*v1alpha1.SandboxSetting
 	return out, nil
 }
 
-// variablesOf returns the variables of the flags --env.
-func variablesOf(flags []string) (map[string]string, error) {
+// variablesOf returns the variables of a repeated flag such as --env.
+func variablesOf(flagName string, flags []string) (map[string]string, error) {
 	variables := map[string]string{}
 	for _, flag := range flags {
 		name, value, given := strings.Cut(flag, "=")
 		if !given {
 			if value, given = os.LookupEnv(name); !given {
-				return nil, fmt.Errorf("--env names %.40q, which is not set in your environment: set it, or write NAME=VALUE",
-					name)
+				return nil, fmt.Errorf("%s names %.40q, which is not set in your environment: set it, or write NAME=VALUE",
+					flagName, name)
 			}
 		}
 		variables[name] = value

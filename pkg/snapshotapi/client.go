@@ -43,6 +43,13 @@ func (c Client) Restore(ctx context.Context, order Restore, progress func(bytes 
 	return err
 }
 
+// Upload stores all of an archive or nothing, and returns once that is durable. It ignores the order's source.
+func (c Client) Upload(ctx context.Context, order Take, archive io.Reader) (Archive, error) {
+	encoded, _ := json.Marshal(order) // strings and numbers cannot fail
+	last, err := c.exchange(ctx, UploadPath, http.Header{OrderHeader: {string(encoded)}}, archive, func(int64) {})
+	return Archive{Bytes: last.Bytes, SHA256: last.SHA256}, err
+}
+
 // Delete removes an archive, and whatever is left of an attempt to take it.
 func (c Client) Delete(ctx context.Context, key Key) error {
 	_, err := c.send(ctx, DeletePath, key, func(int64) {})
@@ -58,7 +65,13 @@ func CauseOf(err error) Cause {
 }
 
 func (c Client) send(ctx context.Context, path string, order any, progress func(int64)) (Report, error) {
-	response, err := c.post(ctx, path, order)
+	body, _ := json.Marshal(order) // strings and numbers cannot fail
+	return c.exchange(ctx, path, http.Header{}, bytes.NewReader(body), progress)
+}
+
+func (c Client) exchange(ctx context.Context, path string, header http.Header, body io.Reader,
+	progress func(int64)) (Report, error) {
+	response, err := c.post(ctx, path, header, body)
 	if err != nil {
 		return Report{}, err
 	}
@@ -80,16 +93,16 @@ func (c Client) send(ctx context.Context, path string, order any, progress func(
 	}
 }
 
-func (c Client) post(ctx context.Context, path string, order any) (*http.Response, error) {
+func (c Client) post(ctx context.Context, path string, header http.Header, body io.Reader) (*http.Response, error) {
 	token, err := os.ReadFile(c.TokenFile)
 	if err != nil {
 		return nil, Errorf(StoreFailed, "the server has no token for the snapshot store: %v", err)
 	}
-	body, _ := json.Marshal(order) // strings and numbers cannot fail
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.Address+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.Address+path, body)
 	if err != nil {
 		return nil, Errorf(StoreFailed, "the snapshot store has no valid address: %v", err)
 	}
+	request.Header = header
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	response, err := transport.RoundTrip(request)
 	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" {

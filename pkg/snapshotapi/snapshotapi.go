@@ -22,6 +22,12 @@ const (
 	DeletePath  = "/delete"
 )
 
+// UploadPath takes a POST whose body is the archive itself, with a Take as JSON in OrderHeader. It answers with one Report.
+const (
+	UploadPath  = "/upload"
+	OrderHeader = "Omnia-Order"
+)
+
 // Key identifies an archive by its SandboxSnapshot. It is the order for DeletePath, which succeeds if there is none.
 type Key struct {
 	Namespace string `json:"namespace"`
@@ -75,8 +81,12 @@ type Restore struct {
 	Pod     Pod     `json:"pod"`
 	Archive Archive `json:"archive"`
 	// KeepVolumes leaves the pod's volumes as they are, because they have survived a restart of its container.
-	KeepVolumes    bool  `json:"keepVolumes,omitempty"`
-	TimeoutSeconds int64 `json:"timeoutSeconds"`
+	KeepVolumes bool `json:"keepVolumes,omitempty"`
+	// NoStart keeps the start command of a template from running.
+	NoStart bool `json:"noStart,omitempty"`
+	// Files is set if the archive is an upload for a build. It then goes to BuildFilesPath, under this hash.
+	Files          string `json:"files,omitempty"`
+	TimeoutSeconds int64  `json:"timeoutSeconds"`
 }
 
 // Report is one line of the store's answer. The last has Done or Error, and the others report progress.
@@ -142,12 +152,15 @@ const ArchivePath = "/snapshot"
 // with the text of its body. Both answer 204, also if they come after a later suspension and so have no effect.
 const SuspensionPath = "/suspension"
 
-// The query parameters of both routes.
+// The query parameters of the tool server's routes.
 const (
 	SandboxParameter     = "sandbox"     // Pod.Sandbox
 	RestartsParameter    = "restarts"    // Take.Restarts, for a GET
 	SnapshotParameter    = "snapshot"    // Key.UID, for a PUT
 	KeepVolumesParameter = "keepVolumes" // Restore.KeepVolumes, for a PUT
+	NoStartParameter     = "noStart"     // Restore.NoStart, for a PUT
+	FilesParameter       = "files"       // Restore.Files
+	OffsetParameter      = "offset"      // how many lines of a build's log the caller has
 	SuspensionParameter  = "suspension"  // a positive number, which is larger for a later suspension
 )
 

@@ -41,13 +41,13 @@ type store struct {
 
 // job is an order that has been read and found valid.
 type job struct {
-	// order is take, restore or delete.
+	// order is take, upload, restore or delete.
 	order   string
 	key     snapshotapi.Key
 	timeout time.Duration
 	// isTransfer is false for a delete, which is always admitted because it makes space.
 	isTransfer bool
-	// run adds the bytes that it moves to progress. Only a take returns an archive.
+	// run adds the bytes that it moves to progress. Only a take and an upload return an archive.
 	run func(ctx context.Context, progress *atomic.Int64) (snapshotapi.Archive, error)
 }
 
@@ -56,6 +56,7 @@ func (s *store) handler() http.Handler {
 	mux.Handle("POST "+snapshotapi.TakePath, route(s, s.takeJob))
 	mux.Handle("POST "+snapshotapi.RestorePath, route(s, s.restoreJob))
 	mux.Handle("POST "+snapshotapi.DeletePath, route(s, s.deleteJob))
+	mux.HandleFunc("POST "+snapshotapi.UploadPath, s.serveUpload)
 	return s.onlyForServer(mux)
 }
 
@@ -98,15 +99,20 @@ func route[Order any](s *store, plan func(Order) (job, error)) http.HandlerFunc 
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		if !s.admit(planned) {
-			s.metrics.orders.WithLabelValues(planned.order, string(snapshotapi.Busy)).Inc()
-			http.Error(w, "too many snapshots are being taken or restored at once", http.StatusTooManyRequests)
-			return
-		}
-		last := s.supervise(r.Context(), w, planned)
-		s.release(planned) // before the server learns of the end, and sends its next order
-		report(w, last)
+		s.serve(w, r, planned, func(progress snapshotapi.Report) { report(w, progress) })
 	}
+}
+
+// serve runs a job if it is admitted, and answers with its last report.
+func (s *store) serve(w http.ResponseWriter, r *http.Request, j job, onProgress func(snapshotapi.Report)) {
+	if !s.admit(j) {
+		s.metrics.orders.WithLabelValues(j.order, string(snapshotapi.Busy)).Inc()
+		http.Error(w, "too many snapshots are being taken or restored at once", http.StatusTooManyRequests)
+		return
+	}
+	last := s.supervise(r.Context(), j, onProgress)
+	s.release(j) // before the server learns of the end, and sends its next order
+	report(w, last)
 }
 
 func (s *store) admit(j job) bool {
@@ -129,7 +135,7 @@ func (s *store) release(j job) {
 
 // supervise runs a job, reports its progress, and cancels it if it takes too long or stalls. It returns the last report
 // once the job has ended.
-func (s *store) supervise(ctx context.Context, w http.ResponseWriter, j job) snapshotapi.Report {
+func (s *store) supervise(ctx context.Context, j job, onProgress func(snapshotapi.Report)) snapshotapi.Report {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ticker := s.clock.NewTicker(reportInterval)
@@ -156,7 +162,7 @@ func (s *store) supervise(ctx context.Context, w http.ResponseWriter, j job) sna
 		case s.clock.Since(lastMoved) >= stallTimeout:
 			cancel(snapshotapi.Errorf(snapshotapi.Interrupted, "the %s made no progress for %s", j.order, stallTimeout))
 		}
-		report(w, snapshotapi.Report{Bytes: reported})
+		onProgress(snapshotapi.Report{Bytes: reported})
 	}
 }
 

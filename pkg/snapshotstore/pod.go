@@ -92,7 +92,14 @@ func putArchive(ctx context.Context, order snapshotapi.Restore, archive io.Reade
 	if order.KeepVolumes {
 		query.Set(snapshotapi.KeepVolumesParameter, "true")
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, order.Pod.URL(snapshotapi.ArchivePath, query), archive)
+	if order.NoStart {
+		query.Set(snapshotapi.NoStartParameter, "true")
+	}
+	target := order.Pod.URL(snapshotapi.ArchivePath, query)
+	if order.Files != "" {
+		target = order.Pod.URL(snapshotapi.BuildFilesPath, url.Values{snapshotapi.FilesParameter: {order.Files}})
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, target, archive)
 	if err != nil {
 		return err
 	}

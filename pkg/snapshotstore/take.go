@@ -24,14 +24,20 @@ func (s *store) takeJob(order snapshotapi.Take) (job, error) {
 		timeout:    time.Duration(order.TimeoutSeconds) * time.Second,
 		isTransfer: true,
 		run: func(ctx context.Context, progress *atomic.Int64) (snapshotapi.Archive, error) {
-			return s.take(ctx, order, progress)
+			open := func(ctx context.Context) (io.ReadCloser, error) { return s.openSource(ctx, order) }
+			return s.take(ctx, order, open, progress)
 		},
 	}, validateTake(order)
 }
 
+// opener opens the source of an archive.
+type opener func(context.Context) (io.ReadCloser, error)
+
 // take never replaces a finished archive, because a server may already have recorded its hash. It describes that one
 // instead, so an order whose answer was lost can be repeated.
-func (s *store) take(ctx context.Context, order snapshotapi.Take, progress *atomic.Int64) (snapshotapi.Archive, error) {
+func (s *store) take(
+	ctx context.Context, order snapshotapi.Take, open opener, progress *atomic.Int64,
+) (snapshotapi.Archive, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	release, err := s.writers.acquire(ctx, order.Key, func() {
@@ -41,7 +47,7 @@ func (s *store) take(ctx context.Context, order snapshotapi.Take, progress *atom
 		return snapshotapi.Archive{}, err
 	}
 	defer release()
-	archive, err := s.findOrFetch(ctx, order, progress)
+	archive, err := s.findOrFetch(ctx, order, open, progress)
 	if err != nil && ctx.Err() != nil {
 		return snapshotapi.Archive{}, cancellation(ctx)
 	}
@@ -49,14 +55,14 @@ func (s *store) take(ctx context.Context, order snapshotapi.Take, progress *atom
 }
 
 func (s *store) findOrFetch(
-	ctx context.Context, order snapshotapi.Take, progress *atomic.Int64,
+	ctx context.Context, order snapshotapi.Take, open opener, progress *atomic.Int64,
 ) (snapshotapi.Archive, error) {
 	if err := s.storage.abortUploads(ctx, order.Key); err != nil {
 		return snapshotapi.Archive{}, err
 	}
 	finished, _, err := s.storage.open(ctx, order.Key)
 	if errors.Is(err, errNoArchive) {
-		return s.fetch(ctx, order, progress)
+		return s.fetch(ctx, order, open, progress)
 	}
 	if err != nil {
 		return snapshotapi.Archive{}, err
@@ -65,9 +71,9 @@ func (s *store) findOrFetch(
 	return copyAndHash(ctx, io.Discard, finished, order.MaxBytes, progress)
 }
 
-// fetch stores the pod's archive, or nothing.
+// fetch stores the source's archive, or nothing.
 func (s *store) fetch(
-	ctx context.Context, order snapshotapi.Take, progress *atomic.Int64,
+	ctx context.Context, order snapshotapi.Take, open opener, progress *atomic.Int64,
 ) (_ snapshotapi.Archive, err error) {
 	target, err := s.storage.create(ctx, order.Key)
 	if err != nil {
@@ -81,7 +87,7 @@ func (s *store) fetch(
 			klog.FromContext(ctx).Error(err, "An incomplete archive could not be removed")
 		}
 	}()
-	source, err := s.openSource(ctx, order)
+	source, err := open(ctx)
 	if err != nil {
 		return snapshotapi.Archive{}, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/template"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
@@ -27,13 +28,17 @@ func Exec(args []string) error {
 	}
 	ofClaim := loadVariables(variablesFile, false)
 	ofE2B := loadVariables(e2bVariablesFile, false)
+	ofTemplate := template.Load(templateFile)
 	var runner *process.Runner
 	if settings := loadFullRoot(fullRootFile); settings == nil {
-		runner = newRunner(workdir, ofClaim, ofE2B)
+		runner = ofTemplate.Runner(newRunner(workdir, ofClaim, ofE2B))
+		if ofTemplate.Workdir != "" && os.Chdir(ofTemplate.Workdir) == nil {
+			workdir = ofTemplate.Workdir
+		}
 	} else {
-		runner = settings.newRunner(ofClaim, ofE2B).Default()
-		if workdir == settings.ContainerDir && os.Chdir(settings.Workdir) == nil {
-			workdir = settings.Workdir
+		runner = ofTemplate.Runner(settings.newRunner(ofClaim, ofE2B)).Default()
+		if workdir == settings.ContainerDir && os.Chdir(runner.Files.Workdir) == nil {
+			workdir = runner.Files.Workdir
 		}
 		if err := become(runner.Files.User); err != nil {
 			return fmt.Errorf("switching to the user %s: %w", runner.Files.User.Name, err)

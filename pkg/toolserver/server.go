@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"sync"
 	"syscall"
 	"time"
 
@@ -22,7 +23,9 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/build"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/callers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
@@ -32,6 +35,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/metrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/template"
 )
 
 const (
@@ -93,6 +97,13 @@ type server struct {
 	processes      *process.Table
 	interpreter    *interpreter.Interpreter
 	snapshots      *snapshot.Service // nil without snapshots
+	template       *template.Current
+	maxSaved       int64
+	// switching is held while a template replaces the runner, and all that depends on it. No request runs meanwhile.
+	switching sync.Mutex
+	// gated serves the routes that wait for snapshots. renewGated builds it for the current runner.
+	gated      http.Handler
+	renewGated func()
 	// calls holds a token for each running call, and largeMessage one for the request whose turn it is.
 	calls, largeMessage chan struct{}
 	requests            stateless.Requests
@@ -147,6 +158,8 @@ func (o Options) Run(ctx context.Context) error {
 
 // stop kills the background processes and the code contexts.
 func (s *server) stop() {
+	s.switching.Lock()
+	defer s.switching.Unlock()
 	s.interpreter.Close()
 	for _, p := range s.processes.Running() {
 		_ = p.Signal(syscall.SIGKILL) // it may have ended
@@ -179,28 +192,46 @@ func newServer(o Options) (*server, error) {
 		e2bVariables:   loadVariables(onlyInSandbox(e2bVariablesFile), false),
 		defaultTimeout: cmp.Or(o.DefaultTimeout, defaultTimeout),
 		maxOutput:      min(max(o.MaxOutput, 0), maxContent),
+		maxSaved:       o.MaxSaved,
 		heartbeat:      heartbeatInterval,
 		memory:         memory.NewWatch(os.DirFS("/")),
 		calls:          make(chan struct{}, maxCalls),
 		largeMessage:   make(chan struct{}, 1),
 	}
-	var err error
-	if s.runner, err = o.defaultRunner(s.variables, s.e2bVariables); err != nil {
+	runner, err := o.defaultRunner(s.variables, s.e2bVariables)
+	if err != nil {
 		return nil, err
 	}
-	if s.snapshots, err = o.newSnapshots(); err != nil {
+	runner.Shell = runner.FindShell(o.Shell)
+	runner.KernelKills = s.memory.KernelKills
+	s.processes = &process.Table{Runner: runner}
+	s.useRunner(runner)
+	s.template = &template.Current{
+		Base: runner, Processes: s.processes, File: onlyInSandbox(templateFile), OnAdopt: s.switchRunner,
+	}
+	if s.snapshots, err = o.newSnapshots(s.template); err != nil {
 		return nil, err
 	}
-	s.runner.Shell = s.runner.FindShell(o.Shell)
-	s.runner.KernelKills = s.memory.KernelKills
-	s.files = s.runner.Files
-	s.saved = filesystem.NewSavedOutputs(savedOutputFolder, o.MaxSaved, s.files.User)
-	s.processes = &process.Table{Runner: s.runner}
-	s.interpreter = interpreter.New(s.runner, s.memory)
 	own := cgroup.Open(os.DirFS("/"))
-	cores := func() float64 { return usableCores(own, s.runner.Env) }
+	cores := func() float64 { return usableCores(own, runner.Env) }
 	s.metrics = metrics.NewRecorder(own, cores, &metrics.Disk{Path: o.Disk, Limit: o.DiskLimit})
 	return s, nil
+}
+
+// useRunner sets the Runner of the default user, and what depends on it.
+func (s *server) useRunner(runner *process.Runner) {
+	s.runner = runner
+	s.files = runner.Files
+	s.saved = filesystem.NewSavedOutputs(savedOutputFolder, s.maxSaved, s.files.User)
+	s.interpreter = interpreter.New(runner, s.memory)
+}
+
+// switchRunner gives later requests the user, folder and variables of a template. The tools' descriptions name them too.
+func (s *server) switchRunner(runner *process.Runner) {
+	s.switching.Lock()
+	defer s.switching.Unlock()
+	s.useRunner(runner)
+	s.renewGated()
 }
 
 // defaultRunner prepares the container for commands, and returns the Runner of the default user.
@@ -242,6 +273,27 @@ func onlyInSandbox(file string) string {
 }
 
 func (s *server) handler(serving context.Context) http.Handler {
+	s.renewGated = func() { s.gated = s.fronts(serving) }
+	s.renewGated()
+	mux := http.NewServeMux()
+	if s.snapshots == nil {
+		mux.Handle("/", s.gated)
+	} else {
+		builder, own := build.New(serving, s.template), s.snapshots.RefuseOtherSandboxes
+		gated := http.NewServeMux()
+		gated.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { s.gated.ServeHTTP(w, r) })
+		gated.Handle("PUT "+snapshotapi.BuildFilesPath, own(builder.ReceiveFiles))
+		gated.Handle("PUT "+snapshotapi.BuildPath, own(builder.Start))
+		s.snapshots.Register(mux, gated)
+		mux.Handle("GET "+snapshotapi.BuildPath, own(builder.Report))
+	}
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
+	mux.Handle("PUT /variables", s.variables)
+	return refuseWebPages(noteE2B(s.e2bVariables, mux))
+}
+
+// fronts serves MCP and the routes of package front.
+func (s *server) fronts(serving context.Context) http.Handler {
 	tools := s.tools(serving)
 	// The SDK's check of the Host header would refuse a proxy that dials localhost. refuseWebPages takes its place.
 	options := &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}
@@ -251,12 +303,5 @@ func (s *server) handler(serving context.Context) http.Handler {
 		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
 	}).Register(mux)
-	if s.snapshots != nil { // The routes so far wait for snapshots, and those that follow do not.
-		gated := mux
-		mux = http.NewServeMux()
-		s.snapshots.Register(mux, gated)
-	}
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.Handle("PUT /variables", s.variables)
-	return refuseWebPages(noteE2B(s.e2bVariables, mux))
+	return mux
 }

@@ -11,12 +11,15 @@ import (
 // stateFolder is in the pod's memory, and survives a restart of the container.
 const stateFolder = "/dev/shm"
 
+// templateFile has the settings of the sandbox's template, for Exec.
+const templateFile = stateFolder + "/.sandbox-template"
+
 // notInSnapshots has the tool server's own files, among them the claim's variables. /dev is usually a mount anyway.
 // The settings of sudo and apt follow from the new sandbox's class and Connections, and not from the snapshot's.
 var notInSnapshots = []string{"/dev", stateFolder, savedOutputFolder, sudoersFile, aptSettingsOfImage}
 
 // newSnapshots returns nil for a sandbox without snapshots.
-func (o Options) newSnapshots() (*snapshot.Service, error) {
+func (o Options) newSnapshots(template snapshot.Template) (*snapshot.Service, error) {
 	switch {
 	case o.Snapshots == "" && (o.AwaitSnapshot || len(o.SnapshotVolumes) > 0):
 		return nil, errors.New("--await-snapshot and --snapshot-volume need --snapshots: add it, or leave them out")
@@ -29,6 +32,8 @@ func (o Options) newSnapshots() (*snapshot.Service, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--snapshot-volume: %w: give the path at which a volume is mounted", err)
 	}
-	config := snapshot.Config{Sandbox: o.Snapshots, Tree: tree, Await: o.AwaitSnapshot, StateDir: stateFolder}
+	config := snapshot.Config{
+		Sandbox: o.Snapshots, Tree: tree, Await: o.AwaitSnapshot, StateDir: stateFolder, Template: template,
+	}
 	return snapshot.New(config), nil
 }

@@ -61,6 +61,9 @@ var snapshotKind = kind[*sandbox.SandboxSnapshot]{
 		if s.Spec.Suspension {
 			knownAs = "<suspension>"
 		}
+		if s.Spec.Files != "" {
+			knownAs = "<upload>"
+		}
 		return []any{
 			s.Name, knownAs, s.Spec.AgentRuntimeRef.Name, s.Spec.Origin.SessionID,
 			printing.Phase(string(s.Status.Phase), s.DeletionTimestamp), units.FormatSize(s.Status.Bytes), age,
@@ -110,6 +113,15 @@ func (s *Snapshots) OfRuntime(ctx context.Context, uid types.UID) ([]*v1alpha1.S
 	return out, err
 }
 
+// Bytes returns the size of all archives of the namespace.
+func (s *Snapshots) Bytes(ctx context.Context) (total int64, _ error) {
+	all, err := s.list(ctx, txn.FromStore)
+	for i := range all {
+		total += all[i].Status.Bytes
+	}
+	return total, err
+}
+
 func (s *Snapshots) list(ctx context.Context, version string) ([]sandbox.SandboxSnapshot, error) {
 	list, err := s.List(s.own(ctx), &internalversion.ListOptions{ResourceVersion: version})
 	if err != nil {
@@ -118,8 +130,8 @@ func (s *Snapshots) list(ctx context.Context, version string) ([]sandbox.Sandbox
 	return list.(*sandbox.SandboxSnapshotList).Items, nil
 }
 
-// Add creates a snapshot unless it exists, or its namespace has too many. Creates that race may exceed the limit.
-// The snapshots of suspensions do not count, because the limits on claims already bound them.
+// Add creates a snapshot unless it exists, or its namespace has too many, and fills in its metadata. Creates that race
+// may exceed the limit. The snapshots of suspensions do not count: the limits on claims already bound them.
 func (s *Snapshots) Add(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot, options *metav1.CreateOptions) error {
 	existing, err := s.list(ctx, txn.FromStore)
 	if err != nil {
@@ -131,14 +143,19 @@ func (s *Snapshots) Add(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot,
 			"a namespace may have %d snapshots (the server's --snapshot-namespace-count): delete some, and end the "+
 				"sandboxes that started from them", s.maxCount)
 	}
-	hub := &sandbox.SandboxSnapshot{}
-	if err := v1alpha1.Convert_v1alpha1_SandboxSnapshot_To_sandbox_SandboxSnapshot(snapshot, hub, nil); err != nil {
-		return fmt.Errorf("converting a snapshot: %w", err)
-	}
-	if _, err = s.Create(s.own(ctx), hub, rest.ValidateAllObjectFunc, options); apierrors.IsAlreadyExists(err) {
+	created, err := s.Create(s.own(ctx), internalSnapshot(snapshot), rest.ValidateAllObjectFunc, options)
+	if apierrors.IsAlreadyExists(err) {
 		return nil
 	}
+	if err == nil {
+		snapshot.ObjectMeta = created.(*sandbox.SandboxSnapshot).ObjectMeta
+	}
 	return err
+}
+
+// Replace updates a snapshot, unless it has changed since it was read.
+func (s *Snapshots) Replace(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) error {
+	return s.replace(ctx, snapshot.Name, internalSnapshot(snapshot))
 }
 
 // Await returns a snapshot when it has ended or is being deleted, or as it was last seen if the call may wait no longer.
@@ -153,14 +170,10 @@ func (s *Snapshots) Await(ctx context.Context, id string, longest time.Duration)
 	return versionedSnapshot(await(ctx, s.REST, s.waits, found.(*sandbox.SandboxSnapshot), longest, over)), nil
 }
 
-// Remove deletes a snapshot, unless it has gone already.
-func (s *Snapshots) Remove(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot, dryRun []string) error {
-	options := &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(snapshot.UID)), DryRun: dryRun}
-	_, _, err := s.Delete(s.own(ctx), snapshot.Name, rest.ValidateAllObjectFunc, options)
-	if apierrors.IsNotFound(err) {
-		return nil
-	}
-	return err
+func internalSnapshot(in *v1alpha1.SandboxSnapshot) *sandbox.SandboxSnapshot {
+	out := &sandbox.SandboxSnapshot{}
+	_ = v1alpha1.Convert_v1alpha1_SandboxSnapshot_To_sandbox_SandboxSnapshot(in, out, nil) // both have the same fields
+	return out
 }
 
 func versionedSnapshot(in *sandbox.SandboxSnapshot) *v1alpha1.SandboxSnapshot {

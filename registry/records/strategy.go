@@ -1,6 +1,6 @@
 // Package records is the registry of the kinds that only the server writes. Two record what lies on a workspace volume: WorkspaceDirectories (directory.go)
 // and ProjectVersions (version.go), with the actions that start a promotion (promote.go, actions.go). ConnectionSessions (session.go) record who has signed
-// in, and SandboxSnapshots (snapshot.go) what the snapshot store holds.
+// in, SandboxSnapshots (snapshot.go) what the snapshot store holds, and SandboxBuilds (build.go) what is to become one.
 // The package refuses to touch a file, which controller/workspace has done, and to open a session.
 package records
 
@@ -68,6 +68,22 @@ func (r *REST) own(ctx context.Context) context.Context {
 		IsResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: v1alpha1.SchemeGroupVersion.Version,
 		Resource: r.DefaultQualifiedResource.Resource, Namespace: request.NamespaceValue(ctx),
 	})
+}
+
+// Remove deletes a record for the server, unless it has gone already.
+func (r *REST) Remove(ctx context.Context, record metav1.Object, dryRun []string) error {
+	options := &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(record.GetUID())), DryRun: dryRun}
+	_, _, err := r.Delete(r.own(ctx), record.GetName(), rest.ValidateAllObjectFunc, options)
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+func (r *REST) replace(ctx context.Context, name string, record runtime.Object) error {
+	_, _, err := r.Update(r.own(ctx), name, rest.DefaultUpdatedObjectInfo(record), rest.ValidateAllObjectFunc,
+		rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+	return err
 }
 
 func newREST[T runtime.Object](scheme *runtime.Scheme, getter generic.RESTOptionsGetter, of kind[T]) (*REST, error) {

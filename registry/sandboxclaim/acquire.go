@@ -143,12 +143,8 @@ func checkBody(ctx context.Context, kind, name string, body runtime.Object, errs
 // begin looks up what the handle names. It refuses all that can be refused without reading claims.
 func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRuntime, name string, spec *sandbox.SandboxAcquireSpec,
 	options *metav1.CreateOptions) (*acquisition, error) {
-	if owner.Invalid != "" {
-		return nil, invalidConfiguration(owner.Invalid)
-	}
-	if !owner.SandboxesEnabled() {
-		return nil, refusal.New(v1alpha1.StatusReasonSandboxesDisabled, "",
-			"AgentRuntime %s/%s may not have sandboxes: set its spec.sandbox.enabled to true", owner.Namespace, owner.Name)
+	if err := checkEnabled(owner); err != nil {
+		return nil, err
 	}
 	declared, err := r.declaredSandbox(ctx, owner, spec.Handle)
 	if err != nil {
@@ -190,6 +186,17 @@ func (r *AcquireREST) begin(ctx context.Context, owner *omniav1alpha1.AgentRunti
 			dryRun:          dryrun.IsDryRun(options.DryRun),
 		},
 	}, nil
+}
+
+func checkEnabled(owner *omniav1alpha1.AgentRuntime) error {
+	if owner.Invalid != "" {
+		return invalidConfiguration(owner.Invalid)
+	}
+	if !owner.SandboxesEnabled() {
+		return refusal.New(v1alpha1.StatusReasonSandboxesDisabled, "",
+			"AgentRuntime %s/%s may not have sandboxes: set its spec.sandbox.enabled to true", owner.Namespace, owner.Name)
+	}
+	return nil
 }
 
 // declaredSandbox is the sandbox of the ToolRegistry that the handle names.

@@ -18,6 +18,9 @@ var errBeyondGrant = apierrors.NewForbidden(sandbox.Resource("sandboxclaims"), "
 // grantAllows reports whether a sandbox's token, a link or a renewal token may send this body. It compares the spec
 // with a copy of only the allowed fields, so a new field or action is refused until it is listed here.
 func grantAllows(grant *callertoken.Grant, name string, body runtime.Object) bool {
+	if grant.Files != "" {
+		return false
+	}
 	switch body := body.(type) {
 	case *sandbox.SandboxAcquire:
 		return !grant.Renewal && equality.Semantic.DeepEqual(body.Spec, allowedAcquire(grant, &body.Spec))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -24,12 +25,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
-// snapshotActions is what the three actions on snapshots share. Whoever may acquire for a runtime may use them.
+// snapshotActions is what the actions on snapshots and builds share. Whoever may acquire for a runtime may use them.
 type snapshotActions struct {
 	claims    *claims
 	callers   *callers
+	classes   ClassFinder
 	sandboxes SandboxFinder
 	snapshots *records.Snapshots
+	builds    *records.Builds
 }
 
 func (snapshotActions) Destroy() {} // the main resource destroys the store
@@ -112,10 +115,14 @@ func (r *SnapshotTakeREST) start(ctx context.Context, claim *sandbox.SandboxClai
 		return nil, err
 	}
 	snapshot.Spec.AgentRuntimeUID = owner.UID
-	snapshot.OwnerReferences = []metav1.OwnerReference{{
+	snapshot.OwnerReferences = ownedBy(owner)
+	return snapshot, r.snapshots.Add(ctx, snapshot, options)
+}
+
+func ownedBy(owner *omniav1alpha1.AgentRuntime) []metav1.OwnerReference {
+	return []metav1.OwnerReference{{
 		APIVersion: omniav1alpha1.SchemeGroupVersion.String(), Kind: "AgentRuntime", Name: owner.Name, UID: owner.UID,
 	}}
-	return snapshot, r.snapshots.Add(ctx, snapshot, options)
 }
 
 func (r *SnapshotSearchREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
@@ -128,13 +135,15 @@ func (r *SnapshotSearchREST) Create(ctx context.Context, name string, obj runtim
 		return nil, err
 	}
 	spec := &body.Spec
-	all, err := r.ofRuntime(ctx, spec.AgentRuntime)
+	_, all, err := r.ofRuntime(ctx, spec.AgentRuntime)
 	if err != nil {
 		return nil, err
 	}
 	found, _ := lifecycle.SplitSuperseded(all)
 	found = slices.DeleteFunc(found, func(s *v1alpha1.SandboxSnapshot) bool {
-		return spec.Snapshot != "" && !s.IsCalled(spec.Snapshot) || spec.ClaimUID != "" && spec.ClaimUID != s.Spec.Origin.ClaimUID
+		untagged, _, _ := strings.Cut(s.Spec.Name, ":")
+		return spec.Snapshot != "" && !s.IsCalled(spec.Snapshot) || spec.Untagged != "" && spec.Untagged != untagged ||
+			spec.ClaimUID != "" && spec.ClaimUID != s.Spec.Origin.ClaimUID
 	})
 	positionOf := func(s *v1alpha1.SandboxSnapshot) position { return position{s.Spec.RequestedAt.UnixMicro(), s.UID} }
 	body.ManagedFields = nil
@@ -155,12 +164,14 @@ func (r *SnapshotRemoveREST) Create(ctx context.Context, name string, obj runtim
 	if err := checkBody(ctx, "SnapshotRemove", name, body, validation.ValidateSnapshotRemove(body), admit); err != nil {
 		return nil, err
 	}
-	all, err := r.ofRuntime(ctx, body.Spec.AgentRuntime)
+	owner, all, err := r.ofRuntime(ctx, body.Spec.AgentRuntime)
 	if err != nil {
 		return nil, err
 	}
 	body.ManagedFields = nil
-	body.Status.Deleted = false
+	if body.Status.Deleted, err = r.removeBuilds(ctx, owner, body.Spec.Snapshot, options.DryRun); err != nil {
+		return nil, err
+	}
 	for _, snapshot := range lifecycle.ToRemove(all, body.Spec.Snapshot) {
 		if err := r.snapshots.Remove(ctx, snapshot, options.DryRun); err != nil {
 			return nil, err
@@ -170,13 +181,15 @@ func (r *SnapshotRemoveREST) Create(ctx context.Context, name string, obj runtim
 	return body, nil
 }
 
-// ofRuntime returns the snapshots of a runtime for which the caller may act.
-func (a snapshotActions) ofRuntime(ctx context.Context, name string) ([]*v1alpha1.SandboxSnapshot, error) {
+// ofRuntime returns a runtime for which the caller may act, and its snapshots.
+func (a snapshotActions) ofRuntime(ctx context.Context,
+	name string) (*omniav1alpha1.AgentRuntime, []*v1alpha1.SandboxSnapshot, error) {
 	owner, err := a.callers.authorize(ctx, request.NamespaceValue(ctx), name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return a.snapshots.OfRuntime(ctx, owner.UID)
+	all, err := a.snapshots.OfRuntime(ctx, owner.UID)
+	return owner, all, err
 }
 
 func internalSnapshotInfo(snapshot *v1alpha1.SandboxSnapshot) *sandbox.SnapshotInfo {

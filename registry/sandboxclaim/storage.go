@@ -48,6 +48,8 @@ type Config struct {
 	Sandboxes      SandboxFinder
 	Workspaces     Workspaces
 	Snapshots      *records.Snapshots
+	Builds         *records.Builds
+	Uploads        Uploads
 	MaxKeep        time.Duration // how far ahead keepUntil may be
 	PreviewDomain  preview.Domain
 	// SendVariables gives the tool server at an address the variables of its claim.
@@ -75,6 +77,9 @@ type Storage struct {
 	TakeSnapshot    *SnapshotTakeREST
 	SearchSnapshots *SnapshotSearchREST
 	RemoveSnapshot  *SnapshotRemoveREST
+	StartBuild      *BuildStartREST
+	BuildProgress   *BuildProgressREST
+	Upload          *UploadREST
 
 	writes *claims
 }
@@ -141,7 +146,10 @@ func NewStorage(cfg Config) (*Storage, error) {
 	touch := &TouchREST{
 		claims: writes, callers: callers, pods: cfg.Pods, finding: fairshare.New[string](maxFinding), variables: variables, grants: grants, maxKeep: cfg.MaxKeep,
 	}
-	snapshots := snapshotActions{claims: writes, callers: callers, sandboxes: cfg.Sandboxes, snapshots: cfg.Snapshots}
+	snapshots := snapshotActions{
+		claims: writes, callers: callers, classes: cfg.Classes, sandboxes: cfg.Sandboxes,
+		snapshots: cfg.Snapshots, builds: cfg.Builds,
+	}
 	return &Storage{
 		Claims: &REST{store},
 		Status: &status.REST{Store: &statusStore},
@@ -164,6 +172,9 @@ func NewStorage(cfg Config) (*Storage, error) {
 		TakeSnapshot:    &SnapshotTakeREST{snapshots},
 		SearchSnapshots: &SnapshotSearchREST{snapshots},
 		RemoveSnapshot:  &SnapshotRemoveREST{snapshots},
+		StartBuild:      &BuildStartREST{snapshots},
+		BuildProgress:   &BuildProgressREST{snapshots, cfg.Pods, fairshare.New[string](maxLogReads)},
+		Upload:          &UploadREST{snapshots, cfg.Uploads, grants},
 		Waiters:         waiters,
 		writes:          writes,
 	}, nil

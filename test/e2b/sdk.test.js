@@ -171,7 +171,7 @@ test("getMetrics", async () => {
 test("what is not supported says what to use", async () => {
   await assert.rejects(sandbox.createSnapshot(), /snapshots/);
   await assert.rejects(sandbox.updateNetwork({ denyOut: ["0.0.0.0/0"] }), /kubectl sandbox allow/);
-  await assert.rejects(Template.build(Template().fromImage("example.com/image"), "any"), /SandboxClass/);
+  await assert.rejects(Template.build(Template().fromImage("example.com/image"), "any"), /init --snapshots/);
   await assert.rejects(Volume.create("any"), /workspace/);
   await assert.rejects(Sandbox.create({ volumeMounts: { "/data": "any" } }), /workspace/);
   await assert.rejects(Sandbox.create("shell", { mcp: { any: {} } }), /MCP gateway is not supported/);

@@ -157,6 +157,7 @@ func (c *Cluster) uninstall(ctx context.Context, overlay string) error {
 	for _, step := range [][]string{
 		// Nobody acquires any more; then the sandboxes go while there is still somebody who knows whose they are.
 		{"delete", "clusterrole", "omnia-sandboxes:acquire", "--ignore-not-found"},
+		{"delete", "sandboxbuilds.sandbox.omnia", "--all", "--all-namespaces"},
 		{"delete", "sandboxpools.sandbox.omnia", "--all", "--all-namespaces"},
 		{"delete", "agentsessions.sandbox.omnia", "--all", "--all-namespaces"},
 		{"delete", "connections.sandbox.omnia", "--all", "--all-namespaces"},

@@ -46,6 +46,11 @@ func FuzzSandboxSnapshot(f *testing.F) {
 	fuzzKind(f, "SandboxSnapshot")
 }
 
+func FuzzSandboxBuild(f *testing.F) {
+	f.Add([]byte(`{"spec":{"names":["a"],"recipe":{"steps":[{"instruction":"RUN","args":["id"]}]}},"status":{"log":{"lines":["a"]}}}`))
+	fuzzKind(f, "SandboxBuild")
+}
+
 func FuzzWorkspaceDirectory(f *testing.F) {
 	f.Add([]byte(`{"spec":{"mount":{"role":"session"}},"status":{"previous":{"mount":{"role":"scratch"}},"missing":{"count":1}}}`))
 	fuzzKind(f, "WorkspaceDirectory")

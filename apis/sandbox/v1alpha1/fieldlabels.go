@@ -40,11 +40,15 @@ var SnapshotFieldLabels = []string{
 	"metadata.name", "metadata.namespace", "spec.agentRuntimeRef.name", "spec.name", "status.phase",
 }
 
+// BuildFieldLabels are the field selectors that a list or watch of SandboxBuilds accepts.
+var BuildFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.agentRuntimeRef.name", "status.phase"}
+
 func addFieldLabelConversions(scheme *runtime.Scheme) error {
 	for kind, accepted := range map[string][]string{
 		"SandboxClaim": ClaimFieldLabels, "Sandbox": SandboxFieldLabels, SandboxPoolKind: PoolFieldLabels,
 		"WorkspaceDirectory": DirectoryFieldLabels, "ProjectVersion": VersionFieldLabels, AgentSessionKind: SessionFieldLabels,
 		"ConnectionSession": ConnectionSessionFieldLabels, SandboxSnapshotKind: SnapshotFieldLabels,
+		SandboxBuildKind: BuildFieldLabels,
 	} {
 		err := scheme.AddFieldLabelConversionFunc(SchemeGroupVersion.WithKind(kind), func(label, value string) (string, string, error) {
 			if !slices.Contains(accepted, label) {

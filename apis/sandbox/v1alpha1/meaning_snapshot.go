@@ -5,7 +5,7 @@ func (s *SandboxSnapshot) RuntimeName() string { return s.Spec.AgentRuntimeRef.N
 
 // Usable reports whether a new claim can start from the snapshot.
 func (s *SandboxSnapshot) Usable() bool {
-	return s.Status.Phase == SnapshotReady && s.DeletionTimestamp == nil && !s.Spec.Suspension
+	return s.Status.Phase == SnapshotReady && s.DeletionTimestamp == nil && !s.Spec.Suspension && s.Spec.Files == ""
 }
 
 // Snapshot returns the snapshot that a new container of the claim gets; nil if there is none.
@@ -16,9 +16,17 @@ func (c *SandboxClaim) Snapshot() *SnapshotReference {
 	return c.Spec.SnapshotRef
 }
 
-// IsCalled reports whether a text is the snapshot's ID, or the name that it was given.
+// IsCalled reports whether a text is the snapshot's ID, the name that it was given, or the ID of its build.
 func (s *SandboxSnapshot) IsCalled(text string) bool {
-	return text != "" && (text == s.Name || text == s.Spec.Name)
+	return text != "" && (text == s.Name || text == s.Spec.Name || text == s.Template().BuildID)
+}
+
+// Template returns spec.template, which is empty unless a build has made the snapshot.
+func (s *SandboxSnapshot) Template() TemplateOrigin {
+	if s.Spec.Template == nil {
+		return TemplateOrigin{}
+	}
+	return *s.Spec.Template
 }
 
 // Info describes the snapshot to a caller.
@@ -26,7 +34,7 @@ func (s *SandboxSnapshot) Info() SnapshotInfo {
 	return SnapshotInfo{
 		ID: s.Name, Name: s.Spec.Name, Origin: s.Spec.Origin, Image: s.Spec.Settings.Image, CreatedAt: s.Spec.RequestedAt,
 		Phase: s.Status.Phase, Reason: s.Status.Reason, Message: s.Status.Message, Bytes: s.Status.Bytes,
-		ExpiresAt: s.Status.ExpiresAt,
+		ExpiresAt: s.Status.ExpiresAt, BuildID: s.Template().BuildID,
 	}
 }
 

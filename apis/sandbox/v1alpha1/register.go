@@ -42,6 +42,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SandboxSearch{}, &SandboxPreview{},
 		&SandboxKey{}, &SandboxKeyList{},
 		&SandboxSnapshot{}, &SandboxSnapshotList{}, &SnapshotTake{}, &SnapshotSearch{}, &SnapshotRemove{},
+		&SandboxBuild{}, &SandboxBuildList{}, &BuildStart{}, &BuildProgress{},
 	)
 	metav1.AddToGroupVersion(scheme, SchemeGroupVersion)
 	return nil

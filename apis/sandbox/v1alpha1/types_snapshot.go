@@ -78,9 +78,25 @@ type SandboxSnapshotSpec struct {
 	// agentRuntimeUID, and is deleted when the claim ends or has been suspended again.
 	// +optional
 	Suspension bool `json:"suspension,omitempty"`
-	// copyOf is set if the origin was suspended. The archive is then a copy of this snapshot's.
+	// copyOf is set if the origin was suspended, or if a template gets a further name. The archive is then a copy of
+	// this snapshot's.
 	// +optional
 	CopyOf *SnapshotReference `json:"copyOf,omitempty"`
+	// template is set if a build has made the snapshot.
+	// +optional
+	Template *TemplateOrigin `json:"template,omitempty"`
+	// files is set if this is not a snapshot of a sandbox, but an upload for the COPY steps of builds. It is the hash
+	// that the caller gave it. No sandbox can start from an upload.
+	// +optional
+	Files string `json:"files,omitempty"`
+}
+
+// TemplateOrigin identifies the build that has made a snapshot.
+type TemplateOrigin struct {
+	// buildID is the SandboxBuild's name. It can be used wherever the snapshot's name can.
+	BuildID string `json:"buildID"`
+	// key is the build's status.key. A later build with the same key uses this snapshot, and runs no step.
+	Key string `json:"key"`
 }
 
 // SnapshotOrigin identifies the sandbox that a snapshot is taken from.
@@ -168,6 +184,9 @@ type SnapshotInfo struct {
 	Message string `json:"message,omitempty"`
 	// origin is the sandbox that it is taken from.
 	Origin SnapshotOrigin `json:"origin"`
+	// buildID is the ID of the build that has made it, if any.
+	// +optional
+	BuildID string `json:"buildID,omitempty"`
 	// image is the origin's image.
 	Image string `json:"image"`
 	// bytes is the snapshot's status.bytes.
@@ -247,6 +266,9 @@ type SnapshotSearchSpec struct {
 	// snapshot selects the snapshot with this name or ID.
 	// +optional
 	Snapshot string `json:"snapshot,omitempty"`
+	// untagged selects the snapshots that have this name, alone or followed by a colon and a tag.
+	// +optional
+	Untagged string `json:"untagged,omitempty"`
 	// claimUID selects the snapshots that were taken from the claim with this UID.
 	// +optional
 	ClaimUID types.UID `json:"claimUID,omitempty"`
@@ -291,12 +313,13 @@ type SnapshotRemove struct {
 type SnapshotRemoveSpec struct {
 	// agentRuntime is the name of the caller's AgentRuntime.
 	AgentRuntime string `json:"agentRuntime"`
-	// snapshot is the name of a Ready snapshot, or the ID of any. Deleting one that is being taken cancels it.
+	// snapshot is the name of a Ready snapshot, or the ID of any. Deleting one that is being taken cancels it. It also
+	// deletes the finished builds of this name, and the build with this ID, which cancels that.
 	Snapshot string `json:"snapshot"`
 }
 
 // SnapshotRemoveStatus is the response to a SnapshotRemove.
 type SnapshotRemoveStatus struct {
-	// deleted is false if the runtime had no such snapshot.
+	// deleted is false if the runtime had no such snapshot or build.
 	Deleted bool `json:"deleted"`
 }

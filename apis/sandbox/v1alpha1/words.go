@@ -219,6 +219,18 @@ const (
 	ReasonTimedOut         = "TimedOut"         // Failed: it took longer than the server's --snapshot-timeout.
 )
 
+// Reasons of a SandboxBuild. The reason can also be Archiving, TimedOut, that of a snapshot that has failed, or that with
+// which its acquire was refused.
+const (
+	ReasonWaitingForRecipe  = "WaitingForRecipe"  // Pending: the caller has not sent the steps yet.
+	ReasonWaitingForBuild   = "WaitingForBuild"   // Running: an equal build is running, whose result this one will share.
+	ReasonWaitingForSandbox = "WaitingForSandbox" // Running: its sandbox is queued or starting.
+	ReasonBuilding          = "Building"          // Running: its steps are running.
+	ReasonBuilt             = "Built"             // Ready: its steps have made the template.
+	ReasonCached            = "Cached"            // Ready: an equal build had already made the template.
+	ReasonStepFailed        = "StepFailed"        // Failed: the message names the step.
+)
+
 // Condition types of ProjectVersions.
 const (
 	ConditionComplete = "Complete" // true once the phase is Completed.
@@ -405,7 +417,7 @@ const (
 const (
 	// 422: the class has no snapshots, or the sandbox has a browser session.
 	StatusReasonSnapshotsUnavailable metav1.StatusReason = "SnapshotsUnavailable"
-	StatusReasonMaxSnapshots         metav1.StatusReason = "MaxSnapshots" // 403: the namespace has too many snapshots.
+	StatusReasonMaxSnapshots         metav1.StatusReason = "MaxSnapshots" // 403: the namespace has too many snapshots or builds.
 	// 404: the runtime has no Ready snapshot with this name or ID.
 	StatusReasonSnapshotNotFound metav1.StatusReason = "SnapshotNotFound"
 	// 422: the class has no snapshots, or has another user or fullRoot than the snapshot, or the request names another image.

@@ -246,6 +246,86 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*BuildInfo)(nil), (*sandbox.BuildInfo)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BuildInfo_To_sandbox_BuildInfo(a.(*BuildInfo), b.(*sandbox.BuildInfo), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BuildInfo)(nil), (*BuildInfo)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BuildInfo_To_v1alpha1_BuildInfo(a.(*sandbox.BuildInfo), b.(*BuildInfo), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*BuildLog)(nil), (*sandbox.BuildLog)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BuildLog_To_sandbox_BuildLog(a.(*BuildLog), b.(*sandbox.BuildLog), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BuildLog)(nil), (*BuildLog)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BuildLog_To_v1alpha1_BuildLog(a.(*sandbox.BuildLog), b.(*BuildLog), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*BuildProgress)(nil), (*sandbox.BuildProgress)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BuildProgress_To_sandbox_BuildProgress(a.(*BuildProgress), b.(*sandbox.BuildProgress), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BuildProgress)(nil), (*BuildProgress)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BuildProgress_To_v1alpha1_BuildProgress(a.(*sandbox.BuildProgress), b.(*BuildProgress), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*BuildProgressSpec)(nil), (*sandbox.BuildProgressSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BuildProgressSpec_To_sandbox_BuildProgressSpec(a.(*BuildProgressSpec), b.(*sandbox.BuildProgressSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BuildProgressSpec)(nil), (*BuildProgressSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BuildProgressSpec_To_v1alpha1_BuildProgressSpec(a.(*sandbox.BuildProgressSpec), b.(*BuildProgressSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*BuildRecipe)(nil), (*sandbox.BuildRecipe)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BuildRecipe_To_sandbox_BuildRecipe(a.(*BuildRecipe), b.(*sandbox.BuildRecipe), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BuildRecipe)(nil), (*BuildRecipe)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BuildRecipe_To_v1alpha1_BuildRecipe(a.(*sandbox.BuildRecipe), b.(*BuildRecipe), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*BuildStart)(nil), (*sandbox.BuildStart)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BuildStart_To_sandbox_BuildStart(a.(*BuildStart), b.(*sandbox.BuildStart), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BuildStart)(nil), (*BuildStart)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BuildStart_To_v1alpha1_BuildStart(a.(*sandbox.BuildStart), b.(*BuildStart), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*BuildStartSpec)(nil), (*sandbox.BuildStartSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BuildStartSpec_To_sandbox_BuildStartSpec(a.(*BuildStartSpec), b.(*sandbox.BuildStartSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BuildStartSpec)(nil), (*BuildStartSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BuildStartSpec_To_v1alpha1_BuildStartSpec(a.(*sandbox.BuildStartSpec), b.(*BuildStartSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*BuildStep)(nil), (*sandbox.BuildStep)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_BuildStep_To_sandbox_BuildStep(a.(*BuildStep), b.(*sandbox.BuildStep), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.BuildStep)(nil), (*BuildStep)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_BuildStep_To_v1alpha1_BuildStep(a.(*sandbox.BuildStep), b.(*BuildStep), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ClaimReference)(nil), (*sandbox.ClaimReference)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ClaimReference_To_sandbox_ClaimReference(a.(*ClaimReference), b.(*sandbox.ClaimReference), scope)
 	}); err != nil {
@@ -493,6 +573,26 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.Disruption)(nil), (*Disruption)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_Disruption_To_v1alpha1_Disruption(a.(*sandbox.Disruption), b.(*Disruption), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*Dockerfile)(nil), (*sandbox.Dockerfile)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_Dockerfile_To_sandbox_Dockerfile(a.(*Dockerfile), b.(*sandbox.Dockerfile), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.Dockerfile)(nil), (*Dockerfile)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_Dockerfile_To_v1alpha1_Dockerfile(a.(*sandbox.Dockerfile), b.(*Dockerfile), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*DockerfileInfo)(nil), (*sandbox.DockerfileInfo)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_DockerfileInfo_To_sandbox_DockerfileInfo(a.(*DockerfileInfo), b.(*sandbox.DockerfileInfo), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.DockerfileInfo)(nil), (*DockerfileInfo)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_DockerfileInfo_To_v1alpha1_DockerfileInfo(a.(*sandbox.DockerfileInfo), b.(*DockerfileInfo), scope)
 	}); err != nil {
 		return err
 	}
@@ -773,6 +873,46 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}
 	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxAgent)(nil), (*SandboxAgent)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent(a.(*sandbox.SandboxAgent), b.(*SandboxAgent), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxBuild)(nil), (*sandbox.SandboxBuild)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxBuild_To_sandbox_SandboxBuild(a.(*SandboxBuild), b.(*sandbox.SandboxBuild), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxBuild)(nil), (*SandboxBuild)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxBuild_To_v1alpha1_SandboxBuild(a.(*sandbox.SandboxBuild), b.(*SandboxBuild), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxBuildList)(nil), (*sandbox.SandboxBuildList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxBuildList_To_sandbox_SandboxBuildList(a.(*SandboxBuildList), b.(*sandbox.SandboxBuildList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxBuildList)(nil), (*SandboxBuildList)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxBuildList_To_v1alpha1_SandboxBuildList(a.(*sandbox.SandboxBuildList), b.(*SandboxBuildList), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxBuildSpec)(nil), (*sandbox.SandboxBuildSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxBuildSpec_To_sandbox_SandboxBuildSpec(a.(*SandboxBuildSpec), b.(*sandbox.SandboxBuildSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxBuildSpec)(nil), (*SandboxBuildSpec)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxBuildSpec_To_v1alpha1_SandboxBuildSpec(a.(*sandbox.SandboxBuildSpec), b.(*SandboxBuildSpec), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*SandboxBuildStatus)(nil), (*sandbox.SandboxBuildStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_SandboxBuildStatus_To_sandbox_SandboxBuildStatus(a.(*SandboxBuildStatus), b.(*sandbox.SandboxBuildStatus), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.SandboxBuildStatus)(nil), (*SandboxBuildStatus)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_SandboxBuildStatus_To_v1alpha1_SandboxBuildStatus(a.(*sandbox.SandboxBuildStatus), b.(*SandboxBuildStatus), scope)
 	}); err != nil {
 		return err
 	}
@@ -1516,6 +1656,16 @@ func RegisterConversions(s *runtime.Scheme) error {
 	}); err != nil {
 		return err
 	}
+	if err := s.AddGeneratedConversionFunc((*TemplateOrigin)(nil), (*sandbox.TemplateOrigin)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_v1alpha1_TemplateOrigin_To_sandbox_TemplateOrigin(a.(*TemplateOrigin), b.(*sandbox.TemplateOrigin), scope)
+	}); err != nil {
+		return err
+	}
+	if err := s.AddGeneratedConversionFunc((*sandbox.TemplateOrigin)(nil), (*TemplateOrigin)(nil), func(a, b interface{}, scope conversion.Scope) error {
+		return Convert_sandbox_TemplateOrigin_To_v1alpha1_TemplateOrigin(a.(*sandbox.TemplateOrigin), b.(*TemplateOrigin), scope)
+	}); err != nil {
+		return err
+	}
 	if err := s.AddGeneratedConversionFunc((*ToolServer)(nil), (*sandbox.ToolServer)(nil), func(a, b interface{}, scope conversion.Scope) error {
 		return Convert_v1alpha1_ToolServer_To_sandbox_ToolServer(a.(*ToolServer), b.(*sandbox.ToolServer), scope)
 	}); err != nil {
@@ -2140,6 +2290,182 @@ func Convert_sandbox_BrowserSession_To_v1alpha1_BrowserSession(in *sandbox.Brows
 	return autoConvert_sandbox_BrowserSession_To_v1alpha1_BrowserSession(in, out, s)
 }
 
+func autoConvert_v1alpha1_BuildInfo_To_sandbox_BuildInfo(in *BuildInfo, out *sandbox.BuildInfo, s conversion.Scope) error {
+	*out = *(*sandbox.BuildInfo)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BuildInfo_To_sandbox_BuildInfo is an autogenerated conversion function.
+func Convert_v1alpha1_BuildInfo_To_sandbox_BuildInfo(in *BuildInfo, out *sandbox.BuildInfo, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BuildInfo_To_sandbox_BuildInfo(in, out, s)
+}
+
+func autoConvert_sandbox_BuildInfo_To_v1alpha1_BuildInfo(in *sandbox.BuildInfo, out *BuildInfo, s conversion.Scope) error {
+	*out = *(*BuildInfo)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BuildInfo_To_v1alpha1_BuildInfo is an autogenerated conversion function.
+func Convert_sandbox_BuildInfo_To_v1alpha1_BuildInfo(in *sandbox.BuildInfo, out *BuildInfo, s conversion.Scope) error {
+	return autoConvert_sandbox_BuildInfo_To_v1alpha1_BuildInfo(in, out, s)
+}
+
+func autoConvert_v1alpha1_BuildLog_To_sandbox_BuildLog(in *BuildLog, out *sandbox.BuildLog, s conversion.Scope) error {
+	*out = *(*sandbox.BuildLog)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BuildLog_To_sandbox_BuildLog is an autogenerated conversion function.
+func Convert_v1alpha1_BuildLog_To_sandbox_BuildLog(in *BuildLog, out *sandbox.BuildLog, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BuildLog_To_sandbox_BuildLog(in, out, s)
+}
+
+func autoConvert_sandbox_BuildLog_To_v1alpha1_BuildLog(in *sandbox.BuildLog, out *BuildLog, s conversion.Scope) error {
+	*out = *(*BuildLog)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BuildLog_To_v1alpha1_BuildLog is an autogenerated conversion function.
+func Convert_sandbox_BuildLog_To_v1alpha1_BuildLog(in *sandbox.BuildLog, out *BuildLog, s conversion.Scope) error {
+	return autoConvert_sandbox_BuildLog_To_v1alpha1_BuildLog(in, out, s)
+}
+
+func autoConvert_v1alpha1_BuildProgress_To_sandbox_BuildProgress(in *BuildProgress, out *sandbox.BuildProgress, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_BuildProgressSpec_To_sandbox_BuildProgressSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	out.Status = (*sandbox.BuildInfo)(unsafe.Pointer(in.Status))
+	return nil
+}
+
+// Convert_v1alpha1_BuildProgress_To_sandbox_BuildProgress is an autogenerated conversion function.
+func Convert_v1alpha1_BuildProgress_To_sandbox_BuildProgress(in *BuildProgress, out *sandbox.BuildProgress, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BuildProgress_To_sandbox_BuildProgress(in, out, s)
+}
+
+func autoConvert_sandbox_BuildProgress_To_v1alpha1_BuildProgress(in *sandbox.BuildProgress, out *BuildProgress, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_BuildProgressSpec_To_v1alpha1_BuildProgressSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	out.Status = (*BuildInfo)(unsafe.Pointer(in.Status))
+	return nil
+}
+
+// Convert_sandbox_BuildProgress_To_v1alpha1_BuildProgress is an autogenerated conversion function.
+func Convert_sandbox_BuildProgress_To_v1alpha1_BuildProgress(in *sandbox.BuildProgress, out *BuildProgress, s conversion.Scope) error {
+	return autoConvert_sandbox_BuildProgress_To_v1alpha1_BuildProgress(in, out, s)
+}
+
+func autoConvert_v1alpha1_BuildProgressSpec_To_sandbox_BuildProgressSpec(in *BuildProgressSpec, out *sandbox.BuildProgressSpec, s conversion.Scope) error {
+	*out = *(*sandbox.BuildProgressSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BuildProgressSpec_To_sandbox_BuildProgressSpec is an autogenerated conversion function.
+func Convert_v1alpha1_BuildProgressSpec_To_sandbox_BuildProgressSpec(in *BuildProgressSpec, out *sandbox.BuildProgressSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BuildProgressSpec_To_sandbox_BuildProgressSpec(in, out, s)
+}
+
+func autoConvert_sandbox_BuildProgressSpec_To_v1alpha1_BuildProgressSpec(in *sandbox.BuildProgressSpec, out *BuildProgressSpec, s conversion.Scope) error {
+	*out = *(*BuildProgressSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BuildProgressSpec_To_v1alpha1_BuildProgressSpec is an autogenerated conversion function.
+func Convert_sandbox_BuildProgressSpec_To_v1alpha1_BuildProgressSpec(in *sandbox.BuildProgressSpec, out *BuildProgressSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_BuildProgressSpec_To_v1alpha1_BuildProgressSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_BuildRecipe_To_sandbox_BuildRecipe(in *BuildRecipe, out *sandbox.BuildRecipe, s conversion.Scope) error {
+	*out = *(*sandbox.BuildRecipe)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BuildRecipe_To_sandbox_BuildRecipe is an autogenerated conversion function.
+func Convert_v1alpha1_BuildRecipe_To_sandbox_BuildRecipe(in *BuildRecipe, out *sandbox.BuildRecipe, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BuildRecipe_To_sandbox_BuildRecipe(in, out, s)
+}
+
+func autoConvert_sandbox_BuildRecipe_To_v1alpha1_BuildRecipe(in *sandbox.BuildRecipe, out *BuildRecipe, s conversion.Scope) error {
+	*out = *(*BuildRecipe)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BuildRecipe_To_v1alpha1_BuildRecipe is an autogenerated conversion function.
+func Convert_sandbox_BuildRecipe_To_v1alpha1_BuildRecipe(in *sandbox.BuildRecipe, out *BuildRecipe, s conversion.Scope) error {
+	return autoConvert_sandbox_BuildRecipe_To_v1alpha1_BuildRecipe(in, out, s)
+}
+
+func autoConvert_v1alpha1_BuildStart_To_sandbox_BuildStart(in *BuildStart, out *sandbox.BuildStart, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_BuildStartSpec_To_sandbox_BuildStartSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	out.Status = (*sandbox.BuildInfo)(unsafe.Pointer(in.Status))
+	return nil
+}
+
+// Convert_v1alpha1_BuildStart_To_sandbox_BuildStart is an autogenerated conversion function.
+func Convert_v1alpha1_BuildStart_To_sandbox_BuildStart(in *BuildStart, out *sandbox.BuildStart, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BuildStart_To_sandbox_BuildStart(in, out, s)
+}
+
+func autoConvert_sandbox_BuildStart_To_v1alpha1_BuildStart(in *sandbox.BuildStart, out *BuildStart, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_BuildStartSpec_To_v1alpha1_BuildStartSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	out.Status = (*BuildInfo)(unsafe.Pointer(in.Status))
+	return nil
+}
+
+// Convert_sandbox_BuildStart_To_v1alpha1_BuildStart is an autogenerated conversion function.
+func Convert_sandbox_BuildStart_To_v1alpha1_BuildStart(in *sandbox.BuildStart, out *BuildStart, s conversion.Scope) error {
+	return autoConvert_sandbox_BuildStart_To_v1alpha1_BuildStart(in, out, s)
+}
+
+func autoConvert_v1alpha1_BuildStartSpec_To_sandbox_BuildStartSpec(in *BuildStartSpec, out *sandbox.BuildStartSpec, s conversion.Scope) error {
+	*out = *(*sandbox.BuildStartSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BuildStartSpec_To_sandbox_BuildStartSpec is an autogenerated conversion function.
+func Convert_v1alpha1_BuildStartSpec_To_sandbox_BuildStartSpec(in *BuildStartSpec, out *sandbox.BuildStartSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BuildStartSpec_To_sandbox_BuildStartSpec(in, out, s)
+}
+
+func autoConvert_sandbox_BuildStartSpec_To_v1alpha1_BuildStartSpec(in *sandbox.BuildStartSpec, out *BuildStartSpec, s conversion.Scope) error {
+	*out = *(*BuildStartSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BuildStartSpec_To_v1alpha1_BuildStartSpec is an autogenerated conversion function.
+func Convert_sandbox_BuildStartSpec_To_v1alpha1_BuildStartSpec(in *sandbox.BuildStartSpec, out *BuildStartSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_BuildStartSpec_To_v1alpha1_BuildStartSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_BuildStep_To_sandbox_BuildStep(in *BuildStep, out *sandbox.BuildStep, s conversion.Scope) error {
+	*out = *(*sandbox.BuildStep)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_BuildStep_To_sandbox_BuildStep is an autogenerated conversion function.
+func Convert_v1alpha1_BuildStep_To_sandbox_BuildStep(in *BuildStep, out *sandbox.BuildStep, s conversion.Scope) error {
+	return autoConvert_v1alpha1_BuildStep_To_sandbox_BuildStep(in, out, s)
+}
+
+func autoConvert_sandbox_BuildStep_To_v1alpha1_BuildStep(in *sandbox.BuildStep, out *BuildStep, s conversion.Scope) error {
+	*out = *(*BuildStep)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_BuildStep_To_v1alpha1_BuildStep is an autogenerated conversion function.
+func Convert_sandbox_BuildStep_To_v1alpha1_BuildStep(in *sandbox.BuildStep, out *BuildStep, s conversion.Scope) error {
+	return autoConvert_sandbox_BuildStep_To_v1alpha1_BuildStep(in, out, s)
+}
+
 func autoConvert_v1alpha1_ClaimReference_To_sandbox_ClaimReference(in *ClaimReference, out *sandbox.ClaimReference, s conversion.Scope) error {
 	*out = *(*sandbox.ClaimReference)(unsafe.Pointer(in))
 	return nil
@@ -2684,6 +3010,46 @@ func autoConvert_sandbox_Disruption_To_v1alpha1_Disruption(in *sandbox.Disruptio
 // Convert_sandbox_Disruption_To_v1alpha1_Disruption is an autogenerated conversion function.
 func Convert_sandbox_Disruption_To_v1alpha1_Disruption(in *sandbox.Disruption, out *Disruption, s conversion.Scope) error {
 	return autoConvert_sandbox_Disruption_To_v1alpha1_Disruption(in, out, s)
+}
+
+func autoConvert_v1alpha1_Dockerfile_To_sandbox_Dockerfile(in *Dockerfile, out *sandbox.Dockerfile, s conversion.Scope) error {
+	*out = *(*sandbox.Dockerfile)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_Dockerfile_To_sandbox_Dockerfile is an autogenerated conversion function.
+func Convert_v1alpha1_Dockerfile_To_sandbox_Dockerfile(in *Dockerfile, out *sandbox.Dockerfile, s conversion.Scope) error {
+	return autoConvert_v1alpha1_Dockerfile_To_sandbox_Dockerfile(in, out, s)
+}
+
+func autoConvert_sandbox_Dockerfile_To_v1alpha1_Dockerfile(in *sandbox.Dockerfile, out *Dockerfile, s conversion.Scope) error {
+	*out = *(*Dockerfile)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_Dockerfile_To_v1alpha1_Dockerfile is an autogenerated conversion function.
+func Convert_sandbox_Dockerfile_To_v1alpha1_Dockerfile(in *sandbox.Dockerfile, out *Dockerfile, s conversion.Scope) error {
+	return autoConvert_sandbox_Dockerfile_To_v1alpha1_Dockerfile(in, out, s)
+}
+
+func autoConvert_v1alpha1_DockerfileInfo_To_sandbox_DockerfileInfo(in *DockerfileInfo, out *sandbox.DockerfileInfo, s conversion.Scope) error {
+	*out = *(*sandbox.DockerfileInfo)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_DockerfileInfo_To_sandbox_DockerfileInfo is an autogenerated conversion function.
+func Convert_v1alpha1_DockerfileInfo_To_sandbox_DockerfileInfo(in *DockerfileInfo, out *sandbox.DockerfileInfo, s conversion.Scope) error {
+	return autoConvert_v1alpha1_DockerfileInfo_To_sandbox_DockerfileInfo(in, out, s)
+}
+
+func autoConvert_sandbox_DockerfileInfo_To_v1alpha1_DockerfileInfo(in *sandbox.DockerfileInfo, out *DockerfileInfo, s conversion.Scope) error {
+	*out = *(*DockerfileInfo)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_DockerfileInfo_To_v1alpha1_DockerfileInfo is an autogenerated conversion function.
+func Convert_sandbox_DockerfileInfo_To_v1alpha1_DockerfileInfo(in *sandbox.DockerfileInfo, out *DockerfileInfo, s conversion.Scope) error {
+	return autoConvert_sandbox_DockerfileInfo_To_v1alpha1_DockerfileInfo(in, out, s)
 }
 
 func autoConvert_v1alpha1_Egress_To_sandbox_Egress(in *Egress, out *sandbox.Egress, s conversion.Scope) error {
@@ -3282,6 +3648,100 @@ func autoConvert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent(in *sandbox.Sandb
 // Convert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent is an autogenerated conversion function.
 func Convert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent(in *sandbox.SandboxAgent, out *SandboxAgent, s conversion.Scope) error {
 	return autoConvert_sandbox_SandboxAgent_To_v1alpha1_SandboxAgent(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxBuild_To_sandbox_SandboxBuild(in *SandboxBuild, out *sandbox.SandboxBuild, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_v1alpha1_SandboxBuildSpec_To_sandbox_SandboxBuildSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_v1alpha1_SandboxBuildStatus_To_sandbox_SandboxBuildStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_v1alpha1_SandboxBuild_To_sandbox_SandboxBuild is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxBuild_To_sandbox_SandboxBuild(in *SandboxBuild, out *sandbox.SandboxBuild, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxBuild_To_sandbox_SandboxBuild(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxBuild_To_v1alpha1_SandboxBuild(in *sandbox.SandboxBuild, out *SandboxBuild, s conversion.Scope) error {
+	out.ObjectMeta = in.ObjectMeta
+	if err := Convert_sandbox_SandboxBuildSpec_To_v1alpha1_SandboxBuildSpec(&in.Spec, &out.Spec, s); err != nil {
+		return err
+	}
+	if err := Convert_sandbox_SandboxBuildStatus_To_v1alpha1_SandboxBuildStatus(&in.Status, &out.Status, s); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Convert_sandbox_SandboxBuild_To_v1alpha1_SandboxBuild is an autogenerated conversion function.
+func Convert_sandbox_SandboxBuild_To_v1alpha1_SandboxBuild(in *sandbox.SandboxBuild, out *SandboxBuild, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxBuild_To_v1alpha1_SandboxBuild(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxBuildList_To_sandbox_SandboxBuildList(in *SandboxBuildList, out *sandbox.SandboxBuildList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]sandbox.SandboxBuild)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxBuildList_To_sandbox_SandboxBuildList is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxBuildList_To_sandbox_SandboxBuildList(in *SandboxBuildList, out *sandbox.SandboxBuildList, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxBuildList_To_sandbox_SandboxBuildList(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxBuildList_To_v1alpha1_SandboxBuildList(in *sandbox.SandboxBuildList, out *SandboxBuildList, s conversion.Scope) error {
+	out.ListMeta = in.ListMeta
+	out.Items = *(*[]SandboxBuild)(unsafe.Pointer(&in.Items))
+	return nil
+}
+
+// Convert_sandbox_SandboxBuildList_To_v1alpha1_SandboxBuildList is an autogenerated conversion function.
+func Convert_sandbox_SandboxBuildList_To_v1alpha1_SandboxBuildList(in *sandbox.SandboxBuildList, out *SandboxBuildList, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxBuildList_To_v1alpha1_SandboxBuildList(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxBuildSpec_To_sandbox_SandboxBuildSpec(in *SandboxBuildSpec, out *sandbox.SandboxBuildSpec, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxBuildSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxBuildSpec_To_sandbox_SandboxBuildSpec is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxBuildSpec_To_sandbox_SandboxBuildSpec(in *SandboxBuildSpec, out *sandbox.SandboxBuildSpec, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxBuildSpec_To_sandbox_SandboxBuildSpec(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxBuildSpec_To_v1alpha1_SandboxBuildSpec(in *sandbox.SandboxBuildSpec, out *SandboxBuildSpec, s conversion.Scope) error {
+	*out = *(*SandboxBuildSpec)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxBuildSpec_To_v1alpha1_SandboxBuildSpec is an autogenerated conversion function.
+func Convert_sandbox_SandboxBuildSpec_To_v1alpha1_SandboxBuildSpec(in *sandbox.SandboxBuildSpec, out *SandboxBuildSpec, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxBuildSpec_To_v1alpha1_SandboxBuildSpec(in, out, s)
+}
+
+func autoConvert_v1alpha1_SandboxBuildStatus_To_sandbox_SandboxBuildStatus(in *SandboxBuildStatus, out *sandbox.SandboxBuildStatus, s conversion.Scope) error {
+	*out = *(*sandbox.SandboxBuildStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_SandboxBuildStatus_To_sandbox_SandboxBuildStatus is an autogenerated conversion function.
+func Convert_v1alpha1_SandboxBuildStatus_To_sandbox_SandboxBuildStatus(in *SandboxBuildStatus, out *sandbox.SandboxBuildStatus, s conversion.Scope) error {
+	return autoConvert_v1alpha1_SandboxBuildStatus_To_sandbox_SandboxBuildStatus(in, out, s)
+}
+
+func autoConvert_sandbox_SandboxBuildStatus_To_v1alpha1_SandboxBuildStatus(in *sandbox.SandboxBuildStatus, out *SandboxBuildStatus, s conversion.Scope) error {
+	*out = *(*SandboxBuildStatus)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_SandboxBuildStatus_To_v1alpha1_SandboxBuildStatus is an autogenerated conversion function.
+func Convert_sandbox_SandboxBuildStatus_To_v1alpha1_SandboxBuildStatus(in *sandbox.SandboxBuildStatus, out *SandboxBuildStatus, s conversion.Scope) error {
+	return autoConvert_sandbox_SandboxBuildStatus_To_v1alpha1_SandboxBuildStatus(in, out, s)
 }
 
 func autoConvert_v1alpha1_SandboxClaim_To_sandbox_SandboxClaim(in *SandboxClaim, out *sandbox.SandboxClaim, s conversion.Scope) error {
@@ -5036,6 +5496,26 @@ func autoConvert_sandbox_Suspension_To_v1alpha1_Suspension(in *sandbox.Suspensio
 // Convert_sandbox_Suspension_To_v1alpha1_Suspension is an autogenerated conversion function.
 func Convert_sandbox_Suspension_To_v1alpha1_Suspension(in *sandbox.Suspension, out *Suspension, s conversion.Scope) error {
 	return autoConvert_sandbox_Suspension_To_v1alpha1_Suspension(in, out, s)
+}
+
+func autoConvert_v1alpha1_TemplateOrigin_To_sandbox_TemplateOrigin(in *TemplateOrigin, out *sandbox.TemplateOrigin, s conversion.Scope) error {
+	*out = *(*sandbox.TemplateOrigin)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_v1alpha1_TemplateOrigin_To_sandbox_TemplateOrigin is an autogenerated conversion function.
+func Convert_v1alpha1_TemplateOrigin_To_sandbox_TemplateOrigin(in *TemplateOrigin, out *sandbox.TemplateOrigin, s conversion.Scope) error {
+	return autoConvert_v1alpha1_TemplateOrigin_To_sandbox_TemplateOrigin(in, out, s)
+}
+
+func autoConvert_sandbox_TemplateOrigin_To_v1alpha1_TemplateOrigin(in *sandbox.TemplateOrigin, out *TemplateOrigin, s conversion.Scope) error {
+	*out = *(*TemplateOrigin)(unsafe.Pointer(in))
+	return nil
+}
+
+// Convert_sandbox_TemplateOrigin_To_v1alpha1_TemplateOrigin is an autogenerated conversion function.
+func Convert_sandbox_TemplateOrigin_To_v1alpha1_TemplateOrigin(in *sandbox.TemplateOrigin, out *TemplateOrigin, s conversion.Scope) error {
+	return autoConvert_sandbox_TemplateOrigin_To_v1alpha1_TemplateOrigin(in, out, s)
 }
 
 func autoConvert_v1alpha1_ToolServer_To_sandbox_ToolServer(in *ToolServer, out *sandbox.ToolServer, s conversion.Scope) error {

@@ -119,6 +119,46 @@ func (in BrowserSession) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildInfo) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildInfo"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildLog) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildLog"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildProgress) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildProgress"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildProgressSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildProgressSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildRecipe) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildRecipe"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildStart) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildStart"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildStartSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildStartSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildStep) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildStep"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClaimReference) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ClaimReference"
 }
@@ -241,6 +281,16 @@ func (in DeploymentRecord) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Disruption) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.Disruption"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Dockerfile) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Dockerfile"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in DockerfileInfo) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.DockerfileInfo"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -381,6 +431,26 @@ func (in SandboxAcquireStatus) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxAgent) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxAgent"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxBuild) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxBuild"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxBuildList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxBuildList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxBuildSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxBuildSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxBuildStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxBuildStatus"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -751,6 +821,11 @@ func (in Stop) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Suspension) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.Suspension"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TemplateOrigin) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.TemplateOrigin"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -31,14 +31,19 @@ func validateSnapshotName(name string, at *field.Path) field.ErrorList {
 	return nil
 }
 
+func validateNewSnapshotName(name string, at *field.Path) field.ErrorList {
+	errs := validateSnapshotName(name, at)
+	if len(errs) == 0 && strings.HasPrefix(name, v1alpha1.SnapshotIDPrefix) {
+		errs = append(errs, field.Invalid(at, name,
+			"must not begin with "+v1alpha1.SnapshotIDPrefix+", as the IDs of snapshots do: choose another name"))
+	}
+	return errs
+}
+
 // ValidateSnapshotTake checks a request for a snapshot.
 func ValidateSnapshotTake(take *sandbox.SnapshotTake) field.ErrorList {
 	spec, at := &take.Spec, field.NewPath("spec")
-	errs := validateSnapshotName(spec.Name, at.Child("name"))
-	if len(errs) == 0 && strings.HasPrefix(spec.Name, v1alpha1.SnapshotIDPrefix) {
-		errs = append(errs, field.Invalid(at.Child("name"), spec.Name,
-			"must not begin with "+v1alpha1.SnapshotIDPrefix+", as the IDs of snapshots do: choose another name"))
-	}
+	errs := validateNewSnapshotName(spec.Name, at.Child("name"))
 	switch {
 	case spec.RequestID == "":
 		errs = append(errs, field.Required(at.Child("requestID"), "choose a random text, and repeat it when you ask again"))
@@ -59,6 +64,7 @@ func ValidateSnapshotSearch(search *sandbox.SnapshotSearch) field.ErrorList {
 	spec, at := &search.Spec, field.NewPath("spec")
 	errs := validateRuntimeName(spec.AgentRuntime, at.Child("agentRuntime"))
 	errs = append(errs, validateSnapshotName(spec.Snapshot, at.Child("snapshot"))...)
+	errs = append(errs, validateSnapshotName(spec.Untagged, at.Child("untagged"))...)
 	return append(errs, validatePageSize(spec.Limit, at.Child("limit"))...)
 }
 

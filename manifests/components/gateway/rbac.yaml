@@ -26,6 +26,13 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/snapshot, sandboxsnapshots/search, sandboxsnapshots/remove]
     verbs: [create]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxbuilds/start, sandboxbuilds/progress]
+    verbs: [create]
+  # The files that a build copies.
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxbuilds/proxy]
+    verbs: [get, update]
   # The only call in its own name. It finds the pod of a public preview, and of no other sandbox.
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/preview]

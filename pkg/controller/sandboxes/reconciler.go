@@ -84,6 +84,8 @@ type work struct {
 	snapshot *v1alpha1.SnapshotReference
 	// saved means that the snapshot is that of a suspension, and claimSuspended that the claim wants no pod.
 	saved, claimSuspended bool
+	// builds means that the claim is a build's, in which the snapshot's start command must not run.
+	builds bool
 	// resumes says that the Sandbox was suspended, so that it lacks its NetworkPolicy.
 	resumes bool
 	// clusterIP is the address of the Sandbox's Service; empty until there is one.

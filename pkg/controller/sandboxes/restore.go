@@ -23,6 +23,7 @@ var errTagMoved = &lifecycle.TransferFailure{
 
 func (w *work) noteSnapshot(claim *v1alpha1.SandboxClaim) {
 	w.snapshot = claim.Snapshot()
+	w.builds = lifecycle.BuildOfSession(claim.Spec.SessionID) != ""
 	w.saved = claim.Status.SnapshotRef != nil
 	w.claimSuspended = lifecycle.WantsNoPod(claim)
 }
@@ -47,7 +48,9 @@ func (r *Reconciler) restoreSnapshot(ctx context.Context, w *work, pod *corev1.P
 	transfer := r.restores.Get(key, container)
 	switch {
 	case transfer == nil:
-		order := restoreOrder{Clusters: r.Clusters, sandbox: s.DeepCopy(), snapshot: *w.snapshot, container: container}
+		order := restoreOrder{
+			Clusters: r.Clusters, sandbox: s.DeepCopy(), snapshot: *w.snapshot, container: container, noStart: w.builds,
+		}
 		r.restores.Run(key, container, order.attempt)
 		return lifecycle.Restoring(lifecycle.Transfer{}), nil
 	case transfer.Done:
@@ -67,6 +70,7 @@ type restoreOrder struct {
 	sandbox   *v1alpha1.Sandbox
 	snapshot  v1alpha1.SnapshotReference
 	container v1alpha1.RestoredContainer
+	noStart   bool
 }
 
 // attempt may be repeated, because the tool server can unpack an archive over a part of itself. If it never succeeds,
@@ -92,6 +96,7 @@ func (o restoreOrder) attempt(ctx context.Context, progress func(int64)) (lifecy
 		Pod:            pod,
 		Archive:        snapshotapi.Archive{Bytes: snapshot.Status.Bytes, SHA256: snapshot.Status.Hash},
 		KeepVolumes:    earlier != nil && earlier.PodUID == o.container.PodUID,
+		NoStart:        o.noStart,
 		TimeoutSeconds: int64(o.Snapshots.Timeout.Seconds()),
 	}, progress)
 	switch snapshotapi.CauseOf(err) {

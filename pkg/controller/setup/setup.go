@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -50,7 +51,9 @@ type Clusters struct {
 	Host, Own Cluster
 	// Uncached is the host cluster, for the kinds that the server may not watch, such as Secrets.
 	Uncached kubernetes.Interface
-	Events   Events
+	// API is this server's own group, for its actions.
+	API    sandboxv1alpha1.SandboxV1alpha1Interface
+	Events Events
 	// Clock is the clock by which claims expire.
 	Clock clock.WithTicker
 	// NewQueue makes a controller's queue; nil makes controller-runtime's own.

@@ -30,14 +30,19 @@ var ErrNoSnapshotStore = errors.New("the snapshot store is not installed: an adm
 func (c Clusters) SnapshotStore(ctx context.Context) (snapshotapi.Client, error) {
 	service := &corev1.Service{}
 	err := c.Host.Get(ctx, client.ObjectKey{Namespace: c.ServerNamespace, Name: snapshotapi.StoreName}, service)
+	return c.Snapshots.StoreAt(service, err)
+}
+
+// StoreAt returns a client of the store, given the result of reading its Service.
+func (s Snapshots) StoreAt(service *corev1.Service, err error) (snapshotapi.Client, error) {
 	if client.IgnoreNotFound(err) != nil {
 		return snapshotapi.Client{}, fmt.Errorf("reading the Service of the snapshot store: %w", err)
 	}
-	if net.ParseIP(service.Spec.ClusterIP) == nil || len(service.Spec.Ports) == 0 {
+	if err != nil || net.ParseIP(service.Spec.ClusterIP) == nil || len(service.Spec.Ports) == 0 {
 		return snapshotapi.Client{}, ErrNoSnapshotStore
 	}
 	address := net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(service.Spec.Ports[0].Port)))
-	return snapshotapi.Client{Address: address, TokenFile: c.Snapshots.TokenFile}, nil
+	return snapshotapi.Client{Address: address, TokenFile: s.TokenFile}, nil
 }
 
 // ReadSnapshot reads the snapshot of a reference live. It returns nil if that no longer exists, even if another has its name.

@@ -104,7 +104,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	case snapshot.DeletionTimestamp != nil:
 		r.transfers.Forget(request.NamespacedName)
 		result, err = r.finalize(ctx, snapshot)
-	case snapshot.Status.Phase.Ended():
+	case snapshot.Status.Phase.Ended(), snapshot.Spec.Files != "":
 		r.transfers.Forget(request.NamespacedName)
 		result, err = r.retain(ctx, snapshot)
 	default:

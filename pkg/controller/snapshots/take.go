@@ -78,7 +78,7 @@ type source struct {
 	at time.Time
 }
 
-// findOriginal returns the archive of the suspension that a snapshot copies.
+// findOriginal returns the archive that a snapshot copies.
 func (r *Reconciler) findOriginal(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) (source, error) {
 	ref := *snapshot.Spec.CopyOf
 	original, err := r.ReadSnapshot(ctx, snapshot.Namespace, ref)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
-	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 )
 
@@ -124,9 +123,7 @@ func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo,
 		a.answers.flush(ctx, a.routeTo(info.SessionID, info.Handle).sameSession)
 	}
 	if spec.Suspend && answer.Status.Suspending {
-		helper := sandboxclient.New(a.API, a.Route.Namespace)
-		helper.Clock = a.Clock
-		return answer.Status, helper.Found(a.Route.Runtime, info).AwaitSuspension(ctx)
+		return answer.Status, a.client().Found(a.Route.Runtime, info).AwaitSuspension(ctx)
 	}
 	if link := answer.Status.Link; link != nil {
 		if a.OwnSeal != nil {

@@ -133,6 +133,8 @@ func sandboxesOf(template string) []string {
 	return []string{template}
 }
 
+func isSandboxName(template string) bool { return len(validation.IsDNS1123Label(template)) == 0 }
+
 // session returns a new session, or the one that a repeated request had.
 func (x exchange) session() string {
 	return sessionFor(cmp.Or(x.r.Header.Get(idempotencyHeader), rand.Text()))
@@ -165,9 +167,8 @@ func (x exchange) create() error {
 		return err
 	}
 	spec := v1alpha1.SandboxAcquireSpec{SessionID: x.session(), Settings: settings}
-	err = refuse(http.StatusNotFound,
-		"the template %.140q was not found: name a sandbox of the runtime's ToolRegistry, or a snapshot", in.TemplateID)
-	if in.TemplateID == "" || len(validation.IsDNS1123Label(in.TemplateID)) == 0 {
+	err = refuseTemplate(in.TemplateID)
+	if in.TemplateID == "" || isSandboxName(in.TemplateID) {
 		for _, sandbox := range sandboxesOf(in.TemplateID) {
 			spec.Handle = sandbox + "/default"
 			if err = x.createAs(spec, timeout); !v1alpha1.IsUnknownSandbox(err) {
@@ -175,13 +176,12 @@ func (x exchange) create() error {
 			}
 		}
 	}
-	snapshot, searchErr := x.findSnapshot(in.TemplateID)
+	snapshot, name, searchErr := x.findSnapshot(in.TemplateID)
 	if snapshot == nil {
 		return cmp.Or(searchErr, err)
 	}
 	spec.Handle = handleFor(*snapshot)
-	// A name is passed on as it is, because it may move to a newer snapshot before the acquire or between its retries.
-	settings.Snapshot, _ = parseSnapshot(in.TemplateID)
+	settings.Snapshot = name
 	return x.createAs(spec, timeout)
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -15,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 	"github.com/altairalabs/omnia-sandboxes/pkg/sandboxmetrics"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 // Runtime is what the routes use of core.Runtime. Its calls have the credential of their context.
@@ -31,6 +33,11 @@ type Runtime interface {
 	AwaitSnapshot(context.Context, *v1alpha1.SandboxInfo, v1alpha1.SnapshotTakeSpec) (v1alpha1.SnapshotInfo, error)
 	SearchSnapshots(context.Context, v1alpha1.SnapshotSearchSpec) (v1alpha1.SnapshotSearchStatus, error)
 	DeleteSnapshot(ctx context.Context, snapshot string) (deleted bool, _ error)
+	StartBuild(ctx context.Context, id string, spec v1alpha1.BuildStartSpec, options metav1.CreateOptions) (v1alpha1.BuildInfo, error)
+	BuildProgress(ctx context.Context, id string, logOffset int32) (v1alpha1.BuildInfo, error)
+	// AwaitBuild starts a build, and returns when it is Ready.
+	AwaitBuild(context.Context, v1alpha1.BuildStartSpec) (v1alpha1.BuildInfo, error)
+	FindUpload(ctx context.Context, hash string) (snapshotapi.Upload, error)
 }
 
 // Config is what the routes need.
@@ -68,19 +75,18 @@ type exchange struct {
 }
 
 const (
-	noTemplates = "building templates is not supported: prepare a sandbox and take a snapshot of it, " +
-		"or build an image, write a SandboxClass for it, and name that in the ToolRegistry"
-	noVolumes   = "volumes are not supported: use a class with a workspace or snapshots, whose files outlive a pause"
-	noSecrets   = "secrets are not supported: use a Connection, which adds a credential to requests without showing it to the sandbox, or envs"
-	noNetwork   = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
-	noRetention = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
+	noTemplateList = "this route for templates is not supported: each template is a snapshot, so list the snapshots"
+	noVolumes      = "volumes are not supported: use a class with a workspace or snapshots, whose files outlive a pause"
+	noSecrets      = "secrets are not supported: use a Connection, which adds a credential to requests without showing it to the sandbox, or envs"
+	noNetwork      = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
+	noRetention    = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
 )
 
 // unsupported are the routes without a counterpart.
 var unsupported = map[string]string{
-	"/templates": noTemplates, "/templates/": noTemplates, "/v2/templates": noTemplates, "/v2/templates/": noTemplates,
-	"/v3/templates": noTemplates, "DELETE /templates/tags": noTemplates,
-	"/volumes": noVolumes, "/volumes/": noVolumes, "/secrets": noSecrets, "/secrets/": noSecrets,
+	"/templates": noTemplateList, "/templates/": noTemplateList, "/v2/templates": noTemplateList,
+	"/v2/templates/": noTemplateList,
+	"/volumes":       noVolumes, "/volumes/": noVolumes, "/secrets": noSecrets, "/secrets/": noSecrets,
 	"/sandboxes/{id}/network": noNetwork, "/sandboxes/{id}/paused-retention": noRetention,
 	"/sandboxes/": "this route of E2B's API is not supported", "/v2/": "this route of E2B's API is not supported",
 }
@@ -94,7 +100,15 @@ func Register(mux *http.ServeMux, config Config, wrap func(http.HandlerFunc) htt
 		"POST /sandboxes/{id}/timeout": exchange.setTimeout, "POST /sandboxes/{id}/pause": exchange.pause, "DELETE /sandboxes/{id}": exchange.kill,
 		"GET /sandboxes/{id}/metrics": exchange.metrics, "POST /sandboxes/{id}/fork": exchange.fork,
 		"POST /sandboxes/{id}/snapshots": exchange.createSnapshot, "GET /snapshots": exchange.listSnapshots,
-		"DELETE /templates/{id}": exchange.deleteSnapshot,
+
+		"POST /v3/templates":                        exchange.requestBuild,
+		"GET /templates/{id}/files/{hash}":          exchange.findUpload,
+		"POST /v2/templates/{id}/builds/{build}":    exchange.startBuild,
+		"GET /templates/{id}/builds/{build}/status": exchange.buildStatus,
+		"GET /templates/{first}/{second}":           exchange.readTemplate,
+		"POST /templates/tags":                      exchange.assignTags,
+		"DELETE /templates/tags":                    exchange.removeTags,
+		"DELETE /templates/{id}":                    exchange.deleteTemplate,
 	}
 	for pattern, message := range unsupported {
 		routes[pattern] = func(exchange) error { return refuse(http.StatusNotImplemented, "%s", message) }

@@ -60,6 +60,7 @@ type fixture struct {
 	onTouch             func() error
 
 	snapshots
+	builds
 
 	mu       sync.Mutex // for the calls that forks make at once
 	acquires []v1alpha1.SandboxAcquireSpec
@@ -177,7 +178,9 @@ func TestRoutes_NeedAValidKey(t *testing.T) {
 		"POST /sandboxes", "POST /v2/sandboxes", "GET /sandboxes", "GET /v2/sandboxes", "GET " + sandboxURL,
 		"POST " + sandboxURL + "/connect", "POST /v2" + sandboxURL + "/connect", "POST " + sandboxURL + "/timeout",
 		"POST " + sandboxURL + "/pause", "DELETE " + sandboxURL, "GET /templates", metricsRoute,
-		snapshotRoute, forkRoute, "GET /snapshots", "DELETE /templates/any",
+		snapshotRoute, forkRoute, "GET /snapshots", "DELETE /templates/any", "POST /v3/templates",
+		"POST /v2" + buildURL, "GET " + buildURL + "/status", "GET /templates/any/files/" + hash, "GET /templates/any/tags",
+		"POST /templates/tags", "DELETE /templates/tags",
 	} {
 		assertRefused(t, f.send(route, "{}"), http.StatusUnauthorized, "kubectl sandbox key create")
 	}
@@ -185,8 +188,8 @@ func TestRoutes_NeedAValidKey(t *testing.T) {
 
 func TestRoutes_UnsupportedOnesNameAnAlternative(t *testing.T) {
 	for route, alternative := range map[string]string{
-		"POST /v3/templates":             "SandboxClass",
-		"DELETE /templates/tags":         "SandboxClass",
+		"GET /templates":                 "list the snapshots",
+		"GET /templates/any/builds":      "list the snapshots",
 		"POST /volumes":                  "workspace",
 		"GET /secrets":                   "Connection",
 		"PUT " + sandboxURL + "/network": "kubectl sandbox allow",

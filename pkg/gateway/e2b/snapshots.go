@@ -2,6 +2,7 @@ package e2b
 
 import (
 	"cmp"
+	"math"
 	"net/http"
 	"net/url"
 	"path"
@@ -12,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
@@ -138,28 +140,39 @@ func snapshotSearchOf(query url.Values) (spec v1alpha1.SnapshotSearchSpec, canMa
 	return spec, validName && validSandbox, nil
 }
 
-func (x exchange) deleteSnapshot() (err error) {
-	reference := x.r.PathValue("id")
-	deleted := false
-	if snapshot, valid := parseSnapshot(reference); valid {
-		if deleted, err = x.runtime.DeleteSnapshot(x.r.Context(), snapshot); err != nil {
-			return err
+// findSnapshot returns the snapshot that a template means, or nil if the runtime has none. It also returns what to call
+// it in an acquire. A name is passed on as it is, because it may move to a newer snapshot meanwhile.
+func (x exchange) findSnapshot(template string) (_ *v1alpha1.SnapshotInfo, name string, _ error) {
+	name, valid := parseSnapshot(template)
+	if !valid {
+		return nil, "", nil
+	}
+	snapshot, err := x.searchSnapshot(name)
+	if _, tag, _ := strings.Cut(name, ":"); snapshot == nil && err == nil && validation.IsBuildID(tag) {
+		if snapshot, err = x.resultOf(tag); snapshot != nil {
+			name = snapshot.ID
 		}
 	}
-	if !deleted {
-		return refuse(http.StatusNotFound, "the snapshot %.140q was not found", reference)
-	}
-	x.w.WriteHeader(http.StatusNoContent)
-	return nil
+	return snapshot, name, err
 }
 
-// findSnapshot returns the snapshot that a create names as its template, or nil if the runtime has none.
-func (x exchange) findSnapshot(template string) (*v1alpha1.SnapshotInfo, error) {
-	snapshot, valid := parseSnapshot(template)
-	if !valid {
+// resultOf returns the snapshot that a build has made, or has found in the cache.
+func (x exchange) resultOf(buildID string) (*v1alpha1.SnapshotInfo, error) {
+	if made, err := x.searchSnapshot(buildID); made != nil || err != nil {
+		return made, err
+	}
+	build, err := x.runtime.BuildProgress(x.r.Context(), buildID, math.MaxInt32)
+	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
-	page, err := x.runtime.SearchSnapshots(x.r.Context(), v1alpha1.SnapshotSearchSpec{Snapshot: snapshot})
+	if err != nil || build.SnapshotID == "" {
+		return nil, err
+	}
+	return x.searchSnapshot(build.SnapshotID)
+}
+
+func (x exchange) searchSnapshot(name string) (*v1alpha1.SnapshotInfo, error) {
+	page, err := x.runtime.SearchSnapshots(x.r.Context(), v1alpha1.SnapshotSearchSpec{Snapshot: name})
 	// An earlier release has no snapshots, and a Role that was written for it does not allow them.
 	if err != nil && core.Classify(err).Reason != core.ReasonUnsupported && !apierrors.IsForbidden(err) {
 		return nil, err
@@ -170,7 +183,8 @@ func (x exchange) findSnapshot(template string) (*v1alpha1.SnapshotInfo, error) 
 	return &page.Items[0], nil
 }
 
-// handleFor returns the handle of a new sandbox that has the same name in the ToolRegistry as a snapshot's origin.
-func handleFor(snapshot v1alpha1.SnapshotInfo) string {
-	return path.Dir(snapshot.Origin.Handle) + "/default"
-}
+// sandboxOf returns the name that a snapshot's origin has in the ToolRegistry.
+func sandboxOf(snapshot v1alpha1.SnapshotInfo) string { return path.Dir(snapshot.Origin.Handle) }
+
+// handleFor returns the handle of a new sandbox of that name.
+func handleFor(snapshot v1alpha1.SnapshotInfo) string { return sandboxOf(snapshot) + "/default" }

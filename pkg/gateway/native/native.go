@@ -1,5 +1,5 @@
 // Package native serves /api, at which our packages create, find, change and end sandboxes, and manage
-// their snapshots.
+// their snapshots and builds.
 package native
 
 import (
@@ -63,6 +63,9 @@ func Register(mux *http.ServeMux, g *core.Gateway, callers *edge.Callers, maxAcq
 	handle("POST /api/search/{namespace}/{runtime}", callers, onRuntime(search))
 	handle("POST /api/snapshots/{namespace}/{runtime}", callers, onRuntime(searchSnapshots))
 	handle("POST /api/delete-snapshot/{namespace}/{runtime}", callers, onRuntime(deleteSnapshot))
+	handle("POST /api/build/{namespace}/{runtime}", callers, onRuntime(startBuild))
+	handle("POST /api/build-progress/{namespace}/{runtime}", callers, onRuntime(buildProgress))
+	handle("POST /api/find-upload/{namespace}/{runtime}", callers, onRuntime(findUpload))
 }
 
 // onSandbox reads the route and the request of an action.

@@ -114,7 +114,7 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 	switch id := r.Header.Get(e2bSandboxHeader); {
 	case token == "" && r.URL.Query().Has("signature"):
 		return apierrors.NewBadRequest("signed URLs for files are not supported: use files.read and files.write")
-	case !isGrant, grant.IsLink(), grant.Renewal, id != "" && id != callertoken.SandboxID(grant.UID):
+	case !isGrant, grant.IsLink(), grant.Renewal, grant.Files != "", id != "" && id != callertoken.SandboxID(grant.UID):
 		return core.ErrInvalidGrant
 	case !plainName.MatchString(r.PathValue("name")):
 		return apierrors.NewBadRequest("the path contains an invalid method or context name")

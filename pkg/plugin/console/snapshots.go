@@ -60,6 +60,10 @@ func snapshotRow(snapshot *v1alpha1.SandboxSnapshot, now time.Time) row {
 		r.State = stateRunning
 		r.Snapshot.Message = "It is from a suspension."
 		r.Snapshot.Expires = "with its sandbox"
+	case status.Phase == v1alpha1.SnapshotReady && spec.Files != "":
+		r.State = stateRunning
+		r.Snapshot.Message = "It has files that were uploaded for a build."
+		r.Snapshot.Expires = explain.SnapshotExpiry(status.ExpiresAt, now)
 	case status.Phase == v1alpha1.SnapshotReady:
 		r.State = stateRunning
 		r.Snapshot.Expires = explain.SnapshotExpiry(status.ExpiresAt, now)

@@ -1,11 +1,13 @@
 package storetest
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"net/http"
 	"slices"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -49,6 +51,7 @@ func Run(t *testing.T, newStorage func(*testing.T) Storage) {
 		"a damaged archive never arrives whole":          damagedNeverArrives,
 		"a copy is independent, and never damaged":       copyIsIndependent,
 		"a pod that stops early is blamed only if whole": podIsBlamedOnlyIfWhole,
+		"an upload is stored whole, or not at all":       uploadIsWholeOrNothing,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -56,6 +59,23 @@ func Run(t *testing.T, newStorage func(*testing.T) Storage) {
 			test(t, Start(t, storage.Configure), storage)
 		})
 	}
+}
+
+func uploadIsWholeOrNothing(t *testing.T, store *Store, storage Storage) {
+	content := Random(Large)
+	order := TakeOrder(OtherKey, snapshotapi.Pod{})
+	_, err := store.Upload(t.Context(), order, io.MultiReader(bytes.NewReader(content), iotest.ErrReader(io.ErrClosedPipe)))
+	require.Error(t, err)
+	order.MaxBytes = 10
+	_, err = store.Upload(t.Context(), order, bytes.NewReader(content[:11])) // it waits for the end of the first
+	assert.Equal(t, snapshotapi.TooLarge, snapshotapi.CauseOf(err))
+
+	archive, err := store.Upload(t.Context(), TakeOrder(Key, snapshotapi.Pod{}), bytes.NewReader(content))
+
+	require.NoError(t, err)
+	assert.Equal(t, describe(content), archive)
+	store.MustRestore(t, Key, content)
+	assert.Equal(t, []string{Name(Key)}, storage.Contents(t))
 }
 
 func outlivesTheStore(t *testing.T, store *Store, storage Storage) {

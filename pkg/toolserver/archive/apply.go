@@ -23,6 +23,8 @@ var errMount = errors.New("this sandbox has a mount there that the snapshot's so
 type ApplyOptions struct {
 	// KeepVolumes leaves the volumes as they are. Otherwise those that the archive has become equal to it.
 	KeepVolumes bool
+	// OnTemplate, unless it is nil, is called with the archive's Baseline.Template before any file is changed.
+	OnTemplate func(string)
 }
 
 // Apply changes a Tree that is as the image has it, or that an earlier Apply of the same archive has left. It succeeds
@@ -70,6 +72,9 @@ func (t *Tree) applyAll(entries *tar.Reader, options ApplyOptions) error {
 	}
 	if err := checkGlobalHeader(header); err != nil {
 		return err
+	}
+	if options.OnTemplate != nil {
+		options.OnTemplate(header.PAXRecords[templateKey])
 	}
 	areas, err := t.readLayout()
 	if err != nil {

@@ -83,6 +83,9 @@ func (l *listing) entries() []listed {
 
 // Baseline is the files that a Tree had at the start, outside its volumes.
 type Baseline struct {
+	// Template is a text that Write adds to the archive, for ApplyOptions.OnTemplate.
+	Template string
+
 	tree *Tree
 	root listed
 	size atomic.Int64

@@ -22,6 +22,8 @@ const (
 const (
 	versionKey      = "OMNIA.version"
 	architectureKey = "OMNIA.architecture"
+	// templateKey has Baseline.Template, unless that is empty.
+	templateKey = "OMNIA.template"
 	// sizeKey has the size of a typeSparse file, holes included.
 	sizeKey = "OMNIA.size"
 	// attributePrefix is libarchive's, whose encoding can hold any name and value.
@@ -35,11 +37,12 @@ const (
 	bufferSize = 128 << 10
 )
 
-func globalHeader() *tar.Header {
-	return &tar.Header{
-		Typeflag:   tar.TypeXGlobalHeader,
-		PAXRecords: map[string]string{versionKey: version, architectureKey: runtime.GOARCH},
+func globalHeader(template string) *tar.Header {
+	records := map[string]string{versionKey: version, architectureKey: runtime.GOARCH}
+	if template != "" {
+		records[templateKey] = template
 	}
+	return &tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: records}
 }
 
 func checkGlobalHeader(header *tar.Header) error {

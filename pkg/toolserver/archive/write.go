@@ -37,7 +37,7 @@ func (b *Baseline) Write(ctx context.Context, out io.Writer) error {
 	}
 	defer compressor.Reset(io.Discard) // this waits for its goroutines, which may be writing
 	w := &walker{ctx: ctx, entries: newEntryWriter(ctx, compressor, newLinks(root, b.root.listing))}
-	if err := w.entries.tar.WriteHeader(globalHeader()); err != nil {
+	if err := w.entries.tar.WriteHeader(globalHeader(b.Template)); err != nil {
 		return err
 	}
 	if err := w.visit(itself(root), nil, areas, b.root); err != nil {

@@ -17,6 +17,12 @@ import (
 
 var errOtherSnapshot = errors.New("this sandbox already has the files of another snapshot: use a new sandbox")
 
+// order has the parameters of a restore.
+type order struct {
+	snapshot           string
+	keepVolumes, start bool
+}
+
 func (s *Service) restore(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	snapshot := query.Get(snapshotapi.SnapshotParameter)
@@ -28,7 +34,8 @@ func (s *Service) restore(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		err = fmt.Errorf("the parameter %s is invalid: give true or false", snapshotapi.KeepVolumesParameter)
 	default:
-		err = s.restoreOnce(r.Context(), snapshot, body, keepVolumes)
+		start := !query.Has(snapshotapi.NoStartParameter)
+		err = s.restoreOnce(r.Context(), order{snapshot: snapshot, keepVolumes: keepVolumes, start: start}, body)
 	}
 	switch {
 	case err == nil:
@@ -47,19 +54,19 @@ func isTransient(err error) bool {
 }
 
 // restoreOnce applies an archive, unless this run of the tool server has done so.
-func (s *Service) restoreOnce(ctx context.Context, snapshot string, body io.Reader, keepVolumes bool) error {
+func (s *Service) restoreOnce(ctx context.Context, asked order, body io.Reader) error {
 	var restored bool
 	err := s.gate.await(ctx, func(now *state) (bool, error) {
 		restored = now.isRestored()
 		switch {
-		case now.snapshot != "" && now.snapshot != snapshot:
+		case now.snapshot != "" && now.snapshot != asked.snapshot:
 			return true, errOtherSnapshot
 		case now.failure != nil, restored:
 			return true, now.failure
 		case !now.isIdle():
 			return false, nil
 		}
-		now.snapshot = snapshot
+		now.snapshot = asked.snapshot
 		now.awaited = true
 		now.busy = true
 		return true, nil
@@ -67,7 +74,7 @@ func (s *Service) restoreOnce(ctx context.Context, snapshot string, body io.Read
 	if err != nil || restored {
 		return err
 	}
-	err = s.apply(snapshot, body, keepVolumes)
+	err = s.apply(asked, body)
 	if err != nil {
 		log.Printf("restoring the snapshot: %s", printable(err))
 	}
@@ -81,24 +88,31 @@ func (s *Service) restoreOnce(ctx context.Context, snapshot string, body io.Read
 	return err
 }
 
-func (s *Service) apply(snapshot string, body io.Reader, keepVolumes bool) error {
+func (s *Service) apply(asked order, body io.Reader) error {
 	// The pod knows better than the server how far it got. Commands may have used volumes that were restored, and
 	// none has used those that were not.
 	known, found := readMarker(s.config.StateDir)
-	if !found || known.Snapshot != snapshot {
-		known = marker{Snapshot: snapshot, VolumesRestored: keepVolumes}
+	if !found || known.Snapshot != asked.snapshot {
+		known = marker{Snapshot: asked.snapshot, VolumesRestored: asked.keepVolumes}
 		if err := known.write(s.config.StateDir); err != nil {
 			return err
 		}
 	}
-	if err := s.config.Tree.Apply(body, archive.ApplyOptions{KeepVolumes: known.VolumesRestored}); err != nil {
+	var template string
+	options := archive.ApplyOptions{KeepVolumes: known.VolumesRestored, OnTemplate: func(text string) { template = text }}
+	if err := s.config.Tree.Apply(body, options); err != nil {
 		return err
 	}
-	if known.VolumesRestored {
+	if !known.VolumesRestored {
+		known.VolumesRestored = true
+		if err := known.write(s.config.StateDir); err != nil {
+			return err
+		}
+	}
+	if template == "" || s.config.Template == nil {
 		return nil
 	}
-	known.VolumesRestored = true
-	return known.write(s.config.StateDir)
+	return s.config.Template.Adopt(template, asked.start)
 }
 
 // pacedReader fails when its sender stalls, so that another attempt can begin.

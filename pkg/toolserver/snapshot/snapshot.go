@@ -30,6 +30,16 @@ type Config struct {
 	StateDir string
 	// StallTimeout is how long one read or write of an archive may take. Zero means 30 seconds.
 	StallTimeout time.Duration
+	// Template is nil if the sandbox knows no templates.
+	Template Template
+}
+
+// Template is what a sandbox's archives have beside its files. No request is served while Adopt runs.
+type Template interface {
+	// Encoded returns the text for the next archive; empty if the sandbox is not from a template.
+	Encoded() string
+	// Adopt applies the text of an archive that has been restored, and with start runs its start command.
+	Adopt(encoded string, start bool) error
 }
 
 // Service takes and restores the snapshots of one sandbox.
@@ -70,14 +80,15 @@ func (s *Service) List() int64 {
 
 // Register adds the routes to a mux. Other requests reach next through the gate.
 func (s *Service) Register(mux *http.ServeMux, next http.Handler) {
-	mux.Handle("GET "+snapshotapi.ArchivePath, s.refuseOtherSandboxes(s.take))
-	mux.Handle("PUT "+snapshotapi.ArchivePath, s.refuseOtherSandboxes(s.restore))
-	mux.Handle("PUT "+snapshotapi.SuspensionPath, s.refuseOtherSandboxes(s.reportFailure))
-	mux.Handle("DELETE "+snapshotapi.SuspensionPath, s.refuseOtherSandboxes(s.reportFailure))
+	mux.Handle("GET "+snapshotapi.ArchivePath, s.RefuseOtherSandboxes(s.take))
+	mux.Handle("PUT "+snapshotapi.ArchivePath, s.RefuseOtherSandboxes(s.restore))
+	mux.Handle("PUT "+snapshotapi.SuspensionPath, s.RefuseOtherSandboxes(s.reportFailure))
+	mux.Handle("DELETE "+snapshotapi.SuspensionPath, s.RefuseOtherSandboxes(s.reportFailure))
 	mux.Handle("/", s.gate.hold(next))
 }
 
-func (s *Service) refuseOtherSandboxes(next http.HandlerFunc) http.HandlerFunc {
+// RefuseOtherSandboxes refuses a request that is meant for an earlier pod with the same address.
+func (s *Service) RefuseOtherSandboxes(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Get(snapshotapi.SandboxParameter) != s.config.Sandbox {
 			http.Error(w, "this pod belongs to another sandbox", http.StatusMisdirectedRequest)

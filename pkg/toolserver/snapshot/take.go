@@ -59,6 +59,9 @@ func (s *Service) writeFrozen(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	s.stopped.pauseFiles()
+	if s.config.Template != nil {
+		s.baseline.Template = s.config.Template.Encoded()
+	}
 	return s.baseline.Write(ctx, out)
 }
 

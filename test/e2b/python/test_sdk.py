@@ -239,7 +239,7 @@ REFUSED = {
     "mcp": (lambda sdk, _: sdk.Sandbox.create("shell", mcp={"any": {}}), "MCP gateway is not supported"),
     "get_mcp_token": (lambda sdk, sandbox: sandbox.get_mcp_token(), "runs everything as user"),
     "template": (lambda sdk, _: sdk.Sandbox.create("unknown"), "unknown"),
-    "build": (lambda sdk, _: sdk.Template.build(e2b.Template().from_image("example.com/image"), "any"), "SandboxClass"),
+    "build": (lambda sdk, _: sdk.Template.build(e2b.Template().from_image("example.com/image"), "any"), "init --snapshots"),
     "volume": (lambda sdk, _: sdk.Volume.create("any"), "workspace"),
     "secret": (lambda sdk, _: sdk.Secret.create("any", "value"), "Connection"),
 }

@@ -38,8 +38,14 @@ type SandboxSnapshotSpecApplyConfiguration struct {
 	// suspension is true if the snapshot was taken to suspend its origin. It then belongs to that claim alone, has no
 	// agentRuntimeUID, and is deleted when the claim ends or has been suspended again.
 	Suspension *bool `json:"suspension,omitempty"`
-	// copyOf is set if the origin was suspended. The archive is then a copy of this snapshot's.
+	// copyOf is set if the origin was suspended, or if a template gets a further name. The archive is then a copy of
+	// this snapshot's.
 	CopyOf *SnapshotReferenceApplyConfiguration `json:"copyOf,omitempty"`
+	// template is set if a build has made the snapshot.
+	Template *TemplateOriginApplyConfiguration `json:"template,omitempty"`
+	// files is set if this is not a snapshot of a sandbox, but an upload for the COPY steps of builds. It is the hash
+	// that the caller gave it. No sandbox can start from an upload.
+	Files *string `json:"files,omitempty"`
 }
 
 // SandboxSnapshotSpecApplyConfiguration constructs a declarative configuration of the SandboxSnapshotSpec type for use with
@@ -141,5 +147,21 @@ func (b *SandboxSnapshotSpecApplyConfiguration) WithSuspension(value bool) *Sand
 // If called multiple times, the CopyOf field is set to the value of the last call.
 func (b *SandboxSnapshotSpecApplyConfiguration) WithCopyOf(value *SnapshotReferenceApplyConfiguration) *SandboxSnapshotSpecApplyConfiguration {
 	b.CopyOf = value
+	return b
+}
+
+// WithTemplate sets the Template field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Template field is set to the value of the last call.
+func (b *SandboxSnapshotSpecApplyConfiguration) WithTemplate(value *TemplateOriginApplyConfiguration) *SandboxSnapshotSpecApplyConfiguration {
+	b.Template = value
+	return b
+}
+
+// WithFiles sets the Files field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Files field is set to the value of the last call.
+func (b *SandboxSnapshotSpecApplyConfiguration) WithFiles(value string) *SandboxSnapshotSpecApplyConfiguration {
+	b.Files = &value
 	return b
 }

@@ -61,6 +61,14 @@ type SandboxListerExpansion interface{}
 // SandboxNamespaceLister.
 type SandboxNamespaceListerExpansion interface{}
 
+// SandboxBuildListerExpansion allows custom methods to be added to
+// SandboxBuildLister.
+type SandboxBuildListerExpansion interface{}
+
+// SandboxBuildNamespaceListerExpansion allows custom methods to be added to
+// SandboxBuildNamespaceLister.
+type SandboxBuildNamespaceListerExpansion interface{}
+
 // SandboxClaimListerExpansion allows custom methods to be added to
 // SandboxClaimLister.
 type SandboxClaimListerExpansion interface{}

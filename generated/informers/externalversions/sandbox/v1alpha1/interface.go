@@ -27,6 +27,8 @@ type Interface interface {
 	ProjectVersions() TypedProjectVersionInformer
 	// Sandboxes returns a SandboxInformer.
 	Sandboxes() TypedSandboxInformer
+	// SandboxBuilds returns a SandboxBuildInformer.
+	SandboxBuilds() TypedSandboxBuildInformer
 	// SandboxClaims returns a SandboxClaimInformer.
 	SandboxClaims() TypedSandboxClaimInformer
 	// SandboxClasses returns a SandboxClassInformer.
@@ -94,6 +96,11 @@ func (v *version) ProjectVersions() TypedProjectVersionInformer {
 // Sandboxes returns a TypedSandboxInformer.
 func (v *version) Sandboxes() TypedSandboxInformer {
 	return &sandboxInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
+}
+
+// SandboxBuilds returns a TypedSandboxBuildInformer.
+func (v *version) SandboxBuilds() TypedSandboxBuildInformer {
+	return &sandboxBuildInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }
 
 // SandboxClaims returns a TypedSandboxClaimInformer.

@@ -21,6 +21,8 @@ type ProjectVersionExpansion interface{}
 
 type SandboxExpansion interface{}
 
+type SandboxBuildExpansion interface{}
+
 type SandboxClaimExpansion interface{}
 
 type SandboxClassExpansion interface{}

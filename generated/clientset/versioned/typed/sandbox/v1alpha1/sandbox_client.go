@@ -23,6 +23,7 @@ type SandboxV1alpha1Interface interface {
 	ConnectionSessionsGetter
 	ProjectVersionsGetter
 	SandboxesGetter
+	SandboxBuildsGetter
 	SandboxClaimsGetter
 	SandboxClassesGetter
 	SandboxKeysGetter
@@ -68,6 +69,10 @@ func (c *SandboxV1alpha1Client) ProjectVersions(namespace string) ProjectVersion
 
 func (c *SandboxV1alpha1Client) Sandboxes(namespace string) SandboxInterface {
 	return newSandboxes(c, namespace)
+}
+
+func (c *SandboxV1alpha1Client) SandboxBuilds(namespace string) SandboxBuildInterface {
+	return newSandboxBuilds(c, namespace)
 }
 
 func (c *SandboxV1alpha1Client) SandboxClaims(namespace string) SandboxClaimInterface {

@@ -47,6 +47,10 @@ func (c *FakeSandboxV1alpha1) Sandboxes(namespace string) v1alpha1.SandboxInterf
 	return newFakeSandboxes(c, namespace)
 }
 
+func (c *FakeSandboxV1alpha1) SandboxBuilds(namespace string) v1alpha1.SandboxBuildInterface {
+	return newFakeSandboxBuilds(c, namespace)
+}
+
 func (c *FakeSandboxV1alpha1) SandboxClaims(namespace string) v1alpha1.SandboxClaimInterface {
 	return newFakeSandboxClaims(c, namespace)
 }

@@ -1,0 +1,322 @@
+package v1alpha1
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// SandboxBuildKind is the kind of a SandboxBuild.
+const SandboxBuildKind = "SandboxBuild"
+
+// +genclient
+// +genclient:noStatus
+// +genclient:method=Start,verb=create,subresource=start,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.BuildStart,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.BuildStart
+// +genclient:method=Progress,verb=create,subresource=progress,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.BuildProgress,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.BuildProgress
+// +k8s:validation-gen=false
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+
+// SandboxBuild runs steps in a sandbox of an AgentRuntime, and takes a snapshot of the result, which is called a
+// template. Only the server creates and updates it, and deletes it an hour after its end. Deleting it earlier cancels
+// it. The template does not depend on it.
+type SandboxBuild struct {
+	metav1.TypeMeta `json:",inline"`
+	// metadata is the object's metadata. The name is the build's ID, a UUID that the caller has chosen.
+	// +optional
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	// spec describes the build. It is immutable once it has a recipe.
+	Spec SandboxBuildSpec `json:"spec"`
+	// status is the observed state of the build.
+	// +optional
+	Status SandboxBuildStatus `json:"status,omitempty"`
+}
+
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+
+// SandboxBuildList is a list of SandboxBuilds.
+type SandboxBuildList struct {
+	metav1.TypeMeta `json:",inline"`
+	// metadata is the list's metadata.
+	// +optional
+	metav1.ListMeta `json:"metadata,omitempty"`
+
+	// items are the builds.
+	Items []SandboxBuild `json:"items"`
+}
+
+// SandboxBuildSpec describes a build.
+type SandboxBuildSpec struct {
+	// agentRuntimeRef names the AgentRuntime, in the build's namespace, that it belongs to.
+	AgentRuntimeRef AgentRuntimeReference `json:"agentRuntimeRef"`
+	// agentRuntimeUID keeps a later AgentRuntime of the same name from using the build.
+	AgentRuntimeUID types.UID `json:"agentRuntimeUID"`
+	// names are the names of the template. Each gets a snapshot of its own.
+	// +optional
+	// +listType=atomic
+	Names []string `json:"names,omitempty"`
+	// keep keeps the template until it is deleted.
+	// +optional
+	Keep bool `json:"keep,omitempty"`
+	// settings are the cpu, memory, disk and noNetwork of the build's sandbox.
+	// +optional
+	Settings SandboxSettings `json:"settings,omitempty"`
+	// recipe is what to build. The build is Pending until it has one.
+	// +optional
+	Recipe *BuildRecipe `json:"recipe,omitempty"`
+}
+
+// BuildRecipe is the source of a template, its steps and its start command.
+type BuildRecipe struct {
+	// sandbox names the sandbox of the ToolRegistry in which the steps run. Defaults to the only one, or else to "base".
+	// +optional
+	Sandbox string `json:"sandbox,omitempty"`
+	// image is the image to start from. Defaults to the class's.
+	// +optional
+	Image string `json:"image,omitempty"`
+	// snapshot is the name or ID of a snapshot to start from.
+	// +optional
+	Snapshot string `json:"snapshot,omitempty"`
+	// architecture, such as amd64, fails the build on a node that has another.
+	// +optional
+	Architecture string `json:"architecture,omitempty"`
+	// steps run in order. There may be 500.
+	// +optional
+	// +listType=atomic
+	Steps []BuildStep `json:"steps,omitempty"`
+	// start is a program and its arguments. It runs in the background whenever a sandbox starts from the template or is
+	// resumed.
+	// +optional
+	// +listType=atomic
+	Start []string `json:"start,omitempty"`
+	// ready is a program and its arguments. After start, it is repeated until it succeeds, for at most 40 seconds.
+	// +optional
+	// +listType=atomic
+	Ready []string `json:"ready,omitempty"`
+	// e2b follows E2B's conventions in place of Docker's. Steps begin as the class's user and not as root, copied files
+	// belong to the current user, the start command also gets the variables of ARG steps, "user" means the class's user
+	// unless the image has one of that name, and /bin/bash means /bin/sh in an image without it.
+	// +optional
+	E2B bool `json:"e2b,omitempty"`
+	// skipCache runs the steps even if an equal build has done so.
+	// +optional
+	SkipCache bool `json:"skipCache,omitempty"`
+}
+
+// The instructions of a BuildStep.
+const (
+	StepRun     = "RUN"
+	StepCopy    = "COPY"
+	StepEnv     = "ENV"
+	StepArg     = "ARG"
+	StepWorkdir = "WORKDIR"
+	StepUser    = "USER"
+)
+
+// BuildStep is one step of a build. Except for the args of RUN, its args, user and mode are words of a Dockerfile: their
+// quotes, backslashes and variables are evaluated when the step runs.
+type BuildStep struct {
+	// instruction is RUN, COPY, ENV, ARG, WORKDIR or USER. ARG sets variables for the build only.
+	Instruction string `json:"instruction"`
+	// args are a program and its arguments for RUN, the sources and then the destination for COPY, pairs of a name and
+	// a value for ENV and ARG, and one word for WORKDIR and USER.
+	// +listType=atomic
+	Args []string `json:"args"`
+	// user replaces the current user for a RUN, and is the owner of the files of a COPY, as USER or USER:GROUP.
+	// +optional
+	User string `json:"user,omitempty"`
+	// mode is the octal mode of the files of a COPY. By default they keep their own.
+	// +optional
+	Mode string `json:"mode,omitempty"`
+	// files is the hash under which the archive with the sources of a COPY was uploaded.
+	// +optional
+	Files string `json:"files,omitempty"`
+	// content takes the place of files. It is the text of a COPY's only source, which args then only names.
+	// +optional
+	Content string `json:"content,omitempty"`
+	// expand evaluates the variables in content.
+	// +optional
+	Expand bool `json:"expand,omitempty"`
+	// title describes the step in the log and in errors. It does not count for the cache.
+	// +optional
+	Title string `json:"title,omitempty"`
+}
+
+// SandboxBuildStatus is the observed state of a build.
+type SandboxBuildStatus struct {
+	// phase is Pending, Running, Ready or Failed.
+	// +optional
+	Phase SnapshotPhase `json:"phase,omitempty"`
+	// reason says what the build is doing, how it got its template, or why it failed.
+	// +optional
+	Reason string `json:"reason,omitempty"`
+	// message says the same for a person.
+	// +optional
+	Message string `json:"message,omitempty"`
+	// startedAt is when the build became Running. Of two builds with the same name, the later one's template has it.
+	// +optional
+	StartedAt *metav1.MicroTime `json:"startedAt,omitempty"`
+	// follows is the ID of an equal build whose result this one shares.
+	// +optional
+	Follows string `json:"follows,omitempty"`
+	// claimName is the name of the claim in which the steps run.
+	// +optional
+	ClaimName string `json:"claimName,omitempty"`
+	// claimUID is that claim's UID.
+	// +optional
+	ClaimUID types.UID `json:"claimUID,omitempty"`
+	// key is a hash of all that the template depends on: the class, its network, the image's digest and the recipe.
+	// +optional
+	Key string `json:"key,omitempty"`
+	// stepsDone is true once all steps have succeeded.
+	// +optional
+	StepsDone bool `json:"stepsDone,omitempty"`
+	// failedStep is the number of the step that has failed, counted from 1.
+	// +optional
+	FailedStep int32 `json:"failedStep,omitempty"`
+	// log is the last 16 KiB of the log, once the steps have ended.
+	// +optional
+	Log BuildLog `json:"log,omitempty"`
+	// snapshotID is the ID of the template. With several names, it is the first one's.
+	// +optional
+	SnapshotID string `json:"snapshotID,omitempty"`
+	// expiresAt is when the server deletes the build.
+	// +optional
+	ExpiresAt *metav1.Time `json:"expiresAt,omitempty"`
+}
+
+// BuildLog is a part of a build's log.
+type BuildLog struct {
+	// offset is how many lines precede these.
+	// +optional
+	Offset int32 `json:"offset,omitempty"`
+	// lines have no control characters other than tabs.
+	// +optional
+	// +listType=atomic
+	Lines []string `json:"lines,omitempty"`
+}
+
+// BuildInfo describes a build to a caller who may not read SandboxBuilds.
+type BuildInfo struct {
+	// id is the SandboxBuild's object name.
+	ID string `json:"id"`
+	// phase is Pending, Running, Ready or Failed.
+	Phase SnapshotPhase `json:"phase"`
+	// reason is the build's status.reason.
+	// +optional
+	Reason string `json:"reason,omitempty"`
+	// message is the build's status.message.
+	// +optional
+	Message string `json:"message,omitempty"`
+	// failedStep is the build's status.failedStep.
+	// +optional
+	FailedStep int32 `json:"failedStep,omitempty"`
+	// snapshotID is the ID of the template, once the build is Ready.
+	// +optional
+	SnapshotID string `json:"snapshotID,omitempty"`
+	// log has lines from the offset that was asked for, or from a later one if those are no longer kept.
+	// +optional
+	Log BuildLog `json:"log,omitempty"`
+	// dockerfile describes the Dockerfile of a BuildStart.
+	// +optional
+	Dockerfile *DockerfileInfo `json:"dockerfile,omitempty"`
+}
+
+// DockerfileInfo is what a client needs to know of a Dockerfile.
+type DockerfileInfo struct {
+	// sources are the patterns of the paths that it copies from its context. "." stands for all.
+	// +optional
+	// +listType=atomic
+	Sources []string `json:"sources,omitempty"`
+	// entrypoint is its ENTRYPOINT, as a program and its arguments.
+	// +optional
+	// +listType=atomic
+	Entrypoint []string `json:"entrypoint,omitempty"`
+	// cmd is its CMD, in the same form.
+	// +optional
+	// +listType=atomic
+	Cmd []string `json:"cmd,omitempty"`
+}
+
+// +k8s:validation-gen=false
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+
+// BuildStart starts a build, for callers who may acquire the sandboxes of its AgentRuntime. It does not wait, and may be
+// repeated. It is the request and the response of sandboxbuilds/{id}/start.
+type BuildStart struct {
+	metav1.TypeMeta `json:",inline"`
+	// metadata may be empty. If it has a name or a namespace, they must match the URL.
+	// +optional
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	// spec is the request.
+	Spec BuildStartSpec `json:"spec"`
+	// status is the response. It is ignored in a request.
+	// +optional
+	Status *BuildInfo `json:"status,omitempty"`
+}
+
+// BuildStartSpec is a request for a build. Without a recipe or a dockerfile, the build waits for an hour for a second
+// request that has one. Only the first request sets names, keep and settings.
+type BuildStartSpec struct {
+	// agentRuntime is the name of the caller's AgentRuntime.
+	AgentRuntime string `json:"agentRuntime"`
+	// names are up to 8 names for the template, as for any snapshot.
+	// +optional
+	// +listType=atomic
+	Names []string `json:"names,omitempty"`
+	// keep keeps the template until it is deleted. Otherwise it expires as any snapshot does.
+	// +optional
+	Keep bool `json:"keep,omitempty"`
+	// settings may have cpu, memory, disk and noNetwork, for the build's sandbox. The first three are also the
+	// template's defaults.
+	// +optional
+	Settings SandboxSettings `json:"settings,omitempty"`
+	// recipe is what to build. Beside a dockerfile, it may only have sandbox and skipCache.
+	// +optional
+	Recipe *BuildRecipe `json:"recipe,omitempty"`
+	// dockerfile is converted into the recipe.
+	// +optional
+	Dockerfile *Dockerfile `json:"dockerfile,omitempty"`
+}
+
+// Dockerfile is a Dockerfile with one stage, and what it needs.
+type Dockerfile struct {
+	// text is its content.
+	Text string `json:"text"`
+	// args are the values of its ARGs. They are stored in the SandboxBuild, so they must not be secret.
+	// +optional
+	Args map[string]string `json:"args,omitempty"`
+	// files is the hash under which its context was uploaded. A dry run needs none, and returns what to upload.
+	// +optional
+	Files string `json:"files,omitempty"`
+	// noStart keeps its ENTRYPOINT and CMD from becoming the start command.
+	// +optional
+	NoStart bool `json:"noStart,omitempty"`
+}
+
+// +k8s:validation-gen=false
+// +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
+
+// BuildProgress returns the state and the log of a build at once. It is the request and the response of
+// sandboxbuilds/{id}/progress.
+type BuildProgress struct {
+	metav1.TypeMeta `json:",inline"`
+	// metadata may be empty. If it has a name or a namespace, they must match the URL.
+	// +optional
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	// spec is the request.
+	Spec BuildProgressSpec `json:"spec"`
+	// status is the response. It is ignored in a request.
+	// +optional
+	Status *BuildInfo `json:"status,omitempty"`
+}
+
+// BuildProgressSpec is a request for the progress of a build.
+type BuildProgressSpec struct {
+	// agentRuntime is the name of the caller's AgentRuntime.
+	AgentRuntime string `json:"agentRuntime"`
+	// logOffset is how many lines of the log the caller already has.
+	// +optional
+	LogOffset int32 `json:"logOffset,omitempty"`
+}

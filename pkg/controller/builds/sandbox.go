@@ -1,0 +1,227 @@
+package builds
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+)
+
+// baseSandbox is used if the recipe names none, and the ToolRegistry has several.
+const baseSandbox = "base"
+
+// errStepsRunning has package transfers ask again, after a pause that bounds how often a hostile pod is asked.
+var errStepsRunning = errors.New("its steps are running")
+
+// held is the Bound claim of a build.
+type held struct {
+	claim   *v1alpha1.SandboxClaim
+	sandbox *v1alpha1.Sandbox
+}
+
+// acquire returns nil while the build waits for its sandbox. A build gets only one claim, and one container of it.
+func (r *Reconciler) acquire(ctx context.Context, build *v1alpha1.SandboxBuild) (*held, error) {
+	recipe := build.Spec.Recipe
+	answer, err := r.callAcquire(ctx, build, cmp.Or(recipe.Sandbox, v1alpha1.OnlySandbox))
+	if v1alpha1.IsUnknownSandbox(err) && recipe.Sandbox == "" {
+		if other, otherErr := r.callAcquire(ctx, build, baseSandbox); !v1alpha1.IsUnknownSandbox(otherErr) {
+			answer, err = other, otherErr
+		}
+	}
+	switch {
+	case v1alpha1.IsSandboxEnded(err):
+		return nil, failure(v1alpha1.ReasonOriginLost, "its sandbox was ended before the build was finished: build again")
+	case err != nil && (sandboxclient.IsTransient(err) || apierrors.ReasonForError(err) == metav1.StatusReasonConflict):
+		report(build, v1alpha1.ReasonWaitingForSandbox, err.Error())
+		return nil, nil
+	case err != nil:
+		return nil, failure(string(apierrors.ReasonForError(err)), "%v", err)
+	case answer.LastDisruption != nil:
+		return nil, failure(v1alpha1.ReasonOriginLost, "its sandbox lost its files, so build again. %s",
+			answer.LastDisruption.Message)
+	}
+	build.Status.ClaimName = answer.ClaimName
+	build.Status.ClaimUID = answer.ClaimUID
+	if answer.Phase != v1alpha1.PhaseBound {
+		report(build, v1alpha1.ReasonWaitingForSandbox, "its sandbox is not ready: "+cmp.Or(answer.Message, "it is starting"))
+		return nil, nil
+	}
+	return r.read(ctx, build)
+}
+
+func (r *Reconciler) callAcquire(ctx context.Context, build *v1alpha1.SandboxBuild,
+	sandbox string) (v1alpha1.SandboxAcquireStatus, error) {
+	settings := build.Spec.Settings
+	settings.Image = build.Spec.Recipe.Image
+	settings.Snapshot = build.Spec.Recipe.Snapshot
+	request := &v1alpha1.SandboxAcquire{Spec: v1alpha1.SandboxAcquireSpec{
+		AgentRuntime: build.RuntimeName(), SessionID: lifecycle.BuildSession(build.Name), Handle: sandbox + "/default",
+		Settings: &settings, WaitSeconds: new(int32(0)), KeepWaiting: true,
+		MustExist: build.Status.ClaimUID != "", UID: build.Status.ClaimUID,
+	}}
+	answer, err := r.API.SandboxClaims(build.Namespace).Acquire(ctx, v1alpha1.AnyClaim, request, metav1.CreateOptions{})
+	if err != nil {
+		return v1alpha1.SandboxAcquireStatus{}, err
+	}
+	return answer.Status, nil
+}
+
+// read returns nil until the cache has the Bound claim, whose arrival queues the build.
+func (r *Reconciler) read(ctx context.Context, build *v1alpha1.SandboxBuild) (*held, error) {
+	h := &held{claim: &v1alpha1.SandboxClaim{}, sandbox: &v1alpha1.Sandbox{}}
+	err := r.Own.Get(ctx, client.ObjectKey{Namespace: build.Namespace, Name: build.Status.ClaimName}, h.claim)
+	if err != nil || h.claim.UID != build.Status.ClaimUID || h.claim.Status.Phase != v1alpha1.PhaseBound {
+		return nil, client.IgnoreNotFound(err)
+	}
+	key := client.ObjectKey{Namespace: build.Namespace, Name: h.claim.Status.SandboxName}
+	if err := r.Own.Live.Get(ctx, key, h.sandbox); err != nil {
+		return nil, err
+	}
+	if why := lifecycle.SnapshotRefusal(&h.sandbox.Spec); why != "" {
+		return nil, failure(string(v1alpha1.StatusReasonSnapshotsUnavailable), "%s", why)
+	}
+	return h, nil
+}
+
+// findPod reads live, because the pod's address must not be stale, and the cache drops its image.
+func (r *Reconciler) findPod(ctx context.Context, s *v1alpha1.Sandbox) (_ snapshotapi.Pod, imageID string, _ error) {
+	pod := &corev1.Pod{}
+	if err := r.Host.Live.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Status.PodName}, pod); err != nil {
+		return snapshotapi.Pod{}, "", err
+	}
+	target, image, runs := hostobjects.SnapshotTarget(s, pod)
+	if !runs {
+		return target, "", fmt.Errorf("the container of sandbox %s is not running", s.Name)
+	}
+	return target, image.ID, nil
+}
+
+func (r *Reconciler) stepsOf(build *v1alpha1.SandboxBuild) *lifecycle.Transfer {
+	return r.steps.Get(client.ObjectKeyFromObject(build), build.Status.ClaimUID)
+}
+
+// runSteps starts the steps, or reports how they go.
+func (r *Reconciler) runSteps(build *v1alpha1.SandboxBuild, h *held, snapshots []*v1alpha1.SandboxSnapshot) error {
+	transfer := r.stepsOf(build)
+	switch {
+	case transfer == nil:
+		run := &stepsRun{Reconciler: r, build: build.DeepCopy(), sandbox: h.sandbox}
+		for _, hash := range build.Spec.Recipe.Files() {
+			run.uploads = append(run.uploads, upload{hash, lifecycle.FindUpload(snapshots, hash).DeepCopy()})
+		}
+		r.steps.Run(client.ObjectKeyFromObject(build), build.Status.ClaimUID, run.attempt)
+		report(build, v1alpha1.ReasonBuilding, errStepsRunning.Error())
+	case transfer.Failure != nil:
+		return transfer.Failure
+	case !transfer.Done:
+		report(build, v1alpha1.ReasonBuilding, cmp.Or(transfer.Waiting, errStepsRunning.Error()))
+	default:
+		state := transfer.Steps
+		build.Status.Log = v1alpha1.BuildLog(state.Log)
+		build.Status.FailedStep = state.FailedStep
+		if !state.Ended {
+			return failure(v1alpha1.ReasonTimedOut, "%s: put slow steps into an image", r.timeoutMessage())
+		}
+		if state.Failure != "" {
+			return failure(v1alpha1.ReasonStepFailed, "%s", state.Failure)
+		}
+		build.Status.StepsDone = true
+	}
+	return nil
+}
+
+// stepsRun follows the steps of one build.
+type stepsRun struct {
+	*Reconciler
+	build   *v1alpha1.SandboxBuild
+	sandbox *v1alpha1.Sandbox
+	// uploads are those that the pod still lacks.
+	uploads []upload
+	last    snapshotapi.BuildState
+}
+
+type upload struct {
+	hash     string
+	snapshot *v1alpha1.SandboxSnapshot // nil if there is none
+}
+
+// attempt succeeds when the steps have ended, or the build's time is over.
+func (s *stepsRun) attempt(ctx context.Context, _ func(int64)) (lifecycle.Transfer, error) {
+	if s.timeLeft(s.build) <= 0 {
+		return lifecycle.Transfer{Steps: s.last}, nil
+	}
+	pod, _, err := s.findPod(ctx, s.sandbox)
+	if err != nil {
+		return lifecycle.Transfer{}, err
+	}
+	state, err := portproxy.AwaitBuild(ctx, pod)
+	if err == nil && !state.Started {
+		if err = s.start(ctx, pod); err == nil {
+			state, err = portproxy.AwaitBuild(ctx, pod)
+		}
+	}
+	if err != nil {
+		return lifecycle.Transfer{}, err
+	}
+	s.last = state
+	if !state.Ended {
+		return lifecycle.Transfer{}, errStepsRunning
+	}
+	return lifecycle.Transfer{Steps: state}, nil
+}
+
+func (s *stepsRun) start(ctx context.Context, pod snapshotapi.Pod) error {
+	for ; len(s.uploads) > 0; s.uploads = s.uploads[1:] {
+		if err := s.send(ctx, pod, s.uploads[0]); err != nil {
+			return err
+		}
+	}
+	asked := s.build.Spec.Recipe
+	recipe := snapshotapi.Recipe{Architecture: asked.Architecture, Start: asked.Start, Ready: asked.Ready, E2B: asked.E2B}
+	for _, step := range asked.Steps {
+		recipe.Steps = append(recipe.Steps, snapshotapi.Step(step))
+	}
+	return portproxy.StartBuild(ctx, pod, recipe)
+}
+
+func (s *stepsRun) send(ctx context.Context, pod snapshotapi.Pod, files upload) error {
+	if files.snapshot == nil {
+		return failure(v1alpha1.ReasonStepFailed, "the files %s of a COPY were not uploaded, or have expired: build again", files.hash)
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Snapshots.Timeout)
+	defer cancel()
+	store, err := s.SnapshotStore(ctx)
+	if err != nil {
+		return err
+	}
+	err = store.Restore(ctx, snapshotapi.Restore{
+		Key: setup.ArchiveOf(files.snapshot), Pod: pod, Files: files.hash,
+		Archive:        snapshotapi.Archive{Bytes: files.snapshot.Status.Bytes, SHA256: files.snapshot.Status.Hash},
+		TimeoutSeconds: int64(s.Snapshots.Timeout / time.Second),
+	}, func(int64) {})
+	switch snapshotapi.CauseOf(err) {
+	case snapshotapi.Damaged: // so that the next build uploads them again
+		if err := s.Own.Delete(ctx, files.snapshot); client.IgnoreNotFound(err) != nil {
+			return err
+		}
+		return failure(v1alpha1.ReasonStepFailed, "the files of a COPY are damaged (%v): build again", err)
+	case snapshotapi.RefusedByPod, snapshotapi.TimedOut:
+		return failure(v1alpha1.ReasonStepFailed, "the files of a COPY have not reached its sandbox: %v", err)
+	default:
+		return err
+	}
+}

@@ -1,0 +1,237 @@
+// Package dockerfile converts a Dockerfile with one stage into the recipe of a build, and refuses what a build cannot
+// honour. It leaves the variables in steps to the tool server, which alone knows those of the image.
+package dockerfile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/moby/buildkit/frontend/dockerfile/parser"
+	"github.com/moby/buildkit/frontend/dockerfile/shell"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+const (
+	// maxTitle is how much of an instruction the title of its step has.
+	maxTitle = 200
+	// These bound what a short Dockerfile can make of the server's memory, by repeating its shell or its ARGs.
+	maxRecipe      = 256 << 10
+	maxGlobals     = 100
+	maxGlobalValue = 1 << 10
+)
+
+// substitution matches ${NAME/old/new}, whose result can be as long as the product of its parts.
+var substitution = regexp.MustCompile(`\$\{[\pL\pN_]+/`)
+
+var errTooManyGlobals = fmt.Errorf("there may be %d ARGs before FROM, of %d bytes each: declare the others after it",
+	maxGlobals, maxGlobalValue)
+
+// platformArgs get their values from the node.
+var platformArgs = []string{"TARGETOS", "TARGETARCH", "TARGETPLATFORM", "BUILDOS", "BUILDARCH", "BUILDPLATFORM"}
+
+// converter has the state between two instructions.
+type converter struct {
+	file v1alpha1.Dockerfile
+	// globals are the ARGs before FROM, as NAME=value.
+	globals []string
+	shell   []string
+	// size is that of the steps so far.
+	size int
+
+	recipe v1alpha1.BuildRecipe
+	info   v1alpha1.DockerfileInfo
+}
+
+// Convert returns the recipe of a Dockerfile. An error names the line.
+func Convert(file v1alpha1.Dockerfile) (v1alpha1.BuildRecipe, v1alpha1.DockerfileInfo, error) {
+	c := &converter{file: file, shell: []string{"/bin/sh", "-c"}}
+	err := c.convert()
+	if !file.NoStart {
+		c.recipe.Start = slices.Concat(c.info.Entrypoint, c.info.Cmd)
+	}
+	return c.recipe, c.info, err
+}
+
+func (c *converter) convert() error {
+	parsed, err := parser.Parse(strings.NewReader(c.file.Text))
+	if located, ok := errors.AsType[*parser.LocationError](err); ok && len(slices.Concat(located.Locations...)) > 0 {
+		return fmt.Errorf("line %d: %w", max(slices.Concat(located.Locations...)[0].Start.Line, 1), err)
+	}
+	if err != nil {
+		return err
+	}
+	if parsed.EscapeToken != '\\' {
+		return errors.New("line 1: the directive escape is not supported: remove it, and use backslashes")
+	}
+	for _, node := range parsed.AST.Children {
+		if err := c.add(node); err != nil {
+			return fmt.Errorf("line %d: %w", node.StartLine, err)
+		}
+		if c.size > maxRecipe {
+			return fmt.Errorf("line %d: the steps exceed %d KiB: move scripts into files", node.StartLine, maxRecipe>>10)
+		}
+	}
+	if c.recipe.Image == "" {
+		return errors.New("it has no FROM: begin with one")
+	}
+	return nil
+}
+
+func (c *converter) add(node *parser.Node) error {
+	instruction, words := strings.ToUpper(node.Value), wordsOf(node)
+	switch {
+	case c.recipe.Image == "" && instruction != "FROM" && instruction != "ARG":
+		return fmt.Errorf("%.40s comes before FROM: begin with FROM", instruction)
+	case len(words) == 0 && !node.Attributes["json"] && len(node.Heredocs) == 0:
+		return fmt.Errorf("%.40s has no arguments: give some", instruction)
+	}
+	switch instruction {
+	case "FROM":
+		return c.from(node, words)
+	case "RUN":
+		return c.run(node)
+	case "COPY", "ADD":
+		return c.copy(node, words)
+	case "LABEL", "MAINTAINER", "EXPOSE", "VOLUME", "STOPSIGNAL", "HEALTHCHECK":
+		return nil // they change nothing that a command sees
+	}
+	if len(node.Flags) > 0 {
+		return unsupportedFlag(node, node.Flags[0])
+	}
+	return c.addSetting(node, instruction, words)
+}
+
+func (c *converter) addSetting(node *parser.Node, instruction string, words []string) error {
+	switch instruction {
+	case "ARG":
+		return c.arg(node, words)
+	case "ENV":
+		var pairs []string
+		for assignment := range slices.Chunk(words, 3) { // a name, a value, and what separates them
+			pairs = append(pairs, assignment[:2]...)
+		}
+		c.addStep(node, v1alpha1.BuildStep{Instruction: v1alpha1.StepEnv, Args: pairs})
+	case "WORKDIR", "USER":
+		c.addStep(node, v1alpha1.BuildStep{Instruction: instruction, Args: words})
+	case "SHELL":
+		if !node.Attributes["json"] || len(words) == 0 {
+			return errors.New(`SHELL is not valid: give a list such as ["/bin/bash", "-c"]`)
+		}
+		c.shell = words
+	case "ENTRYPOINT":
+		c.info.Entrypoint = c.command(node)
+	case "CMD":
+		c.info.Cmd = c.command(node)
+	default:
+		return fmt.Errorf("the instruction %.40s is not supported: remove it", instruction)
+	}
+	return nil
+}
+
+func wordsOf(node *parser.Node) []string {
+	var words []string
+	for next := node.Next; next != nil; next = next.Next {
+		words = append(words, next.Value)
+	}
+	return words
+}
+
+func (c *converter) addStep(node *parser.Node, step v1alpha1.BuildStep) {
+	step.Title = fmt.Sprintf("line %d: %.*s", node.StartLine, maxTitle, strings.Join(strings.Fields(node.Original), " "))
+	c.recipe.Steps = append(c.recipe.Steps, step)
+	c.size += len(step.Title) + len(step.Content) + len(step.User) + len(step.Mode)
+	for _, arg := range step.Args {
+		c.size += len(arg) + 1
+	}
+}
+
+func unsupportedFlag(node *parser.Node, flag string) error {
+	return fmt.Errorf("%s %.100s is not supported: leave it out", strings.ToUpper(node.Value), flag)
+}
+
+// command returns an instruction's list, or else its line for the shell.
+func (c *converter) command(node *parser.Node) []string {
+	if node.Attributes["json"] {
+		return wordsOf(node)
+	}
+	return slices.Concat(c.shell, wordsOf(node))
+}
+
+// evaluate evaluates a word before the first stage.
+func (c *converter) evaluate(word string) (string, error) {
+	if substitution.MatchString(word) {
+		return "", errors.New("${NAME/old/new} is not supported before the first step: write the value out")
+	}
+	if len(word) > maxGlobalValue || len(c.globals) > maxGlobals {
+		return "", errTooManyGlobals
+	}
+	value, _, err := shell.NewLex('\\').ProcessWord(word, shell.EnvsFromSlice(c.globals))
+	if len(value) > maxGlobalValue {
+		return "", errTooManyGlobals
+	}
+	return value, err
+}
+
+func (c *converter) from(node *parser.Node, words []string) (err error) {
+	if c.recipe.Image != "" {
+		return errors.New("several stages are not supported: run their steps in one stage, or build and push an image")
+	}
+	for _, flag := range node.Flags {
+		value, isPlatform := strings.CutPrefix(flag, "--platform=")
+		if value, err = c.evaluate(value); err != nil {
+			return err
+		}
+		system, rest, _ := strings.Cut(value, "/")
+		if !isPlatform || value != "" && system != "linux" {
+			return unsupportedFlag(node, flag)
+		}
+		architecture, _, _ := strings.Cut(rest, "/")
+		c.recipe.Architecture = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(architecture)
+	}
+	if c.recipe.Image, err = c.evaluate(words[0]); err != nil {
+		return err
+	}
+	isNamed := len(words) == 3 && strings.EqualFold(words[1], "AS")
+	if c.recipe.Image == "" || c.recipe.Image == "scratch" || len(words) > 1 && !isNamed {
+		return fmt.Errorf("FROM %.200s is not supported: name one image", strings.Join(words, " "))
+	}
+	return nil
+}
+
+func (c *converter) arg(node *parser.Node, words []string) error {
+	if len(words) > maxGlobals {
+		return fmt.Errorf("ARG has more than %d names: write several", maxGlobals)
+	}
+	for _, word := range words {
+		name, value, hasValue := strings.Cut(word, "=")
+		global, isGlobal := shell.EnvsFromSlice(c.globals).Get(name)
+		switch given, isGiven := c.file.Args[name]; {
+		case isGiven:
+			value = literal(given)
+		case hasValue:
+		case isGlobal:
+			value = literal(global)
+		case c.recipe.Image != "" && slices.Contains(platformArgs, name):
+			value = "$" + name
+		default:
+			continue
+		}
+		if c.recipe.Image != "" {
+			c.addStep(node, v1alpha1.BuildStep{Instruction: v1alpha1.StepArg, Args: []string{name, value}})
+			continue
+		}
+		value, err := c.evaluate(value)
+		if err != nil {
+			return err
+		}
+		c.globals = append(c.globals, name+"="+value)
+	}
+	return nil
+}
+
+// literal returns the word that evaluates to a text.
+func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -1,0 +1,114 @@
+package dockerfile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/moby/buildkit/frontend/dockerfile/parser"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// runScript runs its first argument as a file, for a here-document that begins with #!.
+const runScript = `f=$(mktemp) && printf %s "$1" >"$f" && chmod +x "$f" && "$f"; code=$?; rm -f "$f"; exit $code`
+
+// notOnlyCopied matches the sources that ADD might download or unpack.
+var notOnlyCopied = regexp.MustCompile(`://|^git@|[$*?]|\.(tar(\.\w+)?|t[gx]z|tbz2?|tzst)$`)
+
+func (c *converter) run(node *parser.Node) error {
+	for _, flag := range node.Flags {
+		options, isMount := strings.CutPrefix(flag, "--mount=")
+		// A cache only saves time. Without the mount, what the command puts there becomes part of the template.
+		if flag != "--network=default" && (!isMount || !slices.Contains(strings.Split(options, ","), "type=cache")) {
+			return unsupportedFlag(node, flag)
+		}
+	}
+	args := c.command(node)
+	if len(node.Heredocs) > 0 {
+		args = c.withHeredocs(node)
+	}
+	if len(args) == 0 {
+		return errors.New("RUN has an empty list: give a program")
+	}
+	c.addStep(node, v1alpha1.BuildStep{Instruction: v1alpha1.StepRun, Args: args})
+	return nil
+}
+
+// withHeredocs returns the command of a RUN with here-documents. One that stands alone is the script itself.
+func (c *converter) withHeredocs(node *parser.Node) []string {
+	line := strings.Join(wordsOf(node), " ")
+	if alone, _ := parser.ParseHeredoc(line); alone != nil && len(node.Heredocs) == 1 && len(strings.Fields(line)) == 1 {
+		script := contentOf(node.Heredocs[0])
+		if strings.HasPrefix(script, "#!") {
+			return []string{"/bin/sh", "-c", runScript, "sh", script}
+		}
+		return slices.Concat(c.shell, []string{script})
+	}
+	lines := []string{line}
+	for _, document := range node.Heredocs {
+		lines = append(lines, document.Content+document.Name)
+	}
+	return slices.Concat(c.shell, []string{strings.Join(lines, "\n")})
+}
+
+func contentOf(document parser.Heredoc) string {
+	if document.Chomp {
+		return parser.ChompHeredocContent(document.Content)
+	}
+	return document.Content
+}
+
+func (c *converter) copy(node *parser.Node, words []string) error {
+	step := v1alpha1.BuildStep{Instruction: v1alpha1.StepCopy}
+	for _, flag := range node.Flags {
+		switch name, value, _ := strings.Cut(flag, "="); name {
+		case "--chown":
+			step.User = value
+		case "--chmod":
+			step.Mode = value
+		case "--link": // it is about layers
+		case "--from":
+			return errors.New("COPY --from is not supported: download the files with RUN, or build and push an image")
+		default:
+			return unsupportedFlag(node, flag)
+		}
+	}
+	if len(words) < 2 {
+		return fmt.Errorf("%s has no destination: give a source and a destination", strings.ToUpper(node.Value))
+	}
+	sources, destination := words[:len(words)-1], words[len(words)-1]
+	if len(node.Heredocs) == 0 {
+		step.Args = words
+		step.Files = c.file.Files
+		c.addStep(node, step)
+		return c.addSources(node, sources)
+	}
+	if len(node.Heredocs) != len(sources) {
+		return errors.New("a COPY of both files and here-documents is not supported: write two")
+	}
+	for _, document := range node.Heredocs {
+		step.Args = []string{literal(document.Name), destination}
+		step.Content = contentOf(document)
+		step.Expand = document.Expand
+		c.addStep(node, step)
+	}
+	return nil
+}
+
+func (c *converter) addSources(node *parser.Node, sources []string) error {
+	for _, source := range sources {
+		if strings.EqualFold(node.Value, "ADD") && notOnlyCopied.MatchString(source) {
+			return fmt.Errorf("ADD %.200s is not supported, because it may download or unpack: use COPY and RUN", source)
+		}
+		if strings.ContainsAny(source, `$'"\`) { // only the tool server can evaluate it
+			source = "."
+		}
+		if !slices.Contains(c.info.Sources, source) {
+			c.info.Sources = append(c.info.Sources, source)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package plugin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/units"
+)
+
+// maxDockerfile leaves room for the rest of a request.
+const maxDockerfile = 48 << 10
+
+type buildOptions struct {
+	settingsFlags
+	runtime, sandbox, file string
+	args                   []string
+	noCache, noStart       bool
+}
+
+func (p *plugin) buildCommand() *cobra.Command {
+	var o buildOptions
+	cmd := &cobra.Command{
+		Use:     "build NAME DIR",
+		Short:   "Build a template from the Dockerfile in a folder, and print its ID",
+		Example: "  kubectl sandbox build with-postgres .\n  kubectl sandbox run --snapshot with-postgres",
+		Args:    arguments(2, 2),
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			spec, err := o.spec(cmd, args[0], args[1])
+			if err != nil {
+				return err
+			}
+			if spec.AgentRuntime, err = p.runtime(cmd.Context(), o.runtime); err != nil {
+				return err
+			}
+			return p.build(cmd.Context(), spec, args[1])
+		}),
+	}
+	flags := cmd.Flags()
+	p.runtimeFlag(cmd, &o.runtime)
+	o.addSizeFlags(flags)
+	flags.StringVar(&o.sandbox, "sandbox", "", "Build in this sandbox of the ToolRegistry, if it has several")
+	flags.StringVarP(&o.file, "file", "f", "", "Read this Dockerfile in place of DIR/Dockerfile")
+	flags.StringArrayVar(&o.args, "build-arg", nil, "Set the ARG `NAME=VALUE`, which must not be secret. "+
+		"NAME alone copies its local value. May be repeated")
+	flags.BoolVar(&o.noCache, "no-cache", false, "Run the steps even if an equal build has done so")
+	flags.BoolVar(&o.noStart, "no-start", false, "Do not run ENTRYPOINT and CMD when a sandbox starts from the template")
+	return cmd
+}
+
+func (o *buildOptions) spec(cmd *cobra.Command, name, folder string) (v1alpha1.BuildStartSpec, error) {
+	settings, settingsErr := o.settings(cmd.Flags())
+	args, argsErr := variablesOf("--build-arg", o.args)
+	text, fileErr := readDockerfile(folder, o.file)
+	return v1alpha1.BuildStartSpec{
+		Names: []string{name}, Keep: true, Settings: ptr.Deref(settings, v1alpha1.SandboxSettings{}),
+		Recipe:     &v1alpha1.BuildRecipe{Sandbox: o.sandbox, SkipCache: o.noCache},
+		Dockerfile: &v1alpha1.Dockerfile{Text: text, Args: args, NoStart: o.noStart},
+	}, cmp.Or(settingsErr, argsErr, fileErr)
+}
+
+func readDockerfile(folder, file string) (string, error) {
+	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
+		return "", fmt.Errorf("%s is not a folder: give the one with the Dockerfile and the files that it copies", folder)
+	}
+	file = cmp.Or(file, filepath.Join(folder, "Dockerfile"))
+	if info, err := os.Stat(file); err == nil && info.Size() > maxDockerfile {
+		return "", fmt.Errorf("%s is larger than %s: move its scripts into files", file, units.FormatSize(maxDockerfile))
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", fmt.Errorf("%w: write a Dockerfile, or name one with --file", err)
+	}
+	return string(text), nil
+}
+
+func (p *plugin) build(ctx context.Context, spec v1alpha1.BuildStartSpec, folder string) error {
+	helper, progress := p.helper(snapshotCallTimeout), p.newProgress()
+	err := helper.UploadContext(ctx, &spec, folder, func(bytes int64) { progress.show("Uploading " + units.FormatSize(bytes)) })
+	var info v1alpha1.BuildInfo
+	if err == nil {
+		info, err = helper.Build(ctx, spec, p.showBuild(progress))
+	}
+	progress.show("")
+	if errors.Is(err, context.Canceled) && info.ID != "" {
+		fmt.Fprintf(p.ErrOut, "The build goes on. To cancel it:\n  kubectl sandbox snapshots delete %s --runtime %s -n %s\n",
+			info.ID, spec.AgentRuntime, p.namespace)
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(p.Out, info.SnapshotID)
+	outcome := "The template is ready."
+	if info.Reason == v1alpha1.ReasonCached {
+		outcome = "Nothing has changed since an earlier build."
+	}
+	sandbox := ""
+	if spec.Recipe.Sandbox != "" {
+		sandbox = spec.Recipe.Sandbox + " "
+	}
+	fmt.Fprintf(p.ErrOut, "%s To start a sandbox from it:\n  kubectl sandbox run %s--snapshot %s --runtime %s -n %s\n",
+		outcome, sandbox, spec.Names[0], spec.AgentRuntime, p.namespace)
+	return nil
+}
+
+// showBuild prints a build's log, and what it waits for while no step runs.
+func (p *plugin) showBuild(progress *progress) func(v1alpha1.BuildInfo) {
+	var shown int32
+	return func(info v1alpha1.BuildInfo) {
+		if len(info.Log.Lines) > 0 {
+			progress.show("")
+		}
+		if missed := info.Log.Offset - shown; missed > 0 {
+			fmt.Fprintf(p.ErrOut, "(%d lines are no longer kept)\n", missed)
+		}
+		for _, line := range info.Log.Lines {
+			fmt.Fprintln(p.ErrOut, line)
+		}
+		shown = info.Log.End()
+		if info.Phase == v1alpha1.SnapshotRunning && info.Reason != v1alpha1.ReasonBuilding && info.Message != "" {
+			progress.show("Building: " + info.Message)
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package snapshotapi
+
+import (
+	"path"
+	"strings"
+)
+
+// The tool server's routes for a build. All answer 421 if SandboxParameter names another sandbox.
+const (
+	// BuildFilesPath takes a PUT of an upload, under FilesParameter, and answers 204.
+	BuildFilesPath = "/build/files"
+	// BuildPath takes a PUT of a Recipe, which starts the build unless it has begun, and answers 204. The build then goes
+	// on by itself. A GET answers with a BuildState. With OffsetParameter it does so at once. Without, it has the end of
+	// the log, and first waits a few seconds for a running build to end.
+	BuildPath = "/build"
+)
+
+// MaxUpload is lower than the limit on snapshots, because an upload passes through kube-apiserver.
+const MaxUpload = 1 << 30
+
+// maxLogTail is the size of the end of a build's log.
+const maxLogTail = 16 << 10
+
+// Recipe has the fields of the API's BuildRecipe that the tool server needs.
+type Recipe struct {
+	Architecture string   `json:"architecture,omitempty"`
+	Steps        []Step   `json:"steps,omitempty"`
+	Start        []string `json:"start,omitempty"`
+	Ready        []string `json:"ready,omitempty"`
+	E2B          bool     `json:"e2b,omitempty"`
+}
+
+// Step is the API's BuildStep.
+type Step struct {
+	Instruction string   `json:"instruction"`
+	Args        []string `json:"args"`
+	User        string   `json:"user,omitempty"`
+	Mode        string   `json:"mode,omitempty"`
+	Files       string   `json:"files,omitempty"`
+	Content     string   `json:"content,omitempty"`
+	Expand      bool     `json:"expand,omitempty"`
+	Title       string   `json:"title,omitempty"`
+}
+
+// BuildState is how far a build has got in this run of the tool server.
+type BuildState struct {
+	Started bool `json:"started,omitempty"`
+	Ended   bool `json:"ended,omitempty"`
+	// Failure is empty unless the build has failed. FailedStep counts from 1, and is zero if no step is to blame.
+	Failure    string `json:"failure,omitempty"`
+	FailedStep int32  `json:"failedStep,omitempty"`
+	Log        Log    `json:"log"`
+}
+
+// Log is the API's BuildLog.
+type Log struct {
+	Offset int32    `json:"offset,omitempty"`
+	Lines  []string `json:"lines,omitempty"`
+}
+
+// Tail returns the last 16 KiB.
+func (l Log) Tail() Log {
+	first := len(l.Lines)
+	for size := 0; first > 0; first-- {
+		if size += len(l.Lines[first-1]) + len(`"",`); size > maxLogTail {
+			break
+		}
+	}
+	return Log{Offset: l.Offset + int32(first), Lines: l.Lines[first:]}
+}
+
+// SplitPath returns the names in a source of a COPY, or in a path of its archive. Neither can lead out of the context.
+func SplitPath(name string) []string {
+	return strings.FieldsFunc(path.Clean("/"+name), func(r rune) bool { return r == '/' })
+}
+
+// Matches reports whether a source of a COPY and a path agree in as many names as both have.
+func Matches(source, names []string) bool {
+	for i := range min(len(source), len(names)) {
+		if matches, _ := path.Match(source[i], names[i]); !matches && source[i] != names[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// Upload is the API server's answer to a GET of sandboxbuilds/-/proxy/RUNTIME/HASH.
+type Upload struct {
+	// Present is true if the runtime has these files, and keeps them long enough for a build.
+	Present bool `json:"present"`
+	// Token lets its holder upload these files for an hour. It is set only for a request through the gateway.
+	Token string `json:"token,omitempty"`
+}

@@ -1,0 +1,130 @@
+// Package build runs the steps of a template in its sandbox, and keeps their log. A build goes on without the server
+// that has started it.
+package build
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/template"
+)
+
+const (
+	// maxRecipe is more than the API server accepts.
+	maxRecipe = 1 << 20
+	// reportWait is how long a report waits for the end of the build.
+	reportWait = 5 * time.Second
+)
+
+// Builder serves the routes of snapshotapi for the one build that a sandbox may have.
+type Builder struct {
+	serving  context.Context
+	template *template.Current
+	log      buildLog
+	ended    chan struct{}
+
+	mu      sync.Mutex
+	uploads map[string]*upload
+	state   snapshotapi.BuildState
+}
+
+// upload is an archive for COPY steps. Its file has no name, so no step and no snapshot sees it.
+type upload struct {
+	filesystem.Buffer
+	size int64
+}
+
+// New returns a Builder whose steps are killed when serving ends.
+func New(serving context.Context, current *template.Current) *Builder {
+	return &Builder{serving: serving, template: current, ended: make(chan struct{}), uploads: map[string]*upload{}}
+}
+
+// ReceiveFiles serves snapshotapi.BuildFilesPath.
+func (b *Builder) ReceiveFiles(w http.ResponseWriter, r *http.Request) {
+	received := &upload{}
+	var err error
+	if received.size, err = io.Copy(io.NewOffsetWriter(received, 0), r.Body); err != nil {
+		received.Close()
+		_, _ = io.Copy(io.Discard, r.Body) // the store would miss an answer while it sends
+		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
+		return
+	}
+	hash := r.URL.Query().Get(snapshotapi.FilesParameter)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.state.Started || b.uploads[hash] != nil {
+		received.Close()
+	} else {
+		b.uploads[hash] = received
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// Start serves a PUT of snapshotapi.BuildPath.
+func (b *Builder) Start(w http.ResponseWriter, r *http.Request) {
+	var recipe snapshotapi.Recipe
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRecipe)).Decode(&recipe); err != nil {
+		http.Error(w, "send a recipe as JSON", http.StatusBadRequest)
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.state.Started {
+		b.state.Started = true
+		go b.run(recipe)
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+func (b *Builder) run(recipe snapshotapi.Recipe) {
+	defer close(b.ended)
+	steps := &steps{recipe: recipe, base: b.template.Base, uploads: b.uploads, log: &b.log, settings: b.template.Get()}
+	failedStep, err := steps.runAll(b.serving)
+	for _, received := range b.uploads {
+		received.Close()
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.state.Ended = true
+	if err != nil {
+		b.state.Failure = err.Error()
+		b.state.FailedStep = int32(failedStep)
+		b.log.addOmitted()
+		return
+	}
+	b.template.Set(steps.result())
+}
+
+// Report serves a GET of snapshotapi.BuildPath.
+func (b *Builder) Report(w http.ResponseWriter, r *http.Request) {
+	offset, err := strconv.Atoi(r.URL.Query().Get(snapshotapi.OffsetParameter))
+	wantsEnd := err != nil
+	if wantsEnd && b.current().Started {
+		select {
+		case <-b.ended:
+		case <-time.After(reportWait):
+		case <-r.Context().Done():
+		}
+	}
+	state := b.current() // before the log, which is complete once the build has ended
+	if wantsEnd {
+		state.Log = b.log.tail()
+	} else {
+		state.Log = b.log.from(offset)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(state) // the caller has gone
+}
+
+func (b *Builder) current() snapshotapi.BuildState {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.state
+}

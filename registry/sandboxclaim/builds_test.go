@@ -1,0 +1,121 @@
+package sandboxclaim
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/records"
+)
+
+func (w *world) newBuilds() *records.Builds {
+	builds, err := records.NewBuilds(w.etcd.Scheme, w.etcd, maxSnapshots)
+	require.NoError(w.t, err)
+	w.t.Cleanup(builds.Destroy)
+	require.Eventually(w.t, func() bool { return builds.ReadinessCheck() == nil }, patience, time.Millisecond)
+	return builds
+}
+
+// withBuilds has a class with snapshots.
+func withBuilds(t *testing.T) *world {
+	w := newPermissiveWorld(t)
+	w.StartBuild.classes = w.Acquire.classes
+	w.Upload.classes = w.Acquire.classes
+	return w
+}
+
+func buildID(number int) string { return fmt.Sprintf("00000000-0000-0000-0000-%012d", number) }
+
+func (w *world) startBuild(ctx context.Context, id string, spec sandbox.BuildStartSpec) error {
+	spec.AgentRuntime = "my-agent"
+	_, err := w.StartBuild.Create(ctx, id, &sandbox.BuildStart{Spec: spec}, nil, &metav1.CreateOptions{})
+	return err
+}
+
+func TestStartBuild_TakesOneRecipe_AlsoFromASecondRequest(t *testing.T) {
+	w := withBuilds(t)
+	id, recipe := buildID(1), sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{Image: "app"}}
+
+	require.NoError(t, w.startBuild(w.agent(), id, sandbox.BuildStartSpec{Names: []string{"name"}}))
+	require.NoError(t, w.startBuild(w.agent(), id, recipe))
+	require.NoError(t, w.startBuild(w.agent(), id, recipe))
+
+	build, err := w.StartBuild.builds.Find(w.agent(), id)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"name"}, build.Spec.Names)
+	assert.Equal(t, "app", build.Spec.Recipe.Image)
+	assert.Nil(t, build.Status.ExpiresAt)
+	err = w.startBuild(w.agent(), id, sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{}})
+	refused{409, "DeclarationMismatch", "choose a new UUID"}.require(t, err)
+}
+
+func TestStartBuild_Refusals(t *testing.T) {
+	w := withBuilds(t)
+	step := func(step sandbox.BuildStep) *sandbox.BuildRecipe {
+		return &sandbox.BuildRecipe{Steps: []sandbox.BuildStep{step}}
+	}
+	for want, spec := range map[string]sandbox.BuildStartSpec{
+		"spec.names[1]: Duplicate":         {Names: []string{"a", "a"}},
+		"spec.settings: Forbidden":         {Settings: sandbox.SandboxSettings{Variables: map[string]string{"A": "1"}}},
+		"spec.recipe.image: Forbidden":     {Recipe: &sandbox.BuildRecipe{Image: "a", Snapshot: "b"}},
+		"spec.recipe.steps[0].instruction": {Recipe: step(sandbox.BuildStep{Instruction: "ADD"})},
+		"spec.recipe.steps[0].args":        {Recipe: step(sandbox.BuildStep{Instruction: "ENV", Args: []string{"A"}})},
+		"line 2: several stages":           {Dockerfile: &sandbox.Dockerfile{Text: "FROM a\nFROM b"}},
+		"spec.dockerfile.files: Required":  {Dockerfile: &sandbox.Dockerfile{Text: "FROM a\nCOPY b c"}},
+		"spec.dockerfile.steps: Too many":  {Dockerfile: &sandbox.Dockerfile{Text: "FROM a" + strings.Repeat("\nRUN b", 501)}},
+	} {
+		err := w.startBuild(w.agent(), buildID(1), spec)
+		assert.True(t, apierrors.IsInvalid(err), want)
+		assert.ErrorContains(t, err, want)
+	}
+	assert.ErrorContains(t, w.startBuild(w.agent(), "mine", sandbox.BuildStartSpec{}), "UUID")
+	assert.True(t, apierrors.IsForbidden(w.startBuild(w.as("stranger"), buildID(1), sandbox.BuildStartSpec{})))
+
+	for number := range maxSnapshots {
+		require.NoError(t, w.startBuild(w.agent(), buildID(number), sandbox.BuildStartSpec{}))
+	}
+	refused{403, "MaxSnapshots", "unfinished builds"}.require(t, w.startBuild(w.agent(), buildID(9), sandbox.BuildStartSpec{}))
+}
+
+func (w *world) connectUpload(ctx context.Context, path string) error {
+	_, err := w.Upload.Connect(ctx, anyClaim, &sandbox.SandboxProxyOptions{Path: path}, nil)
+	return err
+}
+
+func TestBuilds_NeedAClassWithSnapshots(t *testing.T) {
+	w := newWorld(t, 10)
+	unavailable := refused{422, "SnapshotsUnavailable", "init --snapshots"}
+	unavailable.require(t, w.startBuild(w.agent(), buildID(1), sandbox.BuildStartSpec{}))
+	unavailable.require(t, w.connectUpload(w.agent(), "/my-agent/"+strings.Repeat("a", 64)))
+}
+
+func TestUploadToken_OpensOnlyItsOwnUpload(t *testing.T) {
+	w := withBuilds(t)
+	hash := strings.Repeat("a", 64)
+	with := func(grant callertoken.Grant) context.Context {
+		ctx := access.ByGateway(w.agent())
+		*access.CallerOf(ctx) = access.Caller{Namespace: namespace, Runtime: "my-agent", Grant: &grant}
+		return ctx
+	}
+	grant := callertoken.UploadGrant(namespace, "my-agent", hash, began)
+
+	require.NoError(t, w.connectUpload(with(grant), "/my-agent/"+hash))
+
+	assert.Equal(t, errBeyondGrant, w.connectUpload(with(grant), "/my-agent/"+strings.Repeat("b", 64)))
+	assert.ErrorContains(t, w.connectUpload(with(grant), "/other/"+hash), "only for AgentRuntime")
+	assert.Equal(t, errBeyondGrant, w.startBuild(with(grant), buildID(1), sandbox.BuildStartSpec{}))
+	_, err := w.acquire(with(grant), anyClaim, &sandbox.SandboxAcquire{Spec: sandbox.SandboxAcquireSpec{AgentRuntime: "my-agent"}})
+	assert.Equal(t, errBeyondGrant, err)
+	assert.True(t, grant.Expired(began.Add(time.Hour)))
+	assert.Equal(t, errBeyondGrant, w.connectUpload(with(callertoken.Grant{Claim: shellClaim}), "/my-agent/"+hash))
+}
