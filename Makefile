@@ -18,7 +18,7 @@ SUITE := $(GO_TEST) -count=1 -v -timeout 30m
 # TestRecord is a tool that writes a fixture, so it should not show as a skipped test.
 NO_RECORD := -skip='^TestRecord$$'
 # The tests of test/clients that make test leaves to test-snapshot-store, because they are slow.
-SNAPSHOT_CLIENTS := '^Test(Snapshots_Python|Snapshots_TypeScript|E2B_Snapshots)$$'
+SNAPSHOT_CLIENTS := '^Test(Snapshots_Python|Snapshots_TypeScript|E2B_Snapshots|Templates_.*)$$'
 PROPERTY_TIMEOUT := 60m
 CHAOS_ROUND_TIMEOUT := 170m
 ABUSE_DURATION ?= 10m
@@ -161,6 +161,10 @@ test-full-root: test-cluster ## Install Debian's packages as full root, and choo
 test-snapshots: test-cluster ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
 	$(SUITE) -parallel=4 ./test/install -run='^TestSnapshots$$'
 
+.PHONY: test-templates
+test-templates: test-cluster ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
+	$(SUITE) -parallel=4 ./test/install -run='^TestTemplates$$'
+
 .PHONY: test-snapshot-faults
 test-snapshot-faults: test-cluster ## Kill the server, the store and pods during transfers, fill the store, and damage an archive
 	$(SUITE) ./test/install -run='^TestSnapshotFaults$$'
@@ -202,7 +206,7 @@ test-ha: test-cluster ## Roll three replicas out and back, and stop their leader
 
 .PHONY: test-install
 test-install: test-cluster ## Run the tests of test/install that have no target of their own, and test the monitoring
-	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Snapshots|SnapshotFaults|SuspensionFaults|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
+	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Snapshots|Templates|SnapshotFaults|SuspensionFaults|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
 
 .PHONY: test-upgrade
 test-upgrade: $(addprefix test-upgrade-format-,1 2 3) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)

@@ -42,6 +42,7 @@ jobs:
           - test-manual
           - test-nodes
           - test-release
+          - test-templates
           - test-snapshot-faults
           - test-suspension-faults
           - test-snapshot-store

@@ -17,14 +17,15 @@ func TestEvaluations_Inspect(t *testing.T) {
 	inspect, err := e.InstallInspect(t.Context())
 	require.NoError(t, err)
 	e.checksTypes("inspect")
-	e.testsProvider("inspect", inspect, "--ignore=test_batch.py")
+	e.testsProvider("inspect", inspect, "", "--ignore=test_batch.py --ignore=test_builds.py")
+	t.Run("builds", func(t *testing.T) { e.in(t).testsProvider("inspect", inspect, "--snapshots", "test_builds.py") })
 }
 
 func TestEvaluations_InspectBatch(t *testing.T) {
 	e := newEvaluator(t).in(t)
 	inspect, err := e.InstallInspect(t.Context())
 	require.NoError(t, err)
-	e.testsProvider("inspect", inspect, "test_batch.py")
+	e.testsProvider("inspect", inspect, "", "test_batch.py")
 }
 
 // TestEvaluations_Harbor also follows the task page, which needs both harnesses.
@@ -40,7 +41,8 @@ func TestEvaluations_Harbor(t *testing.T) {
 			"registry.example.com/tasks/app:1", framework.AppImage, "registry.example.com/", "sandbox.omnia/")
 	})
 	e.checksTypes("harbor")
-	t.Run("provider", func(t *testing.T) { e.in(t).testsProvider("harbor", harbor, ".") })
+	t.Run("provider", func(t *testing.T) { e.in(t).testsProvider("harbor", harbor, "", "--ignore=test_builds.py") })
+	t.Run("builds", func(t *testing.T) { e.in(t).testsProvider("harbor", harbor, "--snapshots", "test_builds.py") })
 }
 
 // checksTypes checks a provider's types against its harness, which must be installed.
@@ -49,13 +51,13 @@ func (e evaluator) checksTypes(harness string) {
 	assert.NoError(e.t, err, findings)
 }
 
-// testsProvider runs pytest in a harness's folder of test/evaluations. selection is its last argument.
-func (e evaluator) testsProvider(harness, programs, selection string) {
-	e.inits("")
+// testsProvider runs pytest in a harness's folder of test/evaluations. selection has its last arguments.
+func (e evaluator) testsProvider(harness, programs, initFlags, selection string) {
+	e.inits(initFlags)
 	e.allowsMirror()
 	e.does(`kubectl patch agentruntime -n $NS my-agent --type=merge -p '{"spec": {"sandbox": {"maxConcurrent": 20}}}'`)
 	const pytest = `cd "$ROOT/test/evaluations/$1"; unset PYTHONPATH
-		PATH=$2:$PATH python -m pytest --verbose -ra --durations=10 -p no:cacheprovider "$3"`
+		PATH=$2:$PATH python -m pytest --verbose -ra --durations=10 -p no:cacheprovider $3`
 	tests := e.command(e.t.Context(), e.exports()+pytest, harness, programs, selection)
 	var output strings.Builder
 	tests.Stdout = io.MultiWriter(&output, e.t.Output()) // line by line, so that a run that hangs shows where

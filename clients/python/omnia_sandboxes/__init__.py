@@ -5,9 +5,10 @@
 """
 
 from ._asyncio import AsyncSandbox
+from ._build import Template
 from ._client import Client
 from ._code import Execution, ExecutionError, Result
-from ._errors import Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound, ToolError
+from ._errors import BuildFailed, Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound, ToolError
 from ._handles import CodeContexts, CommandHandle, Pty, Watch
 from ._info import SandboxInfo
 from ._metrics import Metrics
@@ -21,5 +22,5 @@ __all__ = [
     "Sandbox", "SandboxError", "ToolError",
     "AsyncCommandHandle", "AsyncSandbox", "CodeContexts", "CommandHandle", "Execution", "ExecutionError", "FileEvent", "ProcessInfo", "Pty",
     "Result", "SandboxInfo", "Watch", "Client", "Metrics", "ImageNotFound", "Lost",
-    "Snapshot", "SnapshotFailed", "SnapshotNotFound",
+    "Snapshot", "SnapshotFailed", "SnapshotNotFound", "BuildFailed", "Template",
 ]

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import builtins
+import os
 import uuid
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import _code, _gateway, _info, _mcp, _settings, _snapshots
 from ._acquire import Acquisition, discard, end_all
 from ._blocking import clean_up
+from ._build import BUILD_SECONDS, Build, Template, read_dockerfile
 from ._client import Client
 from ._code import AsyncCodeContexts, Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands, AsyncPty
@@ -157,6 +160,26 @@ class AsyncSandbox:
     ) -> bool:
         """Deletes a snapshot, and returns False if there was none. Sandboxes that started from it are unaffected."""
         return await _snapshots.delete(_runtime_front(runtime, namespace, client), _snapshots.reference(snapshot))
+
+    @classmethod
+    async def build(
+        cls, runtime: str, folder: str | os.PathLike[str], name: str | None = None, namespace: str | None = None, *,
+        dockerfile: str | os.PathLike[str] = "Dockerfile", args: Mapping[str, str] | None = None,
+        sandbox: str | None = None, cpu: float | str | None = None, memory: float | str | None = None,
+        disk: float | str | None = None, network: bool = True, keep: bool = False, cache: bool = True,
+        start: bool = True, timeout: float = BUILD_SECONDS, on_log: OnText | None = None, client: Client | None = None,
+    ) -> Template:
+        """Builds a template from a Dockerfile. See Sandbox.build."""
+        _snapshots.check_name(name)
+        options = {
+            "names": [name] if name else None, "keep": keep,
+            "settings": _settings.chosen(None, cpu, memory, disk, network),
+            "recipe": {"sandbox": sandbox, "skipCache": not cache},
+        }
+        if not all(isinstance(value, str) for value in (args or {}).values()):
+            raise wrong_option("args", args, "a string as the value of each")
+        file = {"text": read_dockerfile(Path(folder, dockerfile)), "args": dict(args or {}), "noStart": not start}
+        return await Build(_runtime_front(runtime, namespace, client), timeout, on_log).run(Path(folder), file, options)
 
     async def snapshot(
         self, name: str | None = None, keep: bool = False, *, timeout: float = SNAPSHOT_SECONDS,

@@ -40,6 +40,10 @@ class SnapshotFailed(SandboxError):
     """The snapshot could not be taken. reason is the snapshot's own, such as "StoreFull", or "SuspensionFailed"."""
 
 
+class BuildFailed(SandboxError):
+    """A template could not be built. reason is "StepFailed" or "Invalid" if the cause is the Dockerfile or its files."""
+
+
 class Forbidden(SandboxError):
     """The token is not valid, or does not allow this."""
 

@@ -28,7 +28,7 @@ SMALL_BODY_BYTES = 128 << 10
 # The gateway gives these reasons before it has passed a request on. A new token may cure them.
 STALE_TOKEN = ("Unauthorized", "Suspended", "SandboxEnded")
 # The routes of these actions end with the runtime.
-RUNTIME_ACTIONS = ("search", "snapshots", "delete-snapshot")
+RUNTIME_ACTIONS = ("search", "snapshots", "delete-snapshot", "build", "build-progress", "find-upload")
 
 
 async def retry(action: Callable[[], Awaitable[T]], deadline: float = math.inf) -> T:
@@ -139,6 +139,13 @@ class Front:
         headers = {"Content-Type": "application/json", **(headers or {}), **await self.client._authorize()}
         with await checked(await _http.send(self.client, "POST", url, headers, data, deadline)) as response:
             return await response.json()
+
+    async def upload(self, token: str, archive: AsyncIterator[bytes], size: int) -> None:
+        """Sends the files of a build, with the token that the action find-upload has returned."""
+        url = f"{self._gateway}/api/upload?{urlencode({'token': token})}"
+        response = await _http.send(self.client, "PUT", url, {"Content-Length": str(size)}, archive, math.inf)
+        with await checked(response):
+            await response.finish()
 
     async def pages(self, action: str, query: Mapping[str, object]) -> list[Any]:
         """Returns the items of all pages of a search."""

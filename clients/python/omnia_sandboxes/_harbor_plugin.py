@@ -18,7 +18,7 @@ from harbor.trial.hooks import TrialHookEvent
 from harbor.trial.network_policy import resolve_trial_network_plan
 from harbor.utils.logger import logger
 
-from . import _harbor_faults, _harbor_task
+from . import _harbor_faults
 
 
 class OmniaPlugin:
@@ -64,8 +64,6 @@ def _check(trial: TrialConfig, paths: TaskPaths) -> None:
         session_id=trial.trial_name, trial_paths=TrialPaths(trial.trials_dir / trial.trial_name),
     )
     is_verified = not trial.verifier.disable
-    if trial.environment.force_build and not trial.is_regrade:
-        _harbor_task.refuse_build(paths.environment_dir)
     steps: Sequence[StepConfig | None] = task.steps or ()
     for step in steps or [None]:
         separate = resolve_verifier_environment_definition(task, paths, step, validate_inputs=False)

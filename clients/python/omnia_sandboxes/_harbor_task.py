@@ -17,7 +17,7 @@ MAIN_SERVICE = "main"
 
 @dataclass(frozen=True)
 class ImageDefaults:
-    """What Docker takes from the image and a sandbox does not. It is known only if the task has a Dockerfile."""
+    """What Docker takes from a prebuilt image and a sandbox does not. It is known only from a Dockerfile."""
 
     user: str | None = None
     entrypoint: tuple[str, ...] = ()
@@ -58,18 +58,22 @@ def _arguments(command: str) -> tuple[str, ...]:
     return ("/bin/sh", "-c", command)
 
 
+def is_built(folder: Path, image: str | None, force_build: bool) -> bool:
+    """Reports whether the task's Dockerfile is built. As in Docker, a prebuilt image is preferred."""
+    return (force_build or not image) and (folder / DOCKERFILE).is_file()
+
+
 def unsupported(folder: Path, image: str | None) -> list[str]:
     """Returns what the folder's files ask for and a sandbox cannot provide, each with its remedy."""
-    found = _unsupported_in_compose_file(folder / COMPOSE_FILE)
-    if not image:
-        what = "a Dockerfile without a prebuilt image" if (folder / DOCKERFILE).exists() else "no image"
-        found.append(f"{what} (build and push one, and set docker_image in task.toml)")
-    if "$" in (user := image_defaults(folder).user or ""):
+    found = _unsupported_in_compose_file(folder / COMPOSE_FILE, is_prebuilt=bool(image))
+    if not image and not (folder / DOCKERFILE).is_file():
+        found.append("no image (write a Dockerfile, or set docker_image in task.toml)")
+    if image and "$" in (user := image_defaults(folder).user or ""):
         found.append(f"a variable in the Dockerfile's USER {user} (write the user's name)")
     return found
 
 
-def _unsupported_in_compose_file(path: Path) -> list[str]:
+def _unsupported_in_compose_file(path: Path, is_prebuilt: bool) -> list[str]:
     if not path.exists():
         return []
     try:
@@ -82,13 +86,8 @@ def _unsupported_in_compose_file(path: Path) -> list[str]:
         found.append(f"several services (run {', '.join(others)} in the main one, or leave the task out)")
     if "privileged" in keys and services[MAIN_SERVICE]["privileged"]:
         found.append("a privileged container (leave the task out)")
-    # A prebuilt image replaces the build.
+    if "build" in keys and not is_prebuilt and services[MAIN_SERVICE]["build"] not in (".", {"context": "."}):
+        found.append(f"settings of the build in {COMPOSE_FILE} (put them into the Dockerfile)")
     if settings := sorted(map(str, keys - {"build", "privileged"})):
         found.append(f"{', '.join(settings)} in {COMPOSE_FILE} (only the settings of task.toml are applied)")
     return found
-
-
-def refuse_build(folder: Path) -> None:
-    """Refuses --force-build, unless there is nothing to build."""
-    if (folder / DOCKERFILE).exists():
-        raise ValueError("Omnia sandboxes build no images: run without --force-build")

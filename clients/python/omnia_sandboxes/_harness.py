@@ -14,14 +14,17 @@ import uuid
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from concurrent import futures
 from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from . import _lease
 from ._acquire import discard
 from ._asyncio import AsyncSandbox
 from ._blocking import in_thread
+from ._build import BUILD_SECONDS, Template
 from ._client import Client
-from ._errors import Ended, Interrupted, Limit, NotReady, SandboxError
+from ._errors import BuildFailed, Ended, Interrupted, Limit, NotReady, SandboxError
 from ._front import Front
 
 # The keys of the metadata that every sandbox of a run has.
@@ -79,6 +82,24 @@ def _seconds(variable: str, default: float, least: float, most: float) -> float:
     raise SandboxError(f"{variable} is {text!r}: give a number of seconds from {least} to {most}", "Configuration")
 
 
+@dataclass(frozen=True)
+class Recipe:
+    """What a task's template depends on. The fields are the arguments of Sandbox.build."""
+
+    folder: Path
+    dockerfile: str = "Dockerfile"
+    args: tuple[tuple[str, str], ...] = ()
+    cpu: float | str | None = None
+    memory: int | str | None = None
+    disk: int | str | None = None
+    cache: bool = True
+
+
+def is_fault_of_task(error: BaseException | None) -> bool:
+    """Reports whether a build has failed in a way that another attempt would repeat."""
+    return isinstance(error, BuildFailed) and error.reason in ("StepFailed", "Invalid")
+
+
 class Run:
     """The sandboxes of one run of a harness in one runtime. Those that are left when the program exits are ended."""
 
@@ -94,6 +115,7 @@ class Run:
         self._start_seconds = _seconds("OMNIA_SANDBOX_START_SECONDS", DEFAULT_START_SECONDS, 1, MAX_WAIT_SECONDS)
         # The sessions that this run must end, each with its renewal once its sandbox is ready.
         self._sessions: dict[str, futures.Future[None] | None] = {}
+        self._templates: dict[Recipe, futures.Future[Template]] = {}
         self._last_warning = -math.inf
         self._checked = False
         self._pid = os.getpid()
@@ -105,10 +127,26 @@ class Run:
             await AsyncSandbox.list(self.runtime, metadata=self.metadata, client=await client())
             self._checked = True
 
+    async def build(self, recipe: Recipe) -> Template:
+        """Builds a template once for all samples. A caller who is cancelled leaves the build to the others."""
+        building = self._templates.get(recipe)
+        if not building or building.done() and building.exception() and not is_fault_of_task(building.exception()):
+            building = self._templates[recipe] = _lease.in_background(self._build(recipe))
+        return await asyncio.shield(asyncio.wrap_future(building))
+
+    async def _build(self, recipe: Recipe) -> Template:
+        self._logger.info("Building %s", recipe.folder / recipe.dockerfile)
+        return await AsyncSandbox.build(
+            self.runtime, recipe.folder, dockerfile=recipe.dockerfile, args=dict(recipe.args), cpu=recipe.cpu,
+            memory=recipe.memory, disk=recipe.disk, cache=recipe.cache, start=False, client=await client(),
+            timeout=self._start_seconds + BUILD_SECONDS,
+            on_log=lambda line: self._logger.debug("Building %s: %s", recipe.folder, line),
+        )
+
     async def create(
         self, name: str, *, image: str | None = None, cpu: float | str | None = None, memory: int | str | None = None,
         disk: int | str | None = None, network: bool = True, envs: Mapping[str, str] | None = None,
-        metadata: Mapping[str, str] | None = None, timeout: float | None = None,
+        metadata: Mapping[str, str] | None = None, timeout: float | None = None, template: Template | None = None,
     ) -> AsyncSandbox:
         """Waits for a new sandbox, whose calls raise Lost once it has restarted. name stands for it in the log.
 
@@ -131,6 +169,7 @@ class Run:
                 self.runtime, session, client=shared, image=image, cpu=cpu, memory=memory, disk=disk, network=network,
                 envs=envs, metadata={**labels, **self.metadata}, fail_on_loss=True, keep_for=self._lease_seconds,
                 end_after=self._lease_seconds, timeout=timeout or self._start_seconds, on_progress=on_progress,
+                snapshot=template.id if template else None,
             )
         except BaseException:
             self._forget(session)

@@ -5,17 +5,16 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from dotenv import dotenv_values
 
 from ._inspect_compose_file import load, number, seconds, size_in_bytes
-from ._inspect_config import Healthcheck, OmniaConfig
+from ._inspect_config import Build, Healthcheck, OmniaConfig
 
 METADATA_PREFIX = "SAMPLE_METADATA_"
-BUILD_REMEDY = "build and push the image, and name it as the image of a compose file's service"
 
 # The keys of a service, with a dot between nested ones. Every other key is refused, unless it is empty or false.
 _HONOURED = {
@@ -23,7 +22,7 @@ _HONOURED = {
     "network_mode", "networks", "cpus", "mem_limit", "storage_opt.size",
     "deploy.resources.limits.cpus", "deploy.resources.limits.memory",
 }
-# These do not change what a command sees. build is only accepted beside an image.
+# These do not change what a command sees. build is honoured only without an image.
 _IGNORED = {
     "build", "pull_policy", "init", "expose", "labels", "logging", "stop_grace_period", "stop_signal", "tty",
     "stdin_open", "mem_reservation", "deploy.resources.reservations.cpus", "deploy.resources.reservations.memory",
@@ -66,9 +65,11 @@ def read(text: str, folder: Path, metadata: Mapping[str, object]) -> OmniaConfig
 
     limits = _nested(service, "deploy", "resources", "limits")
     cpus = service.get("cpus") or limits.get("cpus")
+    build = None if service.get("image") else _build(service, folder, variables)
     return OmniaConfig(
         name=name,
-        image=service["image"],
+        image=service.get("image") or None,
+        build=build,
         cpu=number("cpus", cpus or 0) or None,
         memory=_quantity("the memory limit", service.get("mem_limit") or limits.get("memory")),
         disk=_quantity("storage_opt.size", _nested(service, "storage_opt").get("size")),
@@ -76,7 +77,7 @@ def read(text: str, folder: Path, metadata: Mapping[str, object]) -> OmniaConfig
         user=service.get("user") or None,
         working_dir=service.get("working_dir") or None,
         env=_environment(service, folder, variables),
-        command=_command(service),
+        command=() if build else _command(service),
         healthcheck=_healthcheck(_nested(service, "healthcheck")),
         architecture=_ARCHITECTURES.get(service.get("platform") or ""),
     )
@@ -86,8 +87,8 @@ def _refusals(document: Mapping[str, Any], service: Mapping[str, Any]) -> Iterat
     for key in document:
         if key not in _TOP_LEVEL and not key.startswith("x-"):
             yield f"{key} is not supported"
-    if not service.get("image"):
-        yield f"build without an image is not supported: {BUILD_REMEDY}" if "build" in service else "image is missing"
+    if not service.get("image") and not service.get("build"):
+        yield "image is missing"
     for key, value in _other_keys(service):
         if key == "restart" and (value == "no" or not _command(service)):
             continue
@@ -170,16 +171,32 @@ def _environment(service: Mapping[str, Any], folder: Path, variables: Mapping[st
             raise ValueError(f"the env_file {file} does not exist")
         environment.update(_variables_in(file))
 
-    entries = service.get("environment")
+    return {**environment, **_assignments("environment", service.get("environment"), variables)}
+
+
+def _assignments(key: str, entries: object, variables: Mapping[str, str]) -> dict[str, str]:
+    """Reads a mapping, or a list of NAME=value. A name alone passes the variable on."""
     if isinstance(entries, list):
         parts = (str(entry).partition("=") for entry in entries)
         entries = {name: value if equals else None for name, equals, value in parts}
-    for name, value in _mapping("environment", entries).items():
-        if value is not None:
-            environment[name] = value
-        elif name in variables:  # A name alone passes the variable on.
-            environment[name] = variables[name]
-    return environment
+    values = {name: variables.get(name) if value is None else value for name, value in _mapping(key, entries).items()}
+    return {name: value for name, value in values.items() if value is not None}
+
+
+def _build(service: Mapping[str, Any], folder: Path, variables: Mapping[str, str]) -> Build:
+    options = service["build"]
+    options = {"context": options} if isinstance(options, str) else _mapping("build", options)
+    if others := [key for key in options if key not in ("context", "dockerfile", "args") and not key.startswith("x-")]:
+        raise ValueError(f"build.{others[0]} is not supported (give only context, dockerfile and args)")
+    context = folder / str(options.get("context") or ".")
+    dockerfile = str(options.get("dockerfile") or "Dockerfile")
+    if not (context / dockerfile).is_file():
+        raise ValueError(f"the Dockerfile {context / dockerfile} does not exist")
+    given = {key: tuple(_words(key, service[key])) for key in ("entrypoint", "command") if service.get(key) is not None}
+    return Build(
+        context=str(context.resolve()), dockerfile=dockerfile, entrypoint=given.get("entrypoint"),
+        cmd=given.get("command"), args=tuple(sorted(_assignments("build.args", options.get("args"), variables).items())),
+    )
 
 
 def _words(key: str, value: object) -> list[str]:
@@ -192,7 +209,11 @@ def _words(key: str, value: object) -> list[str]:
 
 
 def _command(service: Mapping[str, Any]) -> tuple[str, ...]:
-    words = _words("entrypoint", service.get("entrypoint")) + _words("command", service.get("command"))
+    return service_command(_words("entrypoint", service.get("entrypoint")) + _words("command", service.get("command")))
+
+
+def service_command(words: Sequence[str]) -> tuple[str, ...]:
+    """Returns nothing for a container's command that only keeps it running."""
     is_shell_line = len(words) == 3 and words[0].endswith("sh") and words[1] == "-c"
     line = words[2].strip() if is_shell_line else " ".join(words)
     return () if _KEEP_ALIVE.fullmatch(line) else tuple(words)

@@ -17,6 +17,20 @@ class Healthcheck(_Strict):
     deadline: float = Field(default=180, gt=0)
 
 
+class Build(_Strict):
+    """A Dockerfile, which is built once for all samples. The runtime's class must have snapshots."""
+
+    context: str
+    """The folder with the files that it copies."""
+    dockerfile: str = "Dockerfile"
+    """Its path, which may be relative to the context."""
+    args: tuple[tuple[str, str], ...] = ()
+    """Pairs of an ARG's name and its value."""
+    cmd: tuple[str, ...] | None = None
+    """It replaces the Dockerfile's CMD, and entrypoint replaces both that and its ENTRYPOINT."""
+    entrypoint: tuple[str, ...] | None = None
+
+
 class OmniaConfig(_Strict):
     """The sandbox of a task or a sample: sandbox=SandboxEnvironmentSpec("omnia", OmniaConfig(image=...)).
 
@@ -27,6 +41,8 @@ class OmniaConfig(_Strict):
     runtime: str | None = None
     """The AgentRuntime. The default is OMNIA_SANDBOX_RUNTIME."""
     image: str | None = None
+    build: Build | None = None
+    """It is used only without an image."""
     cpu: float | str | None = None
     """A number of cores, or a quantity such as "500m"."""
     memory: int | str | None = None

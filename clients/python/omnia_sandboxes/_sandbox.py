@@ -9,6 +9,7 @@ from typing import IO, Any, Literal, overload
 
 from ._asyncio import AsyncSandbox
 from ._blocking import wait
+from ._build import BUILD_SECONDS, Template
 from ._client import Client
 from ._code import Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands
@@ -119,6 +120,26 @@ class Sandbox:
     ) -> bool:
         """Deletes a snapshot, and returns False if there was none. Sandboxes that started from it are unaffected."""
         return wait(AsyncSandbox.delete_snapshot(runtime, snapshot, namespace, client=client))
+
+    @classmethod
+    def build(
+        cls, runtime: str, folder: str | os.PathLike[str], name: str | None = None, namespace: str | None = None, *,
+        dockerfile: str | os.PathLike[str] = "Dockerfile", args: Mapping[str, str] | None = None,
+        sandbox: str | None = None, cpu: float | str | None = None, memory: float | str | None = None,
+        disk: float | str | None = None, network: bool = True, keep: bool = False, cache: bool = True,
+        start: bool = True, timeout: float = BUILD_SECONDS, on_log: OnText | None = None, client: Client | None = None,
+    ) -> Template:
+        """Builds a template from the Dockerfile in a folder. Start sandboxes from it with snapshot=template.id or name.
+
+        An equal build's template is used again unless cache is False. cpu, memory, disk and network are for the build's
+        sandbox. With start, ENTRYPOINT and CMD run in each sandbox. on_log gets each line of the log. It raises
+        BuildFailed. If the call ends early, the build goes on.
+        """
+        return wait(AsyncSandbox.build(
+            runtime, folder, name, namespace, dockerfile=dockerfile, args=args, sandbox=sandbox, cpu=cpu, memory=memory,
+            disk=disk, network=network, keep=keep, cache=cache, start=start, timeout=timeout, on_log=on_log,
+            client=client,
+        ))
 
     def snapshot(
         self, name: str | None = None, keep: bool = False, *, timeout: float = SNAPSHOT_SECONDS,

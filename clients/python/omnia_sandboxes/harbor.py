@@ -12,7 +12,7 @@ from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
-from harbor.environments.base import BaseEnvironment, ExecResult
+from harbor.environments.base import BaseEnvironment, ExecResult, SandboxBuildFailedError
 from harbor.environments.capabilities import EnvironmentCapabilities, EnvironmentResourceCapabilities
 from harbor.environments.options import EnvironmentOptions
 from harbor.models.task.config import HealthcheckConfig, NetworkMode, TaskOS
@@ -21,7 +21,8 @@ from pydantic import Field
 
 from . import _blocking, _harbor_commands, _harbor_faults, _harbor_task, _harness
 from ._asyncio import AsyncSandbox
-from ._errors import Interrupted, SandboxError, ToolError
+from ._build import Template
+from ._errors import BuildFailed, Interrupted, SandboxError, ToolError
 from ._front import retry
 from ._harbor_faults import RuntimeRequestError
 from ._harbor_plugin import OmniaPlugin
@@ -49,7 +50,7 @@ def _run_in(runtime: str) -> _harness.Run:
 
 
 class OmniaEnvironment(BaseEnvironment):
-    """One sandbox with the task's image, size and network. Its class must have full root."""
+    """One sandbox with the task's image or Dockerfile, size and network. Its class must have full root."""
 
     options_model = OmniaOptions
     options: OmniaOptions
@@ -114,12 +115,10 @@ class OmniaEnvironment(BaseEnvironment):
     async def start(self, force_build: bool) -> None:
         """Starts the sandbox. After half of the task's build timeout it returns, and the next call waits instead.
 
-        That timeout is meant for a build, and a sandbox may be queued for as long as other trials take. Harbor sets no
-        time limit on its next call.
+        That timeout is meant for a build alone, and a sandbox may be queued for as long as other trials take. Harbor
+        sets no time limit on its next call.
         """
-        if force_build:
-            _harbor_task.refuse_build(self.environment_dir)
-        self._starting = asyncio.create_task(self._start())
+        self._starting = asyncio.create_task(self._start(force_build))
         try:
             await asyncio.wait([self._starting], timeout=self.task_env_config.build_timeout_sec / 2)
         except asyncio.CancelledError:
@@ -130,15 +129,34 @@ class OmniaEnvironment(BaseEnvironment):
         else:
             self.logger.debug("The sandbox is not ready yet. The trial waits for it beyond its build timeout.")
 
-    async def _start(self) -> None:
+    async def _build(self, force_build: bool) -> Template | None:
+        """Returns None if the task uses a prebuilt image."""
+        if not _harbor_task.is_built(self.environment_dir, self.task_env_config.docker_image, force_build):
+            return None
+        recipe = _harness.Recipe(
+            self.environment_dir.resolve(), cpu=self._effective_cpus, memory=self._effective_memory_mb,
+            disk=self._effective_storage_mb, cache=not force_build,
+        )
+        try:
+            template = await self._run.build(recipe)
+        except BuildFailed as error:
+            if _harness.is_fault_of_task(error):
+                raise SandboxBuildFailedError(f"{self.environment_name}: {error}") from error
+            raise
+        self._image_defaults = _harbor_task.ImageDefaults(entrypoint=template.entrypoint)  # It has the user itself.
+        return template
+
+    async def _start(self, force_build: bool) -> None:
         config = self.task_env_config
         metadata = {
             "job": self.trial_paths.trial_dir.parent.name, "task": self.environment_name, "trial": self.session_id,
         }
         with self._faults.watching():
+            template = await self._build(force_build)
             self._sandbox = await self._run.create(
-                self.session_id, image=config.docker_image, cpu=self._effective_cpus, memory=self._effective_memory_mb,
-                disk=self._effective_storage_mb, network=not self._network_disabled, metadata=metadata,
+                self.session_id, image=None if template else config.docker_image, template=template,
+                cpu=self._effective_cpus, memory=self._effective_memory_mb, disk=self._effective_storage_mb,
+                network=not self._network_disabled, metadata=metadata,
             )
         if workdir := config.workdir:
             await self._repeat(lambda sandbox: sandbox.files.make_dir(workdir, user=ROOT))

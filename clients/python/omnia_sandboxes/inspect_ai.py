@@ -1,7 +1,7 @@
 """The sandbox provider "omnia" for Inspect AI: inspect eval task.py --sandbox omnia.
 
-Inspect finds it by the package's entry point. A task's configuration is a compose file with one service, or an
-OmniaConfig.
+Inspect finds it by the package's entry point. A task's configuration is a compose file with one service, a
+Dockerfile, or an OmniaConfig.
 """
 
 from __future__ import annotations
@@ -31,17 +31,19 @@ from inspect_ai.util import (
 
 from . import _harness, _inspect_compose
 from ._asyncio import AsyncSandbox
+from ._build import Template
 from ._errors import SandboxError
 from ._inspect_calls import Calls
-from ._inspect_config import Healthcheck, OmniaConfig
+from ._inspect_config import Build, Healthcheck, OmniaConfig
 
-__all__ = ["Healthcheck", "OmniaConfig", "OmniaSandboxEnvironment"]
+__all__ = ["Build", "Healthcheck", "OmniaConfig", "OmniaSandboxEnvironment"]
 
 logger = logging.getLogger(__name__)
 
 HARNESS = "inspect"
 # The key of the metadata that says who has started a sandbox, and where.
 OWNER_KEY = "owner"
+KEEP_ALIVE = ("tail", "-f", "/dev/null")
 
 # The runs of the current evaluation, by runtime, and its sandboxes that have not been cleaned up.
 _runs: dict[str, _harness.Run] = {}
@@ -64,7 +66,6 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
 
     @classmethod
     def config_files(cls) -> list[str]:
-        # A Dockerfile is listed so that it is refused. Otherwise its task would run in the class's image.
         return ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml", "Dockerfile"]
 
     @classmethod
@@ -97,9 +98,12 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         wanted = _resolve(config, metadata)
         run = _run_in(wanted.runtime)
         sample = str(metadata.get("__sample_id__", ""))
+        template = None
+        if wanted.build and not wanted.image:
+            template, wanted = await _build(run, wanted, wanted.build)
         sandbox = await run.create(
             f"sample {sample} of {task_name}", image=wanted.image, cpu=wanted.cpu, memory=wanted.memory,
-            disk=wanted.disk, network=wanted.network,
+            disk=wanted.disk, network=wanted.network, template=template,
             metadata={"task": task_name, "sample": sample, OWNER_KEY: _owner()},
         )
         calls = Calls(sandbox, wanted)
@@ -188,6 +192,18 @@ def _run_in(runtime: str | None) -> _harness.Run:
     return _runs[name]
 
 
+async def _build(run: _harness.Run, config: OmniaConfig, build: Build) -> tuple[Template, OmniaConfig]:
+    """Returns the template, and the configuration with the command that Docker would start."""
+    template = await run.build(_harness.Recipe(
+        Path(build.context).resolve(), build.dockerfile, build.args, config.cpu, config.memory, config.disk,
+    ))
+    if build.entrypoint is None:
+        words = template.entrypoint + (template.cmd if build.cmd is None else build.cmd)
+    else:
+        words = build.entrypoint + (build.cmd or ())
+    return template, config.model_copy(update={"command": config.command or _inspect_compose.service_command(words)})
+
+
 def _void_scores() -> None:
     """Inspect counts the scores of a sample that has failed for good, unless they are NaN."""
     state = sample_state()
@@ -208,19 +224,21 @@ def _resolve(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str,
     if config is None or isinstance(config, OmniaConfig):
         return config or OmniaConfig()
     try:
+        if isinstance(config, str) and is_dockerfile(config):  # These are the settings that Inspect gives Docker.
+            file = Path(config).absolute()
+            _text_of(config)
+            return OmniaConfig(build=Build(context=str(file.parent), dockerfile=file.name, cmd=KEEP_ALIVE))
         if isinstance(config, str):
             return _inspect_compose.read(_text_of(config), Path(config).parent, metadata)
         if isinstance(config, ComposeConfig):
             text = yaml.safe_dump(config.model_dump(mode="json", by_alias=True, exclude_none=True))
             return _inspect_compose.read(text, Path(), {})
-        raise ValueError("give a compose file, a ComposeConfig or an OmniaConfig")
+        raise ValueError("give a compose file, a Dockerfile, a ComposeConfig or an OmniaConfig")
     except ValueError as error:
         raise _refusal(config if isinstance(config, str) else f"this {type(config).__name__}", error) from None
 
 
 def _text_of(file: str) -> str:
-    if is_dockerfile(file):
-        raise _refusal(file, f"a Dockerfile is not supported: {_inspect_compose.BUILD_REMEDY}")
     try:
         return Path(file).read_text("utf-8")
     except (OSError, UnicodeDecodeError) as error:

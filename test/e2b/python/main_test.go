@@ -71,3 +71,12 @@ func TestPython_Snapshots(t *testing.T) {
 	t.Log(output)
 	assert.Regexp(t, `[1-9]\d* passed`, output)
 }
+
+func TestPython_Templates(t *testing.T) {
+	t.Parallel()
+	ns := harness.NewNamespace(t, "--e2b", "--snapshots", "--full-root", "--max-memory=2Gi")
+	stranger := harness.NewNamespace(t, "--e2b", "--snapshots")
+	output := ns.Run("export STRANGERS_KEY="+stranger.Key+"; "+pytest, "newest", "test_templates.py")
+	t.Log(output)
+	assert.Regexp(t, `[1-9]\d* passed`, output)
+}

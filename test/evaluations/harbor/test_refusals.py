@@ -18,9 +18,8 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
     write_task(tasks / "training", "gpus = 1")
     write_task(tasks / "listed", 'network_mode = "allowlist"\nallowed_hosts = ["example.com"]')
     write_task(tasks / "switching", '[agent]\nnetwork_mode = "no-network"')
-    write_task(tasks / "unbuilt", image=None, environment={"Dockerfile": "FROM scratch"})
-    write_task(tasks / "unbuilt-verifier", '[verifier]\nenvironment_mode = "separate"')
-    (tasks / "unbuilt-verifier/tests/Dockerfile").write_text("FROM scratch")
+    staged = {"Dockerfile": "FROM scratch", **compose("{main: {build: {target: test}}}")}
+    write_task(tasks / "staged", image=None, environment=staged)
     write_task(tasks / "windows", 'os = "windows"')
     (tasks / "windows/tests/test.bat").write_text("")
     steps = '[verifier]\nenvironment_mode = "separate"\n[[steps]]\nname = "one"\n[[steps]]\nname = "two"'
@@ -32,8 +31,7 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
         "database": "several services (run postgres", "privileged": "a privileged container",
         "capable": "cap_add in docker-compose.yaml", "malformed": "without a valid mapping of services",
         "training": "GPUs", "listed": "an allow-list of hosts", "switching": "cannot change network policy",
-        "unbuilt": "a Dockerfile without a prebuilt image", "unbuilt-verifier": "a Dockerfile without a prebuilt image",
-        "windows": "the operating system windows",
+        "staged": "settings of the build", "windows": "the operating system windows",
     }
 
     job = start_job(tasks, *PLUGIN)

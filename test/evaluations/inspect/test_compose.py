@@ -99,7 +99,8 @@ def test_variables(text: str, expected: str) -> None:
     (service("runtime: nvidia"), "runtime is not supported"),
     (service("deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}"), "devices is not supported"),
     (service("privileged: true, volumes: ['.:/app']"), "(a sandbox is never privileged); volumes is not"),
-    ("services: {default: {build: .}}", "build without an image"),
+    ("services: {default: {build: .}}", "Dockerfile does not exist"),
+    ("services: {default: {build: {target: test}}}", "build.target is not supported"),
     ("services: {default: {init: true}}", "image is missing"),
     (service("cap_drop: [ALL]"), "cap_drop is not supported"),
     (service("read_only: true"), "read_only is not supported"),
@@ -148,7 +149,6 @@ def test_a_configuration_survives_the_log() -> None:
 
 
 @pytest.mark.parametrize(("files", "named"), [
-    ({"Dockerfile": "FROM app"}, "a Dockerfile is not supported"),
     ({"compose.yaml": service("", "  db: {image: db}")}, "several services"),
     ({"compose.yaml": service("privileged: '${SAMPLE_METADATA_PRIVILEGED}'")}, "privileged is not supported"),
 ])

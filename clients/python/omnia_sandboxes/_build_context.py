@@ -1,0 +1,133 @@
+"""Packs the files that a Dockerfile copies, and leaves out those that .dockerignore lists."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import posixpath
+import re
+import stat
+import tarfile
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import IO
+
+from ._errors import SandboxError
+
+# The server's limit on the compressed archive.
+MAX_BYTES = 1 << 30
+_WILDCARDS = re.compile(r"\*\*/?|\*|\?|\[\^?(?:\\.|[^]\\])+]|\\.|.", re.DOTALL)
+
+
+def _compile(pattern: str) -> re.Pattern[str]:
+    """Translates a pattern of Go's filepath.Match, in which ** also stands for any number of folders."""
+    parts = []
+    for token in _WILDCARDS.finditer(pattern):
+        text = token.group()
+        if text.startswith("**"):
+            parts.append(".*" if token.end() == len(pattern) or not token.start() and text == "**" else "(?:.*/)?")
+        elif len(text) > 1 and text.startswith("["):
+            parts.append(text)
+        else:
+            parts.append({"*": "[^/]*", "?": "[^/]"}.get(text) or re.escape(text[-1]))
+    return re.compile("".join(parts), re.DOTALL)
+
+
+def _names(path: str) -> list[str]:
+    return [name for name in posixpath.normpath("/" + path).split("/") if name]
+
+
+class Ignored:
+    """The rules of a .dockerignore. The last one that matches a path, or a folder above it, decides."""
+
+    def __init__(self, text: str) -> None:
+        self._rules: list[tuple[bool, re.Pattern[str]]] = []
+        for line in text.split("\n"):
+            pattern = line.strip()
+            if pattern and not line.startswith("#"):
+                ignores = not pattern.startswith("!")
+                cleaned = posixpath.normpath(pattern.removeprefix("!").strip()).lstrip("/")
+                self._rules.append((ignores, _compile(cleaned)))
+        self.has_exceptions = not all(ignores for ignores, _ in self._rules)
+
+    def __contains__(self, path: str) -> bool:
+        names = path.split("/")
+        paths = ["/".join(names[: depth + 1]) for depth in range(len(names))]
+        matching = (ignores for ignores, rule in reversed(self._rules) if any(map(rule.fullmatch, paths)))
+        return next(matching, False)
+
+
+def select(folder: Path, sources: Sequence[str]) -> Iterator[str]:
+    """Yields the relative paths to pack, each folder before its content."""
+    ignore_file = folder / ".dockerignore"
+    try:
+        ignored = Ignored(ignore_file.read_text("utf-8-sig") if ignore_file.exists() else "")
+        patterns = [[(name, _compile(name)) for name in _names(source)] for source in sources]
+    except (re.error, UnicodeDecodeError) as error:
+        raise SandboxError(f"{ignore_file}, or a COPY, is not valid ({error}): correct it", "BadRequest") from None
+
+    def is_needed(names: Sequence[str]) -> bool:
+        return any(
+            all(name == text or rule.fullmatch(name) for name, (text, rule) in zip(names, pattern))
+            for pattern in patterns
+        )
+
+    def walk(above: list[str]) -> Iterator[str]:
+        for name in sorted(os.listdir(folder.joinpath(*above))):
+            names = [*above, name]
+            path = "/".join(names)
+            if not is_needed(names):
+                continue
+            is_included = path not in ignored
+            if is_included:
+                yield path
+            if (is_included or ignored.has_exceptions) and stat.S_ISDIR((folder / path).lstat().st_mode):
+                yield from walk(names)
+
+    return walk([])
+
+
+class _Reader:
+    """Hashes a file while it is packed, so that the hash is that of the archive's content."""
+
+    def __init__(self, file: IO[bytes], digest: hashlib._Hash, archive: IO[bytes]) -> None:
+        self._file = file
+        self._digest = digest
+        self._archive = archive
+
+    def read(self, size: int) -> bytes:
+        if self._archive.tell() > MAX_BYTES:
+            remedy = "list those that the build does not need in .dockerignore"
+            raise SandboxError(f"the files to copy exceed 1 GiB, compressed: {remedy}", "TooLarge")
+        data = self._file.read(size)
+        self._digest.update(data)
+        return data
+
+
+def pack(folder: Path, sources: Sequence[str], to: IO[bytes]) -> str:
+    """Writes a compressed tar archive. It returns a hash of the names, modes and contents, but not of the times."""
+    digest = hashlib.sha256()
+    with tarfile.open(fileobj=to, mode="w:gz", compresslevel=1) as archive:
+        for name in select(folder, sources):
+            path = folder / name
+            status = path.lstat()
+            entry = tarfile.TarInfo(name)
+            entry.mode = status.st_mode & 0o777
+            entry.mtime = int(status.st_mtime)
+            if stat.S_ISREG(status.st_mode):
+                entry.size = status.st_size
+            elif stat.S_ISDIR(status.st_mode):
+                entry.type = tarfile.DIRTYPE
+            elif stat.S_ISLNK(status.st_mode):
+                entry.type = tarfile.SYMTYPE
+                entry.linkname = os.readlink(path)
+            else:
+                continue
+            digest.update(json.dumps([name, entry.type.decode(), entry.mode, entry.size, entry.linkname]).encode())
+            if entry.isfile():
+                with path.open("rb") as file:
+                    archive.addfile(entry, _Reader(file, digest, to))
+            else:
+                archive.addfile(entry)
+    return digest.hexdigest()

@@ -1,0 +1,52 @@
+package clients
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/moby/patternmatcher"
+	"github.com/moby/patternmatcher/ignorefile"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
+)
+
+func TestDockerignore_PythonAgreesWithDockersLibrary(t *testing.T) {
+	t.Parallel()
+	ns := harness.NewNamespace(t)
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	join := func(separator string, part func() string) string {
+		parts := make([]string, 1+random.IntN(3))
+		for i := range parts {
+			parts[i] = part()
+		}
+		return strings.Join(parts, separator)
+	}
+	rule := func() string {
+		names := join("/", func() string { return pick("a", "b", "*", "**", "*.env", "**.env", "?", "[^a]", "a*", ".", `\a`) })
+		return pick("", "", "", "!", "! ", "/", "./", "#", " ") + names + pick("", "", "/", " ", "\r")
+	}
+	cases := make([][2]string, 1500)
+	for i := range cases {
+		cases[i] = [2]string{join("\n", rule), join("/", func() string { return pick("a", "b", "ab", ".env", "a.env") })}
+	}
+	encoded, err := json.Marshal(cases)
+	require.NoError(t, err)
+
+	answers := strings.Fields(ns.Run(`python3 -c 'import json, sys
+from omnia_sandboxes._build_context import Ignored
+print(*(path in Ignored(text) for text, path in json.loads(sys.argv[1])))' "$1"`, string(encoded)))
+
+	require.Len(t, answers, len(cases))
+	for i, tc := range cases {
+		patterns, err := ignorefile.ReadAll(strings.NewReader(tc[0]))
+		require.NoError(t, err)
+		want, err := patternmatcher.MatchesOrParentMatches(tc[1], patterns)
+		require.NoError(t, err)
+		assert.Equal(t, want, answers[i] == "True", "%q", tc)
+	}
+}

@@ -1,0 +1,55 @@
+"""Templates, against a class of `kubectl sandbox init --e2b --snapshots --full-root`. STRANGERS_KEY is of another."""
+
+import os
+
+import e2b
+import pytest
+from support import PATIENCE
+
+SDK = e2b
+DOCKERFILE = """
+FROM e2bdev/base
+ARG NAME=world
+WORKDIR /opt/app
+COPY greet.sh data/ ./
+RUN sh greet.sh $NAME >greeting
+CMD echo started >/tmp/started; sleep 600
+"""
+
+
+def test_a_dockerfile_is_built_and_its_sandboxes_pause(sdk, tmp_path):
+    (tmp_path / "greet.sh").write_text("echo hello $1")
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data/large").write_bytes(os.urandom(8 << 20))
+    name = f"task__{sdk.is_async}"
+    log = []
+    template = e2b.Template(file_context_path=tmp_path).from_dockerfile(DOCKERFILE)
+
+    info = sdk.Template.build(template, name, memory_mb=640, on_build_logs=lambda entry: log.append(entry.message))
+
+    assert any("RUN sh greet.sh" in line for line in log)
+    assert sdk.Template.exists(name)
+    assert [(tag.tag, tag.build_id) for tag in sdk.Template.get_tags(name)] == [("default", info.build_id)]
+    sandbox = sdk.Sandbox.create(name, request_timeout=15)  # less than the SDK's ready command, sleep 20
+    check = "until [ -e /tmp/started ]; do sleep 0.05; done; rm /tmp/started; id -un; cat greeting; wc -c <large"
+    expected = f"user\nhello world\n{8 << 20}\n"
+    assert sandbox.get_info().memory_mb == 640
+    assert sandbox.commands.run(check).stdout == expected
+    sandbox.pause()
+    sandbox.connect(request_timeout=PATIENCE)
+    assert sandbox.commands.run(check).stdout == expected
+    sandbox.kill()
+
+    stranger = {"api_key": os.environ["STRANGERS_KEY"]}
+    assert not sdk.Template.exists(name, **stranger)
+    with pytest.raises(e2b.BuildException, match="not found"):
+        sdk.Template.get_build_status(info, **stranger)
+    assert sdk.Template.delete(name)
+    assert not sdk.Template.exists(name)
+
+
+def test_a_failed_build_names_its_step_and_can_be_deleted(sdk):
+    with pytest.raises(e2b.BuildException, match=r"step 1 \(RUN exit 3\) has failed"):
+        sdk.Template.build(e2b.Template().from_base_image().run_cmd("exit 3"), "failing")
+    assert not sdk.Template.exists("failing")
+    assert sdk.Template.delete("failing")
