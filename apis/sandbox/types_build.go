@@ -55,19 +55,20 @@ type BuildStep struct {
 }
 
 type SandboxBuildStatus struct {
-	Phase      SnapshotPhase
-	Reason     string
-	Message    string
-	StartedAt  *metav1.MicroTime
-	Follows    string
-	ClaimName  string
-	ClaimUID   types.UID
-	Key        string
-	StepsDone  bool
-	FailedStep int32
-	Log        BuildLog
-	SnapshotID string
-	ExpiresAt  *metav1.Time
+	Phase        SnapshotPhase
+	Reason       string
+	Message      string
+	StartedAt    *metav1.MicroTime
+	Follows      string
+	SharesResult bool
+	ClaimName    string
+	ClaimUID     types.UID
+	Key          string
+	StepsDone    bool
+	FailedStep   int32
+	Log          BuildLog
+	SnapshotID   string
+	ExpiresAt    *metav1.Time
 }
 
 type BuildLog struct {

@@ -5679,8 +5679,15 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildStatus(ref common.
 					},
 					"follows": {
 						SchemaProps: spec.SchemaProps{
-							Description: "follows is the ID of an equal build whose result this one shares.",
+							Description: "follows is the ID of a build with the same recipe, for which this one waits.",
 							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sharesResult": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sharesResult is true if that build's sandbox had not started yet. Otherwise its class, image or source may be out of date, and this build computes its own key afterwards.",
+							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},

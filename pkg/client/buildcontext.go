@@ -24,10 +24,18 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
-// UploadContext prepares spec for Build. It has the server check spec.Dockerfile, uploads what that copies from a folder
-// and .dockerignore does not exclude, and sets spec.Dockerfile.Files. It calls uploading with the size of the archive,
-// unless the server has it already.
-func (c *Client) UploadContext(ctx context.Context, spec *v1alpha1.BuildStartSpec, folder string, uploading func(bytes int64)) error {
+// BuildContext is where the files of a Dockerfile's COPY come from.
+type BuildContext struct {
+	Folder string
+	// IgnoreFile is used in place of the folder's .dockerignore, if it exists.
+	IgnoreFile string
+	// Uploading, unless it is nil, is called with the size of an archive that the server does not have yet.
+	Uploading func(bytes int64)
+}
+
+// UploadContext prepares spec for Build. It has the server check spec.Dockerfile, uploads what that copies and
+// .dockerignore does not exclude, and sets spec.Dockerfile.Files.
+func (c *Client) UploadContext(ctx context.Context, spec *v1alpha1.BuildStartSpec, from BuildContext) error {
 	checked, err := c.startBuild(ctx, *spec, []string{metav1.DryRunAll})
 	sources := ptr.Deref(checked.Dockerfile, v1alpha1.DockerfileInfo{}).Sources
 	if err != nil || len(sources) == 0 {
@@ -38,7 +46,7 @@ func (c *Client) UploadContext(ctx context.Context, spec *v1alpha1.BuildStartSpe
 		return err
 	}
 	defer func() { _ = errors.Join(archive.Close(), os.Remove(archive.Name())) }()
-	if spec.Dockerfile.Files, err = packContext(ctx, archive, folder, sources); err != nil {
+	if spec.Dockerfile.Files, err = packContext(ctx, archive, from, sources); err != nil {
 		return err
 	}
 	size, err := archive.Seek(0, io.SeekCurrent)
@@ -48,7 +56,9 @@ func (c *Client) UploadContext(ctx context.Context, spec *v1alpha1.BuildStartSpe
 	for deadline, delay := c.Clock.Now().Add(c.timeout(ctx)), callBackoff; ; {
 		found, err := c.FindUpload(ctx, spec.AgentRuntime, spec.Dockerfile.Files)
 		if err == nil && !found.Present {
-			uploading(size)
+			if from.Uploading != nil {
+				from.Uploading(size)
+			}
 			err = c.Upload(ctx, spec.AgentRuntime, spec.Dockerfile.Files, io.NewSectionReader(archive, 0, size))
 		}
 		if err == nil || !IsTransient(err) || c.Clock.Now().After(deadline) || c.sleep(ctx, delay.Step()) != nil {
@@ -68,17 +78,20 @@ type contextPacker struct {
 }
 
 // packContext returns the hash of what it has written.
-func packContext(ctx context.Context, to io.Writer, folder string, sources []string) (string, error) {
-	ignored, err := readIgnoreFile(filepath.Join(folder, ".dockerignore"))
+func packContext(ctx context.Context, to io.Writer, from BuildContext, sources []string) (string, error) {
+	if _, err := os.Stat(from.IgnoreFile); err != nil {
+		from.IgnoreFile = filepath.Join(from.Folder, ".dockerignore")
+	}
+	ignored, err := readIgnoreFile(from.IgnoreFile)
 	if err != nil {
 		return "", fmt.Errorf("reading .dockerignore: %w", err)
 	}
 	compressed, _ := gzip.NewWriterLevel(&limitedWriter{to: to}, gzip.BestSpeed) // the level is valid
-	p := contextPacker{folder: folder, ignored: ignored, archive: tar.NewWriter(compressed), hash: sha256.New()}
+	p := contextPacker{folder: from.Folder, ignored: ignored, archive: tar.NewWriter(compressed), hash: sha256.New()}
 	for _, source := range sources {
 		p.sources = append(p.sources, snapshotapi.SplitPath(source))
 	}
-	err = fs.WalkDir(os.DirFS(folder), ".", func(name string, entry fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS(from.Folder), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err = errors.Join(err, ctx.Err()); err != nil || name == "." {
 			return err
 		}

@@ -85,6 +85,7 @@ func TestConvert_RefusesByLine(t *testing.T) {
 		"FROM a\nRUN <<EOF\nb":                   "line 2: unterminated heredoc",
 		"FROM a\nADD https://example.com/b c":    "line 2: ADD https://example.com/b is not supported",
 		"FROM a\nADD b.tar.gz c":                 "line 2: ADD b.tar.gz is not supported",
+		"FROM a\nADD 'b.tgz' c":                  "line 2: ADD 'b.tgz' is not supported",
 		"FROM a\nONBUILD RUN b":                  "line 2: the instruction ONBUILD is not supported",
 		"FROM a\nRNU b":                          "line 2: the instruction RNU is not supported",
 		"FROM a\nENV A":                          "line 2: ENV must have two arguments",

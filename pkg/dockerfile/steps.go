@@ -16,7 +16,7 @@ import (
 const runScript = `f=$(mktemp) && printf %s "$1" >"$f" && chmod +x "$f" && "$f"; code=$?; rm -f "$f"; exit $code`
 
 // notOnlyCopied matches the sources that ADD might download or unpack.
-var notOnlyCopied = regexp.MustCompile(`://|^git@|[$*?]|\.(tar(\.\w+)?|t[gx]z|tbz2?|tzst)$`)
+var notOnlyCopied = regexp.MustCompile(`://|^git@|[$*?'"\\]|\.(tar(\.\w+)?|t[gx]z|tbz2?|tzst)$`)
 
 func (c *converter) run(node *parser.Node) error {
 	for _, flag := range node.Flags {

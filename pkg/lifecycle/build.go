@@ -21,6 +21,9 @@ const (
 	// cacheMargin is how long a template must still last to be used again. Its caller then has time to start a sandbox.
 	cacheMargin = 5 * time.Minute
 
+	// templateAttempts is how often a snapshot is taken, if a restart of the server or the store interrupts it.
+	templateAttempts = 3
+
 	buildSessionPrefix = "omnia-build-"
 	buildIDLength      = 36
 )
@@ -36,19 +39,19 @@ func BuildOfSession(session string) string {
 	return ""
 }
 
-// BuildToFollow returns the ID of a running build that does the work of this one; empty if there is none.
-func BuildToFollow(build *v1alpha1.SandboxBuild, all []*v1alpha1.SandboxBuild) string {
+// BuildToFollow returns a running build that may do the work of this one; nil if there is none.
+func BuildToFollow(build *v1alpha1.SandboxBuild, all []*v1alpha1.SandboxBuild) *v1alpha1.SandboxBuild {
 	if build.Spec.Recipe.SkipCache {
-		return ""
+		return nil
 	}
 	for _, other := range all {
 		runs := other.Status.Phase == v1alpha1.SnapshotRunning && other.Status.Follows == "" && other.Name != build.Name
 		if runs && other.Spec.AgentRuntimeUID == build.Spec.AgentRuntimeUID && equality.Semantic.DeepEqual(
 			[]any{other.Spec.Settings, essence(other.Spec.Recipe)}, []any{build.Spec.Settings, essence(build.Spec.Recipe)}) {
-			return other.Name
+			return other
 		}
 	}
-	return ""
+	return nil
 }
 
 // essence returns a recipe without what has no effect on its result.
@@ -82,83 +85,109 @@ func OnlyRenames(build *v1alpha1.SandboxBuild) bool {
 // RenameKey returns the key of a build that OnlyRenames this snapshot.
 func RenameKey(source *v1alpha1.SandboxSnapshot) string { return hashOf(source.UID) }
 
-// TemplatePlan is what a build with a key still has to do. If it is empty but for Name, the steps must run.
+// TemplatePlan is what a build with a key still has to do.
 type TemplatePlan struct {
 	// SnapshotID is set once all of the build's names have their snapshot.
 	SnapshotID string
-	// Name is the index of the first name that has none.
-	Name int
-	// At most one of the rest is set: a snapshot that is being taken for it, one to copy, or why it cannot get one.
-	Awaited, Original *v1alpha1.SandboxSnapshot
-	Failure           *TransferFailure
+	// Awaited is a snapshot that is being taken for the first name that has none, and Failure why it cannot get one.
+	Awaited *v1alpha1.SandboxSnapshot
+	Failure *TransferFailure
+	// Otherwise a snapshot with this ID and Name is needed. It is a copy of Original, or without one the steps must run.
+	ID, Name string
+	Original *v1alpha1.SandboxSnapshot
 }
 
-// PlanTemplate compares a build with the snapshots of its runtime.
-func PlanTemplate(build *v1alpha1.SandboxBuild, snapshots []*v1alpha1.SandboxSnapshot, now time.Time) TemplatePlan {
-	facts := templateFacts{build: build, all: snapshots, now: now}
-	facts.current, _ = SplitSuperseded(snapshots)
-	var first string
-	for i := range max(len(build.Spec.Names), 1) {
-		plan := facts.planName(i)
-		if plan.SnapshotID == "" {
-			plan.Name = i
+// TemplateFacts are the inputs for a TemplatePlan.
+type TemplateFacts struct {
+	Build *v1alpha1.SandboxBuild
+	// Snapshots are those of its runtime, and Builds those of its namespace.
+	Snapshots []*v1alpha1.SandboxSnapshot
+	Builds    []*v1alpha1.SandboxBuild
+	Now       time.Time
+}
+
+// Plan deals with one name after the other.
+func (f TemplateFacts) Plan() TemplatePlan {
+	names := f.Build.Spec.Names
+	if len(names) == 0 {
+		names = []string{""}
+	}
+	current, _ := SplitSuperseded(f.Snapshots)
+	first := f.planName(names[0], current)
+	for _, name := range names[1:] {
+		if plan := f.planName(name, current); first.SnapshotID != "" && plan.SnapshotID == "" {
 			return plan
 		}
-		if i == 0 {
-			first = plan.SnapshotID
-		}
 	}
-	return TemplatePlan{SnapshotID: first}
+	return first
 }
 
-type templateFacts struct {
-	build        *v1alpha1.SandboxBuild
-	all, current []*v1alpha1.SandboxSnapshot
-	now          time.Time
-}
-
-func (f templateFacts) planName(index int) TemplatePlan {
-	name := templateName(f.build, index)
-	own := find(f.all, func(s *v1alpha1.SandboxSnapshot) bool { return s.Name == templateID(f.build, index) })
-	later := find(f.current, func(s *v1alpha1.SandboxSnapshot) bool {
-		return name != "" && s.Spec.Name == name && s.Spec.RequestedAt.After(f.build.Status.StartedAt.Time)
+func (f TemplateFacts) planName(name string, current []*v1alpha1.SandboxSnapshot) TemplatePlan {
+	id, own := f.attempt(name)
+	later := find(current, func(s *v1alpha1.SandboxSnapshot) bool {
+		return name != "" && s.Spec.Name == name && s.Spec.RequestedAt.After(f.Build.Status.StartedAt.Time)
 	})
 	serves := func(s *v1alpha1.SandboxSnapshot) bool {
-		return f.isEqual(s) && s.Spec.Name == name && (s.Spec.Keep || !f.build.Spec.Keep)
+		return f.isEqual(s) && s.Spec.Name == name && (s.Spec.Keep || !f.Build.Spec.Keep)
 	}
-	existing := find(f.current, serves)
+	existing := find(current, serves)
+	coming := find(f.Snapshots, func(s *v1alpha1.SandboxSnapshot) bool { return !s.Status.Phase.Ended() && serves(s) })
 	switch {
-	case later != nil && later.Template().Key == f.build.Status.Key:
+	case later != nil && later.Template().Key == f.Build.Status.Key:
 		return TemplatePlan{SnapshotID: later.Name}
-	case later != nil:
-		message := fmt.Sprintf("a later snapshot has got the name %s meanwhile: build again, or choose another name", name)
-		return TemplatePlan{Failure: &TransferFailure{Reason: v1alpha1.ReasonInterrupted, Message: message}}
+	case later != nil || own == nil && f.isOvertaken(name):
+		return interrupted("a later snapshot or build has got the name " + name + " meanwhile: build again, or choose another")
 	case own != nil && own.Status.Phase == v1alpha1.SnapshotFailed:
 		return TemplatePlan{Failure: &TransferFailure{Reason: own.Status.Reason, Message: own.Status.Message}}
 	case own != nil && own.DeletionTimestamp != nil:
-		return TemplatePlan{Failure: &TransferFailure{Reason: v1alpha1.ReasonInterrupted, Message: "its snapshot was deleted"}}
+		return interrupted("its snapshot was deleted: build again")
 	case own != nil && own.Usable():
 		return TemplatePlan{SnapshotID: own.Name}
 	case own != nil:
 		return TemplatePlan{Awaited: own}
 	case existing != nil:
 		return TemplatePlan{SnapshotID: existing.Name}
-	}
-	if coming := find(f.all, func(s *v1alpha1.SandboxSnapshot) bool { return !s.Status.Phase.Ended() && serves(s) }); coming != nil {
+	case coming != nil:
 		return TemplatePlan{Awaited: coming}
 	}
-	return TemplatePlan{Original: find(f.current, func(s *v1alpha1.SandboxSnapshot) bool {
-		return f.isEqual(s) || RenameKey(s) == f.build.Status.Key
+	return TemplatePlan{ID: id, Name: name, Original: find(current, func(s *v1alpha1.SandboxSnapshot) bool {
+		return f.isEqual(s) || RenameKey(s) == f.Build.Status.Key
 	})}
 }
 
+func interrupted(message string) TemplatePlan {
+	return TemplatePlan{Failure: &TransferFailure{Reason: v1alpha1.ReasonInterrupted, Message: message}}
+}
+
+// attempt returns the ID of the build's current snapshot for a name, and that snapshot if it exists.
+func (f TemplateFacts) attempt(name string) (id string, own *v1alpha1.SandboxSnapshot) {
+	for attempt := range templateAttempts {
+		id = v1alpha1.SnapshotIDPrefix + NameDigits(snapshotIDDigits, string(f.Build.UID), name, strconv.Itoa(attempt))
+		own = find(f.Snapshots, func(s *v1alpha1.SandboxSnapshot) bool { return s.Name == id })
+		if own == nil || own.Status.Reason != v1alpha1.ReasonInterrupted {
+			break
+		}
+	}
+	return id, own
+}
+
+// isOvertaken reports whether a later build has given a name another content. If that came from the cache, the
+// snapshot's own time does not show it.
+func (f TemplateFacts) isOvertaken(name string) bool {
+	return slices.ContainsFunc(f.Builds, func(other *v1alpha1.SandboxBuild) bool {
+		return other.Status.Phase == v1alpha1.SnapshotReady && other.Spec.AgentRuntimeUID == f.Build.Spec.AgentRuntimeUID &&
+			slices.Contains(other.Spec.Names, name) && other.Status.Key != f.Build.Status.Key &&
+			f.Build.Status.StartedAt.Before(other.Status.StartedAt)
+	})
+}
+
 // isEqual reports whether the build may take a snapshot for its own result.
-func (f templateFacts) isEqual(s *v1alpha1.SandboxSnapshot) bool {
-	if s.Template().Key != f.build.Status.Key || s.DeletionTimestamp != nil {
+func (f TemplateFacts) isEqual(s *v1alpha1.SandboxSnapshot) bool {
+	if s.Template().Key != f.Build.Status.Key || s.DeletionTimestamp != nil {
 		return false
 	}
-	lasts := s.Status.ExpiresAt == nil || s.Status.ExpiresAt.After(f.now.Add(cacheMargin))
-	return s.Template().BuildID == f.build.Name || lasts && !f.build.Spec.Recipe.SkipCache
+	lasts := s.Status.ExpiresAt == nil || s.Status.ExpiresAt.After(f.Now.Add(cacheMargin))
+	return s.Template().BuildID == f.Build.Name || lasts && !f.Build.Spec.Recipe.SkipCache
 }
 
 func find(snapshots []*v1alpha1.SandboxSnapshot, wanted func(*v1alpha1.SandboxSnapshot) bool) *v1alpha1.SandboxSnapshot {
@@ -168,27 +197,16 @@ func find(snapshots []*v1alpha1.SandboxSnapshot, wanted func(*v1alpha1.SandboxSn
 	return nil
 }
 
-func templateName(build *v1alpha1.SandboxBuild, index int) string {
-	if len(build.Spec.Names) == 0 {
-		return ""
-	}
-	return build.Spec.Names[index]
-}
-
-func templateID(build *v1alpha1.SandboxBuild, index int) string {
-	return v1alpha1.SnapshotIDPrefix + NameDigits(snapshotIDDigits, string(build.UID), strconv.Itoa(index))
-}
-
-// NewTemplate returns the Pending snapshot for one of a build's names. content is the spec of a snapshot of the build's
+// NewTemplate returns the Pending snapshot that a plan needs. content is the spec of a snapshot of the build's
 // sandbox, or that of a copy.
-func NewTemplate(build *v1alpha1.SandboxBuild, index int, content v1alpha1.SandboxSnapshotSpec) *v1alpha1.SandboxSnapshot {
+func NewTemplate(build *v1alpha1.SandboxBuild, plan TemplatePlan, content v1alpha1.SandboxSnapshotSpec) *v1alpha1.SandboxSnapshot {
 	content.AgentRuntimeUID = build.Spec.AgentRuntimeUID
-	content.Name = templateName(build, index)
+	content.Name = plan.Name
 	content.RequestedAt = *build.Status.StartedAt
 	content.Keep = build.Spec.Keep
 	content.TTLSeconds = 0
 	content.Template = &v1alpha1.TemplateOrigin{BuildID: build.Name, Key: build.Status.Key}
-	snapshot := newPendingSnapshot(build.Namespace, templateID(build, index), content)
+	snapshot := newPendingSnapshot(build.Namespace, plan.ID, content)
 	snapshot.OwnerReferences = build.OwnerReferences
 	return snapshot
 }

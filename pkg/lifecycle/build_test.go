@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
@@ -15,7 +16,7 @@ var buildBegan = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 func runningBuild(id string, names ...string) *v1alpha1.SandboxBuild {
 	recipe := &v1alpha1.BuildRecipe{Steps: []v1alpha1.BuildStep{{Instruction: "RUN", Args: []string{"a"}, Title: id}}}
 	return &v1alpha1.SandboxBuild{
-		ObjectMeta: metav1.ObjectMeta{Name: id, UID: "uid"},
+		ObjectMeta: metav1.ObjectMeta{Name: id, UID: types.UID(id)},
 		Spec:       v1alpha1.SandboxBuildSpec{AgentRuntimeUID: "runtime", Names: names, Recipe: recipe},
 		Status: v1alpha1.SandboxBuildStatus{
 			Phase: v1alpha1.SnapshotRunning, StartedAt: &metav1.MicroTime{Time: buildBegan}, Key: "key",
@@ -25,7 +26,7 @@ func runningBuild(id string, names ...string) *v1alpha1.SandboxBuild {
 
 func TestBuildToFollow_IsOnlyAnEqualOneOfTheSameRuntimeThatRunsItself(t *testing.T) {
 	build := runningBuild("own", "name")
-	assert.Equal(t, "other", BuildToFollow(build, []*v1alpha1.SandboxBuild{build, runningBuild("other")}))
+	assert.Equal(t, "other", BuildToFollow(build, []*v1alpha1.SandboxBuild{build, runningBuild("other")}).Name)
 	for what, change := range map[string]func(*v1alpha1.SandboxBuild){
 		"runtime":  func(b *v1alpha1.SandboxBuild) { b.Spec.AgentRuntimeUID = "stranger" },
 		"network":  func(b *v1alpha1.SandboxBuild) { b.Spec.Settings.NoNetwork = true },
@@ -65,7 +66,7 @@ func TestBuildKey_DependsOnClassNetworkImageAndSource(t *testing.T) {
 func TestPlanTemplate(t *testing.T) {
 	type snapshot = v1alpha1.SandboxSnapshot
 	build := runningBuild("own", "name")
-	own := func(s *snapshot) { s.Name = templateID(build, 0) }
+	own := func(s *snapshot) { s.Name = planOf(build).ID }
 	later := func(s *snapshot) { s.Spec.RequestedAt.Time = buildBegan.Add(time.Second) }
 	otherKey := func(s *snapshot) { s.Spec.Template.Key = "other" }
 	phase := func(phase v1alpha1.SnapshotPhase) func(*snapshot) {
@@ -86,28 +87,57 @@ func TestPlanTemplate(t *testing.T) {
 		"a later, equal one":      {[]func(*snapshot){later}, "done"},
 		"a later one of its name": {[]func(*snapshot){later, otherKey}, "fail"},
 	} {
-		earlier := NewTemplate(runningBuild("earlier", "name"), 0, v1alpha1.SandboxSnapshotSpec{})
-		earlier.Name = "snap-earlier"
-		earlier.Status.Phase = v1alpha1.SnapshotReady
+		earlier := nextTemplate(runningBuild("earlier", "name"))
 		for _, change := range tc.changes {
 			change(earlier)
 		}
-		assert.Equal(t, tc.want, describePlan(PlanTemplate(build, []*snapshot{earlier}, buildBegan)), name)
+		assert.Equal(t, tc.want, describePlan(planOf(build, earlier)), name)
 	}
 }
 
 func TestPlanTemplate_CopiesForFurtherNames_AndForKeep(t *testing.T) {
-	first := NewTemplate(runningBuild("own", "one"), 0, v1alpha1.SandboxSnapshotSpec{})
-	first.Status.Phase = v1alpha1.SnapshotReady
-	all := []*v1alpha1.SandboxSnapshot{first}
-	assert.Equal(t, TemplatePlan{Name: 1, Original: first}, PlanTemplate(runningBuild("own", "one", "two"), all, buildBegan))
+	first := nextTemplate(runningBuild("own", "one"))
+	plan := planOf(runningBuild("own", "one", "two"), first)
+	assert.Equal(t, TemplatePlan{ID: plan.ID, Name: "two", Original: first}, plan)
 
 	next := runningBuild("next", "one")
-	next.UID = "next"
 	next.Spec.Keep = true
-	assert.Equal(t, "copy", describePlan(PlanTemplate(next, all, buildBegan)))
+	assert.Equal(t, "copy", describePlan(planOf(next, first)))
 	next.Spec.Recipe.SkipCache = true
-	assert.Equal(t, "steps", describePlan(PlanTemplate(next, all, buildBegan)))
+	assert.Equal(t, "steps", describePlan(planOf(next, first)))
+}
+
+func TestPlanTemplate_TakesAnInterruptedSnapshotThreeTimes(t *testing.T) {
+	build := runningBuild("own", "name")
+	var failed []*v1alpha1.SandboxSnapshot
+	for range 3 {
+		assert.Equal(t, "steps", describePlan(planOf(build, failed...)))
+		attempt := nextTemplate(build, failed...)
+		attempt.Status = v1alpha1.SandboxSnapshotStatus{Phase: v1alpha1.SnapshotFailed, Reason: v1alpha1.ReasonInterrupted}
+		failed = append(failed, attempt)
+	}
+	assert.Equal(t, "fail", describePlan(planOf(build, failed...)))
+}
+
+func TestPlanTemplate_AnEarlierBuildDoesNotReplaceWhatALaterOneFoundInTheCache(t *testing.T) {
+	cached := runningBuild("cached", "name")
+	cached.Status.Phase = v1alpha1.SnapshotReady
+	cached.Status.Key = "other"
+	facts := TemplateFacts{Build: runningBuild("own", "name"), Builds: []*v1alpha1.SandboxBuild{cached}}
+	assert.Equal(t, "steps", describePlan(facts.Plan()))
+	cached.Status.StartedAt.Time = buildBegan.Add(time.Second)
+	assert.Equal(t, "fail", describePlan(facts.Plan()))
+}
+
+func planOf(build *v1alpha1.SandboxBuild, snapshots ...*v1alpha1.SandboxSnapshot) TemplatePlan {
+	return TemplateFacts{Build: build, Snapshots: snapshots, Now: buildBegan}.Plan()
+}
+
+// nextTemplate returns the snapshot that a build creates next, as Ready.
+func nextTemplate(build *v1alpha1.SandboxBuild, existing ...*v1alpha1.SandboxSnapshot) *v1alpha1.SandboxSnapshot {
+	template := NewTemplate(build, planOf(build, existing...), v1alpha1.SandboxSnapshotSpec{})
+	template.Status.Phase = v1alpha1.SnapshotReady
+	return template
 }
 
 func describePlan(plan TemplatePlan) string {

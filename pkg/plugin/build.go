@@ -13,6 +13,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
 // maxDockerfile leaves room for the rest of a request.
@@ -33,6 +34,7 @@ func (p *plugin) buildCommand() *cobra.Command {
 		Example: "  kubectl sandbox build with-postgres .\n  kubectl sandbox run --snapshot with-postgres",
 		Args:    arguments(2, 2),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
+			o.file = cmp.Or(o.file, filepath.Join(args[1], "Dockerfile"))
 			spec, err := o.spec(cmd, args[0], args[1])
 			if err != nil {
 				return err
@@ -40,7 +42,7 @@ func (p *plugin) buildCommand() *cobra.Command {
 			if spec.AgentRuntime, err = p.runtime(cmd.Context(), o.runtime); err != nil {
 				return err
 			}
-			return p.build(cmd.Context(), spec, args[1])
+			return p.build(cmd.Context(), spec, sandboxclient.BuildContext{Folder: args[1], IgnoreFile: o.file + ".dockerignore"})
 		}),
 	}
 	flags := cmd.Flags()
@@ -70,7 +72,6 @@ func readDockerfile(folder, file string) (string, error) {
 	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
 		return "", fmt.Errorf("%s is not a folder: give the one with the Dockerfile and the files that it copies", folder)
 	}
-	file = cmp.Or(file, filepath.Join(folder, "Dockerfile"))
 	if info, err := os.Stat(file); err == nil && info.Size() > maxDockerfile {
 		return "", fmt.Errorf("%s is larger than %s: move its scripts into files", file, units.FormatSize(maxDockerfile))
 	}
@@ -81,9 +82,10 @@ func readDockerfile(folder, file string) (string, error) {
 	return string(text), nil
 }
 
-func (p *plugin) build(ctx context.Context, spec v1alpha1.BuildStartSpec, folder string) error {
+func (p *plugin) build(ctx context.Context, spec v1alpha1.BuildStartSpec, from sandboxclient.BuildContext) error {
 	helper, progress := p.helper(snapshotCallTimeout), p.newProgress()
-	err := helper.UploadContext(ctx, &spec, folder, func(bytes int64) { progress.show("Uploading " + units.FormatSize(bytes)) })
+	from.Uploading = func(bytes int64) { progress.show("Uploading " + units.FormatSize(bytes)) }
+	err := helper.UploadContext(ctx, &spec, from)
 	var info v1alpha1.BuildInfo
 	if err == nil {
 		info, err = helper.Build(ctx, spec, p.showBuild(progress))

@@ -23,20 +23,24 @@ func (s *store) serveUpload(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	open := func(ctx context.Context) (io.ReadCloser, error) {
-		interrupt := func() { _ = http.NewResponseController(w).SetReadDeadline(time.Now()) }
-		return uploadBody{body: r.Body, stop: context.AfterFunc(ctx, interrupt)}, nil
-	}
 	upload := job{
 		order:      "upload",
 		key:        order.Key,
 		timeout:    time.Duration(order.TimeoutSeconds) * time.Second,
 		isTransfer: true,
 		run: func(ctx context.Context, progress *atomic.Int64) (snapshotapi.Archive, error) {
-			return s.take(ctx, order, open, progress)
+			return s.take(ctx, order, openBody(w, r), progress)
 		},
 	}
 	s.serve(w, r, upload, func(snapshotapi.Report) {})
+}
+
+// openBody returns the opener of a request's body. The end of its context interrupts a read that waits.
+func openBody(w http.ResponseWriter, r *http.Request) opener {
+	interrupt := func() { _ = http.NewResponseController(w).SetReadDeadline(time.Now()) }
+	return func(ctx context.Context) (io.ReadCloser, error) {
+		return uploadBody{body: r.Body, stop: context.AfterFunc(ctx, interrupt)}, nil
+	}
 }
 
 // uploadBody keeps a sender that goes away from counting as a failure of the storage.

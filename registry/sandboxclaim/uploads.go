@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
@@ -79,14 +80,20 @@ func (r *UploadREST) Connect(ctx context.Context, _ string, options runtime.Obje
 }
 
 func (r *UploadREST) describe(ctx context.Context, owner *omniav1alpha1.AgentRuntime, hash string) (snapshotapi.Upload, error) {
-	snapshots, err := r.snapshots.OfRuntime(ctx, owner.UID)
-	now, upload := r.claims.clock.Now(), lifecycle.FindUpload(snapshots, hash)
-	answer := snapshotapi.Upload{Present: upload != nil && now.Sub(upload.Spec.RequestedAt.Time) < lifecycle.BuildRetention}
+	present, err := r.isPresent(ctx, owner.UID, hash)
+	answer := snapshotapi.Upload{Present: present}
 	if credential := access.CallerOf(ctx).Credential; credential != "" {
-		grant := callertoken.UploadGrant(owner.Namespace, owner.Name, hash, now)
+		grant := callertoken.UploadGrant(owner.Namespace, owner.Name, hash, r.claims.clock.Now())
 		answer.Token = grant.Token(r.grants.seal(), callertoken.Holder{Credential: credential})
 	}
 	return answer, err
+}
+
+// isPresent reports whether a runtime has an upload that lasts long enough for a new build.
+func (r *UploadREST) isPresent(ctx context.Context, runtimeUID types.UID, hash string) (bool, error) {
+	snapshots, err := r.snapshots.OfRuntime(ctx, runtimeUID)
+	upload := lifecycle.FindUpload(snapshots, hash)
+	return upload != nil && r.claims.clock.Since(upload.Spec.RequestedAt.Time) < lifecycle.BuildRetention, err
 }
 
 // receive creates the object before the store gets a byte, so that its finalizer removes whatever is stored.
@@ -124,7 +131,15 @@ func (r *UploadREST) receive(ctx context.Context, owner *omniav1alpha1.AgentRunt
 }
 
 func (r *UploadREST) commit(ctx context.Context, upload *v1alpha1.SandboxSnapshot, archive snapshotapi.Archive) error {
-	limit, tooLarge, err := r.limit(ctx) // others may have finished meanwhile
+	// Others may have finished meanwhile, also with the same files.
+	present, err := r.isPresent(ctx, upload.Spec.AgentRuntimeUID, upload.Spec.Files)
+	if err != nil {
+		return err
+	}
+	if present {
+		return r.snapshots.Remove(ctx, upload, nil)
+	}
+	limit, tooLarge, err := r.limit(ctx)
 	if err != nil {
 		return err
 	}

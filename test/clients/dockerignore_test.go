@@ -27,7 +27,7 @@ func TestDockerignore_PythonAgreesWithDockersLibrary(t *testing.T) {
 		return strings.Join(parts, separator)
 	}
 	rule := func() string {
-		names := join("/", func() string { return pick("a", "b", "*", "**", "*.env", "**.env", "?", "[^a]", "a*", ".", `\a`) })
+		names := join("/", func() string { return pick("a", "b", "*", "**", "*.env", "**.env", "?", "[^a]", "a*", ".", `\.env`) })
 		return pick("", "", "", "!", "! ", "/", "./", "#", " ") + names + pick("", "", "/", " ", "\r")
 	}
 	cases := make([][2]string, 1500)

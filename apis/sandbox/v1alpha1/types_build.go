@@ -155,9 +155,13 @@ type SandboxBuildStatus struct {
 	// startedAt is when the build became Running. Of two builds with the same name, the later one's template has it.
 	// +optional
 	StartedAt *metav1.MicroTime `json:"startedAt,omitempty"`
-	// follows is the ID of an equal build whose result this one shares.
+	// follows is the ID of a build with the same recipe, for which this one waits.
 	// +optional
 	Follows string `json:"follows,omitempty"`
+	// sharesResult is true if that build's sandbox had not started yet. Otherwise its class, image or source may be out
+	// of date, and this build computes its own key afterwards.
+	// +optional
+	SharesResult bool `json:"sharesResult,omitempty"`
 	// claimName is the name of the claim in which the steps run.
 	// +optional
 	ClaimName string `json:"claimName,omitempty"`

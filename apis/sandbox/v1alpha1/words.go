@@ -219,11 +219,11 @@ const (
 	ReasonTimedOut         = "TimedOut"         // Failed: it took longer than the server's --snapshot-timeout.
 )
 
-// Reasons of a SandboxBuild. The reason can also be Archiving, TimedOut, that of a snapshot that has failed, or that with
-// which its acquire was refused.
+// Reasons of a SandboxBuild. The reason can also be Archiving, TimedOut, Interrupted, that of a snapshot that has
+// failed, or that with which its acquire was refused.
 const (
 	ReasonWaitingForRecipe  = "WaitingForRecipe"  // Pending: the caller has not sent the steps yet.
-	ReasonWaitingForBuild   = "WaitingForBuild"   // Running: an equal build is running, whose result this one will share.
+	ReasonWaitingForBuild   = "WaitingForBuild"   // Running: a build with the same recipe is running.
 	ReasonWaitingForSandbox = "WaitingForSandbox" // Running: its sandbox is queued or starting.
 	ReasonBuilding          = "Building"          // Running: its steps are running.
 	ReasonBuilt             = "Built"             // Ready: its steps have made the template.

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from . import _code, _gateway, _info, _mcp, _settings, _snapshots
 from ._acquire import Acquisition, discard, end_all
 from ._blocking import clean_up
-from ._build import BUILD_SECONDS, Build, Template, read_dockerfile
+from ._build import BUILD_SECONDS, Build, Template
 from ._client import Client
 from ._code import AsyncCodeContexts, Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands, AsyncPty
@@ -178,8 +178,9 @@ class AsyncSandbox:
         }
         if not all(isinstance(value, str) for value in (args or {}).values()):
             raise wrong_option("args", args, "a string as the value of each")
-        file = {"text": read_dockerfile(Path(folder, dockerfile)), "args": dict(args or {}), "noStart": not start}
-        return await Build(_runtime_front(runtime, namespace, client), timeout, on_log).run(Path(folder), file, options)
+        build = Build(_runtime_front(runtime, namespace, client), timeout, on_log)
+        fields = {"args": dict(args or {}), "noStart": not start}
+        return await build.run(Path(folder), Path(folder, dockerfile), fields, options)
 
     async def snapshot(
         self, name: str | None = None, keep: bool = False, *, timeout: float = SNAPSHOT_SECONDS,

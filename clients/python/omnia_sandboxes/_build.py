@@ -44,7 +44,7 @@ class Template:
     cmd: tuple[str, ...]
 
 
-def read_dockerfile(file: Path) -> str:
+def _read_dockerfile(file: Path) -> str:
     try:
         with file.open("rb") as opened:
             data = opened.read(MAX_DOCKERFILE_BYTES + 1)
@@ -64,7 +64,11 @@ class Build:
         self._deadline = time.monotonic() + timeout
         self._on_log = on_log
 
-    async def run(self, folder: Path, dockerfile: Mapping[str, object], options: Mapping[str, object]) -> Template:
+    async def run(
+        self, folder: Path, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object],
+    ) -> Template:
+        """dockerfile has the fields of the request's dockerfile, except for its text and its files."""
+        dockerfile = {**dockerfile, "text": _read_dockerfile(file)}
         request = {**options, "id": self._id}
         try:
             parsed = (await self._call("build", {**request, "dockerfile": dockerfile, "dryRun": True}))["dockerfile"]
@@ -73,7 +77,7 @@ class Build:
                 raise BuildFailed(str(error), error.reason) from None
             raise
         if sources := parsed.get("sources"):
-            dockerfile = {**dockerfile, "files": await self._upload(folder, sources)}
+            dockerfile = {**dockerfile, "files": await self._upload(folder, file, sources)}
         await self._call("build", {**request, "dockerfile": dockerfile})
         answer = await self._follow()
         return Template(
@@ -81,10 +85,10 @@ class Build:
             tuple(parsed.get("cmd", ())),
         )
 
-    async def _upload(self, folder: Path, sources: Sequence[str]) -> str:
+    async def _upload(self, folder: Path, file: Path, sources: Sequence[str]) -> str:
         with tempfile.TemporaryFile() as archive:
             try:
-                digest = await in_thread(lambda: _build_context.pack(folder, sources, archive))
+                digest = await in_thread(lambda: _build_context.pack(folder, file, sources, archive))
             except OSError as error:
                 message = f"the files to copy cannot be packed ({error}): correct that, or list them in .dockerignore"
                 raise BuildFailed(message, "Invalid") from None

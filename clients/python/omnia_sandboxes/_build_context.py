@@ -22,11 +22,12 @@ _WILDCARDS = re.compile(r"\*\*/?|\*|\?|\[\^?(?:\\.|[^]\\])+]|\\.|.", re.DOTALL)
 
 def _compile(pattern: str) -> re.Pattern[str]:
     """Translates a pattern of Go's filepath.Match, in which ** also stands for any number of folders."""
+    is_suffix = re.fullmatch(r"\*\*[^/*?[\\][^*?[\\]*", pattern)  # Only then does Docker let ** match a part of a name.
     parts = []
     for token in _WILDCARDS.finditer(pattern):
         text = token.group()
         if text.startswith("**"):
-            parts.append(".*" if token.end() == len(pattern) or not token.start() and text == "**" else "(?:.*/)?")
+            parts.append(".*" if token.end() == len(pattern) or is_suffix else "(?:.*/)?")
         elif len(text) > 1 and text.startswith("["):
             parts.append(text)
         else:
@@ -58,9 +59,10 @@ class Ignored:
         return next(matching, False)
 
 
-def select(folder: Path, sources: Sequence[str]) -> Iterator[str]:
+def select(folder: Path, dockerfile: Path, sources: Sequence[str]) -> Iterator[str]:
     """Yields the relative paths to pack, each folder before its content."""
-    ignore_file = folder / ".dockerignore"
+    own = dockerfile.with_name(dockerfile.name + ".dockerignore")
+    ignore_file = own if own.exists() else folder / ".dockerignore"
     try:
         ignored = Ignored(ignore_file.read_text("utf-8-sig") if ignore_file.exists() else "")
         patterns = [[(name, _compile(name)) for name in _names(source)] for source in sources]
@@ -96,7 +98,7 @@ class _Reader:
         self._digest = digest
         self._archive = archive
 
-    def read(self, size: int) -> bytes:
+    def read(self, size: int = -1) -> bytes:
         if self._archive.tell() > MAX_BYTES:
             remedy = "list those that the build does not need in .dockerignore"
             raise SandboxError(f"the files to copy exceed 1 GiB, compressed: {remedy}", "TooLarge")
@@ -105,11 +107,11 @@ class _Reader:
         return data
 
 
-def pack(folder: Path, sources: Sequence[str], to: IO[bytes]) -> str:
+def pack(folder: Path, dockerfile: Path, sources: Sequence[str], to: IO[bytes]) -> str:
     """Writes a compressed tar archive. It returns a hash of the names, modes and contents, but not of the times."""
     digest = hashlib.sha256()
     with tarfile.open(fileobj=to, mode="w:gz", compresslevel=1) as archive:
-        for name in select(folder, sources):
+        for name in select(folder, dockerfile, sources):
             path = folder / name
             status = path.lstat()
             entry = tarfile.TarInfo(name)

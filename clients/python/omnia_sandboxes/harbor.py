@@ -133,6 +133,8 @@ class OmniaEnvironment(BaseEnvironment):
         """Returns None if the task uses a prebuilt image."""
         if not _harbor_task.is_built(self.environment_dir, self.task_env_config.docker_image, force_build):
             return None
+        if found := _harbor_task.unsupported(self.environment_dir, None):  # A prebuilt image has hidden them so far.
+            raise SandboxBuildFailedError(f"{self.environment_name} cannot be built, because it has {'; '.join(found)}")
         recipe = _harness.Recipe(
             self.environment_dir.resolve(), cpu=self._effective_cpus, memory=self._effective_memory_mb,
             disk=self._effective_storage_mb, cache=not force_build,

@@ -1,6 +1,7 @@
 package builds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,19 +64,32 @@ func (r *Reconciler) timeoutMessage() string {
 	return fmt.Sprintf("the build has not finished within %s (the server's --build-timeout)", r.Snapshots.BuildTimeout)
 }
 
-func (r *Reconciler) begin(ctx context.Context, build *v1alpha1.SandboxBuild) error {
+func (r *Reconciler) buildsOf(ctx context.Context, namespace string) ([]*v1alpha1.SandboxBuild, error) {
 	var all v1alpha1.SandboxBuildList
-	if err := r.Own.List(ctx, &all, client.InNamespace(build.Namespace), client.UnsafeDisableDeepCopy); err != nil {
-		return fmt.Errorf("listing the builds of namespace %s: %w", build.Namespace, err)
+	if err := r.Own.List(ctx, &all, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("listing the builds of namespace %s: %w", namespace, err)
+	}
+	return setup.Pointers(all.Items), nil
+}
+
+// begin starts a build that has no sandbox, or starts it over.
+func (r *Reconciler) begin(ctx context.Context, build *v1alpha1.SandboxBuild) error {
+	all, err := r.buildsOf(ctx, build.Namespace)
+	if err != nil {
+		return err
 	}
 	build.Status = v1alpha1.SandboxBuildStatus{
-		Phase: v1alpha1.SnapshotRunning, StartedAt: &metav1.MicroTime{Time: r.Clock.Now()},
-		Follows: lifecycle.BuildToFollow(build, setup.Pointers(all.Items)),
+		Phase: v1alpha1.SnapshotRunning, Log: build.Status.Log,
+		StartedAt: cmp.Or(build.Status.StartedAt, &metav1.MicroTime{Time: r.Clock.Now()}),
+	}
+	if leader := lifecycle.BuildToFollow(build, all); leader != nil {
+		build.Status.Follows = leader.Name
+		build.Status.SharesResult = leader.Status.Key == ""
 	}
 	return nil
 }
 
-// follow waits for the result of an equal build. If that is cancelled, another of its followers takes over.
+// follow waits for the end of an equal build. If that is cancelled, one of its followers takes over.
 func (r *Reconciler) follow(ctx context.Context, build *v1alpha1.SandboxBuild) error {
 	leader := &v1alpha1.SandboxBuild{}
 	err := r.Own.Get(ctx, client.ObjectKey{Namespace: build.Namespace, Name: build.Status.Follows}, leader)
@@ -88,16 +102,18 @@ func (r *Reconciler) follow(ctx context.Context, build *v1alpha1.SandboxBuild) e
 		report(build, v1alpha1.ReasonWaitingForBuild, "an equal build is running")
 		return nil
 	}
-	build.Status.Log = leader.Status.Log
-	// If the steps have succeeded, the leader has failed for a reason of its own, such as its name.
-	if leader.Status.Phase == v1alpha1.SnapshotFailed && !leader.Status.StepsDone && leader.Status.Reason != v1alpha1.ReasonInterrupted {
-		build.Status.FailedStep = leader.Status.FailedStep
-		return failure(leader.Status.Reason, "%s", leader.Status.Message)
+	result := leader.Status
+	if len(result.Log.Lines) > 0 {
+		build.Status.Log = result.Log
 	}
-	if leader.Status.Key == "" {
+	switch {
+	case !build.Status.SharesResult || result.Reason == v1alpha1.ReasonInterrupted: // perhaps because of its name
 		return r.begin(ctx, build)
+	case result.Phase == v1alpha1.SnapshotFailed:
+		build.Status.FailedStep = result.FailedStep
+		return failure(result.Reason, "%s", result.Message)
 	}
-	build.Status.Key = leader.Status.Key
+	build.Status.Key = result.Key
 	return nil
 }
 
@@ -150,8 +166,12 @@ func (r *Reconciler) makeTemplate(ctx context.Context, build *v1alpha1.SandboxBu
 	if err != nil {
 		return err
 	}
+	builds, err := r.buildsOf(ctx, build.Namespace)
+	if err != nil {
+		return err
+	}
 	status := &build.Status
-	plan := lifecycle.PlanTemplate(build, snapshots, r.Clock.Now())
+	plan := lifecycle.TemplateFacts{Build: build, Snapshots: snapshots, Builds: builds, Now: r.Clock.Now()}.Plan()
 	var content v1alpha1.SandboxSnapshotSpec
 	switch {
 	case plan.Failure != nil:
@@ -188,7 +208,7 @@ func (r *Reconciler) makeTemplate(ctx context.Context, build *v1alpha1.SandboxBu
 		}
 		content = lifecycle.NewSnapshot(held.claim, held.sandbox, v1alpha1.SnapshotTakeSpec{}, r.Clock.Now()).Spec
 	}
-	return client.IgnoreAlreadyExists(r.Own.Create(ctx, lifecycle.NewTemplate(build, plan.Name, content)))
+	return client.IgnoreAlreadyExists(r.Own.Create(ctx, lifecycle.NewTemplate(build, plan, content)))
 }
 
 func report(build *v1alpha1.SandboxBuild, reason, message string) {

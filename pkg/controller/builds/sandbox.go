@@ -200,7 +200,7 @@ func (s *stepsRun) start(ctx context.Context, pod snapshotapi.Pod) error {
 
 func (s *stepsRun) send(ctx context.Context, pod snapshotapi.Pod, files upload) error {
 	if files.snapshot == nil {
-		return failure(v1alpha1.ReasonStepFailed, "the files %s of a COPY were not uploaded, or have expired: build again", files.hash)
+		return failure(v1alpha1.ReasonInterrupted, "the files %s of a COPY were not uploaded, or have expired: build again", files.hash)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Snapshots.Timeout)
 	defer cancel()
@@ -218,9 +218,9 @@ func (s *stepsRun) send(ctx context.Context, pod snapshotapi.Pod, files upload) 
 		if err := s.Own.Delete(ctx, files.snapshot); client.IgnoreNotFound(err) != nil {
 			return err
 		}
-		return failure(v1alpha1.ReasonStepFailed, "the files of a COPY are damaged (%v): build again", err)
+		return failure(v1alpha1.ReasonInterrupted, "the files of a COPY are damaged (%v): build again", err)
 	case snapshotapi.RefusedByPod, snapshotapi.TimedOut:
-		return failure(v1alpha1.ReasonStepFailed, "the files of a COPY have not reached its sandbox: %v", err)
+		return failure(v1alpha1.ReasonInterrupted, "the files of a COPY have not reached its sandbox: %v", err)
 	default:
 		return err
 	}

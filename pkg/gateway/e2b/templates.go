@@ -40,7 +40,11 @@ func (x exchange) taggedAs(template string) (all []v1alpha1.SnapshotInfo, _ erro
 	}
 	for spec := (v1alpha1.SnapshotSearchSpec{Untagged: template}); ; {
 		page, err := x.runtime.SearchSnapshots(x.r.Context(), spec)
-		all = append(all, page.Items...)
+		for _, snapshot := range page.Items { // A server that does not know the filter returns all, and these may be deleted.
+			if untagged, _, _ := strings.Cut(snapshot.Name, ":"); untagged == template {
+				all = append(all, snapshot)
+			}
+		}
 		spec.Continue = page.Continue
 		if err != nil || spec.Continue == "" {
 			return all, err

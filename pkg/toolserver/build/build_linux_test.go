@@ -112,6 +112,7 @@ func TestBuild_AFailureNamesItsStep_AndNothingFollowsIt(t *testing.T) {
 		"it exited with 3":           shellStep("exit 3"),
 		`there is no "missing"`:      step("COPY", "missing", "."),
 		"is a symbolic link":         step("COPY", "dir/link", "."),
+		"name its target instead":    step("COPY", "dir/link/*", "."),
 		"give an octal number":       badMode,
 		"use a class with full root": step("USER", "root"),
 		"is required":                step("WORKDIR", "${UNSET:?is required}"),

@@ -143,7 +143,11 @@ func (c *copier) copySource(files *upload, source string) error {
 			return fmt.Errorf("its files are not a valid tar archive: %w", err)
 		}
 		names := snapshotapi.SplitPath(header.Name)
-		if len(names) < len(pattern) || !snapshotapi.Matches(pattern, names) || header.Typeflag == tar.TypeXGlobalHeader {
+		isAbove := len(names) < len(pattern)
+		if isAbove && header.Typeflag == tar.TypeSymlink && slices.Equal(names, pattern[:len(names)]) {
+			return linkError(header)
+		}
+		if isAbove || !snapshotapi.Matches(pattern, names) || header.Typeflag == tar.TypeXGlobalHeader {
 			continue
 		}
 		found = true
@@ -173,9 +177,13 @@ func (c *copier) copyEntry(header *tar.Header, below []string, content io.Reader
 	case header.Typeflag == tar.TypeDir:
 		return makeFolders(c.destination, c.owner)
 	case header.Typeflag == tar.TypeSymlink && !c.copiesLinks:
-		return fmt.Errorf("the source %.200q is a symbolic link: name its target instead", header.Name)
+		return linkError(header)
 	}
 	return c.write(c.targetOf(header.Name), header, content)
+}
+
+func linkError(header *tar.Header) error {
+	return fmt.Errorf("the source %.200q is a symbolic link: name its target instead", header.Name)
 }
 
 func (c *copier) write(target string, header *tar.Header, content io.Reader) error {

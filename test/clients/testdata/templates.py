@@ -9,6 +9,8 @@ import tempfile
 import threading
 import unittest
 from pathlib import Path
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
 
 from omnia_sandboxes import AsyncSandbox, BuildFailed, Client, Forbidden, Sandbox, SandboxError, SnapshotNotFound
 
@@ -78,8 +80,8 @@ EOF
         self.assertEqual(self.output(sandbox, "stat -c '%n %U' *"), "bin root\nmain.py app")
         self.assertEqual([sandbox.files.read(path) for path in ("main.py", "/tmp/greeted")], ["main", "it's app\n"])
         self.assertEqual(self.output(sandbox, "id -un; pwd", user="root"), "root\n/opt/app")
-        self.assertEqual(sandbox.call("run_command", {"command": "id -un"})["stdout"], "app\n")
-        self.assertEqual(sandbox.get_info().memory, "768Mi")
+        self.assertEqual(sandbox.call("run_command", {"command": "id -un"})["structuredContent"]["stdout"], "app\n")
+        self.assertEqual(sandbox.get_info().memory, 768)
 
         starts = "until [ $(wc -l </opt/starts/log) = %d ]; do sleep 0.05; done; sort -u /opt/starts/log"
         self.assertEqual(self.output(sandbox, starts % 1), "app /opt/app")
@@ -108,8 +110,33 @@ EOF
         self.assertFalse(Sandbox.build(RUNTIME, folder, "cached").cached)
         self.assertEqual(self.create("cached").files.read("/opt/file"), "2")
 
+    def test_equal_uploads_are_stored_once_and_an_empty_one_is_refused(self):
+        def call(method, path, body, **headers):
+            url = os.environ["OMNIA_SANDBOX_GATEWAY"] + path
+            with urlopen(Request(url, body, headers, method=method)) as response:
+                return json.load(response)
+
+        def find():
+            token = "Bearer " + os.environ["OMNIA_SANDBOX_TOKEN"]
+            path = f"/api/find-upload/{os.environ['NS']}/{RUNTIME}"
+            return call("POST", path, json.dumps({"hash": "a" * 64}).encode(), Authorization=token)
+
+        upload = "/api/upload?token=" + find()["token"]
+        for path, body, status in (upload, b"", "400"), (upload[:-8], b"archive", "401"):
+            with self.assertRaisesRegex(HTTPError, status):
+                call("PUT", path, body)
+        self.assertFalse(find()["present"])
+
+        for _ in range(2):
+            call("PUT", upload, b"archive")
+
+        self.assertTrue(find()["present"])
+        items = json.loads(kubectl("get", "sandboxsnapshots", "-o", "json"))["items"]
+        phases = [item["status"]["phase"] for item in items if item["spec"].get("files") == "a" * 64]
+        self.assertEqual(phases.count("Ready"), 1)
+
     def test_fifty_callers_get_one_template(self):
-        folder = self.folder("RUN echo fifty\n" + UNIQUE)
+        folder = self.folder("COPY . /opt/\n" + UNIQUE, {"private": "", "Dockerfile.dockerignore": "private"})
 
         async def build_all():
             return await asyncio.gather(*(AsyncSandbox.build(RUNTIME, folder, "fifty") for _ in range(50)))
@@ -118,6 +145,7 @@ EOF
 
         self.assertEqual(len({template.id for template in templates}), 1)
         self.assertEqual([template.cached for template in templates].count(False), 1)
+        self.assertFalse(self.create("fifty").files.exists("/opt/private"))
 
     def test_another_runtime_shares_neither_cache_nor_files(self):
         folder = self.folder("COPY file /opt/\n" + UNIQUE, {"file": "mine"})

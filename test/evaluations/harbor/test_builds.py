@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -65,6 +66,26 @@ def e2b():
     return {"E2B_API_KEY": key, "E2B_API_URL": gateway, "E2B_SANDBOX_URL": gateway, "E2B_DOMAIN": "localhost"}
 
 
-def test_the_oracle_solves_all_six_in_harbors_own_e2b_environment(start_job, e2b):
-    outcomes = start_job(TASKS, "--agent", "oracle", "--env", "e2b", **e2b).outcomes()
-    assert outcomes == {task.name: (1, None) for task in TASKS.iterdir()}
+# Harbor's E2B environment refuses a part of a CPU, creates no missing workdir, and applies neither an image's WORKDIR
+# nor the USER of a Dockerfile beside a prebuilt image. So four tasks have to say these things in another way.
+FOR_E2B = [
+    ("folder-and-variables/task.toml", "docker_image", "# docker_image"),
+    ("report-limits/task.toml", "cpus = 0.75", "cpus = 2"),
+    ("report-limits/tests/test.sh", "75000", "200000"),
+    ("hidden-tests/task.toml", "[environment]\n", '[environment]\nworkdir = "/app"\n'),
+    ("no-network/task.toml", "[environment]\n", '[agent]\nuser = "app"\n[environment]\n'),
+]
+
+
+@pytest.mark.parametrize(("agent", "reward"), [("oracle", 1), ("nop", 0)])
+def test_the_six_tasks_run_in_harbors_own_e2b_environment(start_job, tasks, e2b, agent, reward):
+    shutil.copytree(TASKS, tasks)
+    for name, old, new in FOR_E2B:
+        (tasks / name).write_text((tasks / name).read_text().replace(old, new))
+    dockerfile = tasks / "folder-and-variables/environment/Dockerfile"
+    dockerfile.parent.mkdir()
+    dockerfile.write_text(f"FROM {os.environ['TEST_IMAGE_REPORTS']}\nWORKDIR /srv/titles\n")
+
+    outcomes = start_job(tasks, "--agent", agent, "--env", "e2b", **e2b).outcomes()
+
+    assert outcomes == {task.name: (reward, None) for task in TASKS.iterdir()}

@@ -24,8 +24,11 @@ type SandboxBuildStatusApplyConfiguration struct {
 	Message *string `json:"message,omitempty"`
 	// startedAt is when the build became Running. Of two builds with the same name, the later one's template has it.
 	StartedAt *v1.MicroTime `json:"startedAt,omitempty"`
-	// follows is the ID of an equal build whose result this one shares.
+	// follows is the ID of a build with the same recipe, for which this one waits.
 	Follows *string `json:"follows,omitempty"`
+	// sharesResult is true if that build's sandbox had not started yet. Otherwise its class, image or source may be out
+	// of date, and this build computes its own key afterwards.
+	SharesResult *bool `json:"sharesResult,omitempty"`
 	// claimName is the name of the claim in which the steps run.
 	ClaimName *string `json:"claimName,omitempty"`
 	// claimUID is that claim's UID.
@@ -87,6 +90,14 @@ func (b *SandboxBuildStatusApplyConfiguration) WithStartedAt(value v1.MicroTime)
 // If called multiple times, the Follows field is set to the value of the last call.
 func (b *SandboxBuildStatusApplyConfiguration) WithFollows(value string) *SandboxBuildStatusApplyConfiguration {
 	b.Follows = &value
+	return b
+}
+
+// WithSharesResult sets the SharesResult field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the SharesResult field is set to the value of the last call.
+func (b *SandboxBuildStatusApplyConfiguration) WithSharesResult(value bool) *SandboxBuildStatusApplyConfiguration {
+	b.SharesResult = &value
 	return b
 }
 
