@@ -54,7 +54,8 @@ func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
 			slices.Contains([]string{"acquire", "enrol", "sync", "undo", "retry", "snapshot"}, info.Subresource)
 }
 
-// isProxied says whether a request is forwarded to a sandbox or to the snapshot store. Its body is streamed, and never decoded.
+// isProxied reports whether a request is forwarded to a sandbox or to the snapshot store. Its body is streamed, and
+// never decoded.
 func isProxied(info *request.RequestInfo) bool {
 	return isOf(info, "sandboxclaims", "sandboxbuilds") && info.Subresource == "proxy"
 }

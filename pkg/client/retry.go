@@ -26,7 +26,8 @@ const (
 
 // authorizerMessage matches only the authorizer's message that the caller may not use a subresource at all. The server refuses single claims,
 // runtimes and limits in other words.
-var authorizerMessage = regexp.MustCompile(`cannot create resource "(sandboxclaims|projectversions|sandboxsnapshots|sandboxbuilds)/[a-z]+" ` +
+var authorizerMessage = regexp.MustCompile(`cannot create resource ` +
+	`"(sandboxclaims|projectversions|sandboxsnapshots|sandboxbuilds)/[a-z]+" ` +
 	`in API group "` + regexp.QuoteMeta(v1alpha1.SchemeGroupVersion.Group) + `"`)
 
 // The delays between calls, touches and dials that fail. Step changes a Backoff, so each loop uses a copy.

@@ -16,18 +16,23 @@ func run(args ...string) step { return step{Instruction: "RUN", Args: args} }
 
 func TestConvert_Steps(t *testing.T) {
 	for text, want := range map[string][]step{
-		"run a \\\n# comment\n  b":                        {run("/bin/sh", "-c", "a   b")},
-		`RUN --mount=type=cache,target=/c ["a", "$b"]`:    {run("a", "$b")},
-		"SHELL [\"bash\", \"-ec\"]\nRUN a":                {run("bash", "-ec", "a")},
-		"RUN <<-EOF\n\ta\n\tb\nEOF":                       {run("/bin/sh", "-c", "a\nb\n")},
-		"RUN python3 <<'EOF' >out\nprint(1)\nEOF":         {run("/bin/sh", "-c", "python3 <<'EOF' >out\nprint(1)\nEOF")},
-		"RUN <<EOF\n#!/bin/awk -f\nEOF":                   {run("/bin/sh", "-c", runScript, "sh", "#!/bin/awk -f\n")},
-		"ENV A=1 B=\"$A 2\"\r\nENV C two words\r\n":       {{Instruction: "ENV", Args: []string{"A", "1", "B", `"$A 2"`}}, {Instruction: "ENV", Args: []string{"C", "two words"}}},
-		"ARG GIVEN=default UNSET":                         {{Instruction: "ARG", Args: []string{"GIVEN", `'it'\''s'`}}},
-		"ARG TARGETARCH":                                  {{Instruction: "ARG", Args: []string{"TARGETARCH", "$TARGETARCH"}}},
-		"ADD --chown=a:b --chmod=644 --link one two /to/": {{Instruction: "COPY", Args: []string{"one", "two", "/to/"}, User: "a:b", Mode: "644", Files: "hash"}},
-		"COPY <<EOF /to\n$A\nEOF":                         {{Instruction: "COPY", Args: []string{"'EOF'", "/to"}, Content: "$A\n", Expand: true}},
-		"EXPOSE 80\nLABEL a=b\nHEALTHCHECK CMD true":      nil,
+		"run a \\\n# comment\n  b":                     {run("/bin/sh", "-c", "a   b")},
+		`RUN --mount=type=cache,target=/c ["a", "$b"]`: {run("a", "$b")},
+		"SHELL [\"bash\", \"-ec\"]\nRUN a":             {run("bash", "-ec", "a")},
+		"RUN <<-EOF\n\ta\n\tb\nEOF":                    {run("/bin/sh", "-c", "a\nb\n")},
+		"RUN python3 <<'EOF' >out\nprint(1)\nEOF":      {run("/bin/sh", "-c", "python3 <<'EOF' >out\nprint(1)\nEOF")},
+		"RUN <<EOF\n#!/bin/awk -f\nEOF":                {run("/bin/sh", "-c", runScript, "sh", "#!/bin/awk -f\n")},
+		"ENV A=1 B=\"$A 2\"\r\nENV C two words\r\n": {
+			{Instruction: "ENV", Args: []string{"A", "1", "B", `"$A 2"`}},
+			{Instruction: "ENV", Args: []string{"C", "two words"}},
+		},
+		"ARG GIVEN=default UNSET": {{Instruction: "ARG", Args: []string{"GIVEN", `'it'\''s'`}}},
+		"ARG TARGETARCH":          {{Instruction: "ARG", Args: []string{"TARGETARCH", "$TARGETARCH"}}},
+		"ADD --chown=a:b --chmod=644 --link one two /to/": {
+			{Instruction: "COPY", Args: []string{"one", "two", "/to/"}, User: "a:b", Mode: "644", Files: "hash"},
+		},
+		"COPY <<EOF /to\n$A\nEOF":                    {{Instruction: "COPY", Args: []string{"'EOF'", "/to"}, Content: "$A\n", Expand: true}},
+		"EXPOSE 80\nLABEL a=b\nHEALTHCHECK CMD true": nil,
 	} {
 		file := v1alpha1.Dockerfile{Text: "\ufeffFROM image\n" + text, Files: "hash", Args: map[string]string{"GIVEN": "it's"}}
 		recipe, _, err := Convert(file)

@@ -77,9 +77,10 @@ type exchange struct {
 const (
 	noTemplateList = "this route for templates is not supported: each template is a snapshot, so list the snapshots"
 	noVolumes      = "volumes are not supported: use a class with a workspace or snapshots, whose files outlive a pause"
-	noSecrets      = "secrets are not supported: use a Connection, which adds a credential to requests without showing it to the sandbox, or envs"
-	noNetwork      = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
-	noRetention    = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
+	noSecrets      = "secrets are not supported: use a Connection, which adds a credential to requests " +
+		"without showing it to the sandbox, or envs"
+	noNetwork   = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
+	noRetention = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
 )
 
 // unsupported are the routes without a counterpart.
