@@ -38,13 +38,16 @@ type ProjectVersionSpec struct {
 	Cause        PromotionCause
 	Volume       WorkspaceVolume
 	ClaimRef     *ClaimReference
+	AgentRuntime string
 	Directory    string
 	Due          *metav1.MicroTime
 	AfterSandbox types.UID
 	Of           *VersionReference
 	RequestedBy  *RequestedBy
 	Caller       string
+	Approved     bool
 	Diff         bool
+	Patch        bool
 	PromotionOptions
 }
 
@@ -56,15 +59,19 @@ type VersionReference struct {
 type ConflictPolicy string
 
 const (
-	ConflictsRefuse   ConflictPolicy = "Refuse"
-	ConflictsKeepBoth ConflictPolicy = "KeepBoth"
+	ConflictsRefuse    ConflictPolicy = "Refuse"
+	ConflictsKeepBoth  ConflictPolicy = "KeepBoth"
+	ConflictsOverwrite ConflictPolicy = "Overwrite"
 )
 
 type PromotionOptions struct {
-	Preview   bool
-	Expect    string
-	Conflicts ConflictPolicy
-	Exclude   []string
+	Preview         bool
+	Expect          string
+	Conflicts       ConflictPolicy
+	Exclude         []string
+	Paths           []string
+	Reason          string
+	IncludeDeclined bool
 }
 
 type PromotionPhase string
@@ -89,9 +96,27 @@ type ProjectVersionStatus struct {
 	Removed    int32
 	Skipped    int32
 	Conflicts  int32
+	Merged     int32
+	Ignored    int32
 	Bytes      int64
 	Changes    []ProjectChange
+	ProposedIn string
+	Proposal   *ProposalStatus
 	Conditions []metav1.Condition
+}
+
+type ProposalState string
+
+type ProposalStatus struct {
+	State     ProposalState
+	Series    string
+	ExpiresAt metav1.Time
+	WarnedAt  *metav1.Time
+	ClosedAt  *metav1.Time
+	ClosedBy  string
+	DecidedBy string
+	Reason    string
+	LeftOut   []string
 }
 
 type ProjectChange struct {
@@ -115,6 +140,7 @@ type SandboxSyncSpec struct {
 	UID         types.UID
 	WaitSeconds *int32
 	Diff        bool
+	Patch       bool
 }
 
 type SandboxSyncStatus struct {

@@ -64,4 +64,5 @@ type SandboxWorkspace struct {
 	CopyFrom  string
 	MaxFiles  int64
 	MaxBytes  int64
+	KeepBase  bool
 }

@@ -123,6 +123,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ProjectVersionStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("PromotionOptions"):
 		return &sandboxv1alpha1.PromotionOptionsApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ProposalStatus"):
+		return &sandboxv1alpha1.ProposalStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Readiness"):
 		return &sandboxv1alpha1.ReadinessApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ReportedResult"):
@@ -175,6 +177,10 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxPoolSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxPoolStatus"):
 		return &sandboxv1alpha1.SandboxPoolStatusApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxProject"):
+		return &sandboxv1alpha1.SandboxProjectApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxProjectSpec"):
+		return &sandboxv1alpha1.SandboxProjectSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSettings"):
 		return &sandboxv1alpha1.SandboxSettingsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxSnapshot"):

@@ -95,6 +95,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ProjectVersionSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref),
 		v1alpha1.ProjectVersionStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref),
 		v1alpha1.PromotionOptions{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref),
+		v1alpha1.ProposalStatus{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProposalStatus(ref),
 		v1alpha1.Readiness{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Readiness(ref),
 		v1alpha1.ReleasedClaim{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReleasedClaim(ref),
 		v1alpha1.ReportedResult{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ReportedResult(ref),
@@ -137,6 +138,9 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxPoolStatus{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref),
 		v1alpha1.SandboxPreview{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreview(ref),
 		v1alpha1.SandboxPreviewStatus{}.OpenAPIModelName():             schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreviewStatus(ref),
+		v1alpha1.SandboxProject{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProject(ref),
+		v1alpha1.SandboxProjectList{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProjectList(ref),
+		v1alpha1.SandboxProjectSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProjectSpec(ref),
 		v1alpha1.SandboxProxyOptions{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProxyOptions(ref),
 		v1alpha1.SandboxRelease{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxRelease(ref),
 		v1alpha1.SandboxReleaseSpec{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxReleaseSpec(ref),
@@ -4283,7 +4287,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectChange(ref common.Refer
 					},
 					"note": {
 						SchemaProps: spec.SchemaProps{
-							Description: "note explains why the path is skipped, or what the conflict is.",
+							Description: "note explains why the path is skipped, what the conflict is, or that the file was merged.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4299,7 +4303,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersion(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ProjectVersion records one promotion, in which a sandbox's changes are copied into a project, or a preview of one. Only the server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried.",
+				Description: "ProjectVersion records one promotion, in which a sandbox's changes are copied into a project, or a preview of one. Only the server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried. If the project requires approval, the version holds the changes as a proposal instead, and a later version applies them.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -4420,11 +4424,11 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"cause": {
 						SchemaProps: spec.SchemaProps{
-							Description: "cause is Asked, Idle, Released, Final, Undo or Retry.\n\nPossible enum values:\n - `\"Asked\"` means that someone called sync.\n - `\"Final\"` means that the claim has ended. This promotion picks up the changes made between the previous promotion and the end of the pod.\n - `\"Idle\"` means that the claim was about to end because it was idle.\n - `\"Released\"` means that the claim was about to end because it was released.\n - `\"Retry\"` means that a failed or refused version is being retried.\n - `\"Undo\"` means that an earlier version is being undone.",
+							Description: "cause is Asked, Idle, Released, Final, Undo, Retry, Approval, Rejection, Push or Pull.\n\nPossible enum values:\n - `\"Approval\"` means that a proposal is being approved or, in a preview, reviewed.\n - `\"Asked\"` means that someone called sync.\n - `\"Final\"` means that the claim has ended. This promotion picks up the changes made between the previous promotion and the end of the pod.\n - `\"Idle\"` means that the claim was about to end because it was idle.\n - `\"Pull\"` means that someone is downloading the project's files. Such a version is a preview.\n - `\"Push\"` means that someone is uploading files to the project.\n - `\"Rejection\"` means that a proposal is being rejected.\n - `\"Released\"` means that the claim was about to end because it was released.\n - `\"Retry\"` means that a failed or refused version is being retried.\n - `\"Undo\"` means that an earlier version is being undone.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
-							Enum:        []interface{}{"Asked", "Final", "Idle", "Released", "Retry", "Undo"},
+							Enum:        []interface{}{"Approval", "Asked", "Final", "Idle", "Pull", "Push", "Rejection", "Released", "Retry", "Undo"},
 						},
 					},
 					"volume": {
@@ -4436,8 +4440,15 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"claimRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "claimRef names the claim whose work is promoted; unset for an undo.",
+							Description: "claimRef names the claim whose work is promoted; unset for an undo, a push and a pull.",
 							Ref:         ref(v1alpha1.ClaimReference{}.OpenAPIModelName()),
+						},
+					},
+					"agentRuntime": {
+						SchemaProps: spec.SchemaProps{
+							Description: "agentRuntime names the claim's AgentRuntime.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"directory": {
@@ -4462,7 +4473,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"of": {
 						SchemaProps: spec.SchemaProps{
-							Description: "of names the version that is being undone or retried.",
+							Description: "of names the version that is being undone, retried, approved or rejected.",
 							Ref:         ref(v1alpha1.VersionReference{}.OpenAPIModelName()),
 						},
 					},
@@ -4474,14 +4485,28 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"caller": {
 						SchemaProps: spec.SchemaProps{
-							Description: "caller is the authenticated user who called sync, undo or retry.",
+							Description: "caller is the authenticated user who requested the version.",
 							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"approved": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approved is true for an undo or a push whose caller was found to have the right to approve. Without it, they are refused if the project requires approval.",
+							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"diff": {
 						SchemaProps: spec.SchemaProps{
 							Description: "diff is true for a preview whose caller fetches the changed lines from projectversions/{name}/diff.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"patch": {
+						SchemaProps: spec.SchemaProps{
+							Description: "patch is true if that diff includes a patch for git apply.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -4502,10 +4527,10 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 					},
 					"conflicts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
+							Description: "conflicts is Refuse (the default), KeepBoth or, for a push, Overwrite.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Overwrite\"` replaces the project's file. Only a push may ask for it.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
 							Type:        []string{"string"},
 							Format:      "",
-							Enum:        []interface{}{"KeepBoth", "Refuse"},
+							Enum:        []interface{}{"KeepBoth", "Overwrite", "Refuse"},
 						},
 					},
 					"exclude": {
@@ -4515,7 +4540,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used.",
+							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used. In a review or an approval, a leading slash ties a name to the project's root.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4525,6 +4550,39 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionSpec(ref common.
 									},
 								},
 							},
+						},
+					},
+					"paths": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "paths limits a review or an approval to these files and directories (at most 1,000). An approval declines the proposal's other changes.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason explains a rejection or an approval to the agent (at most 4,096 bytes). A rejection requires it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"includeDeclined": {
+						SchemaProps: spec.SchemaProps{
+							Description: "includeDeclined makes a new proposal include the changes that were rejected or left out earlier.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},
@@ -4545,7 +4603,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 				Properties: map[string]spec.Schema{
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project, or that a preview lists them.\n - `\"Failed\"` means that an error stopped the promotion. The project is unchanged.\n - `\"Refused\"` means that the changes were rejected, for example because of conflicts. The project is unchanged.\n - `\"Running\"` means that the promotion's pod has been started.\n - `\"Waiting\"` means that the promotion is queued, or that its pod cannot start. The message says which.",
+							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project or in a proposal, or that a preview lists them.\n - `\"Failed\"` means that an error stopped the promotion. The project is unchanged.\n - `\"Refused\"` means that the changes were rejected, for example because of conflicts. The project is unchanged.\n - `\"Running\"` means that the promotion's pod has been started.\n - `\"Waiting\"` means that the promotion is queued, or that its pod cannot start. The message says which.",
 							Type:        []string{"string"},
 							Format:      "",
 							Enum:        []interface{}{"Completed", "Failed", "Refused", "Running", "Waiting"},
@@ -4619,6 +4677,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 							Format:      "int32",
 						},
 					},
+					"merged": {
+						SchemaProps: spec.SchemaProps{
+							Description: "merged is how many of the changed files were changed on both sides, and merged.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"ignored": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ignored is how many paths the project's .gitignore files leave out. An ignored directory counts as one.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
 					"bytes": {
 						SchemaProps: spec.SchemaProps{
 							Description: "bytes is the size of the new and replaced files.",
@@ -4642,6 +4714,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 									},
 								},
 							},
+						},
+					},
+					"proposedIn": {
+						SchemaProps: spec.SchemaProps{
+							Description: "proposedIn names the version that holds these changes as a proposal: this one, or an earlier one with the same changes. If it is set, the project was not changed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"proposal": {
+						SchemaProps: spec.SchemaProps{
+							Description: "proposal is set if this version is a proposal. It is the only part of the status that changes after endedAt.",
+							Ref:         ref(v1alpha1.ProposalStatus{}.OpenAPIModelName()),
 						},
 					},
 					"conditions": {
@@ -4669,7 +4754,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProjectVersionStatus(ref commo
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ProjectChange{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.ProjectChange{}.OpenAPIModelName(), v1alpha1.ProposalStatus{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -4696,10 +4781,10 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref common.Re
 					},
 					"conflicts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
+							Description: "conflicts is Refuse (the default), KeepBoth or, for a push, Overwrite.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Overwrite\"` replaces the project's file. Only a push may ask for it.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
 							Type:        []string{"string"},
 							Format:      "",
-							Enum:        []interface{}{"KeepBoth", "Refuse"},
+							Enum:        []interface{}{"KeepBoth", "Overwrite", "Refuse"},
 						},
 					},
 					"exclude": {
@@ -4709,7 +4794,128 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used.",
+							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used. In a review or an approval, a leading slash ties a name to the project's root.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"paths": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "paths limits a review or an approval to these files and directories (at most 1,000). An approval declines the proposal's other changes.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason explains a rejection or an approval to the agent (at most 4,096 bytes). A rejection requires it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"includeDeclined": {
+						SchemaProps: spec.SchemaProps{
+							Description: "includeDeclined makes a new proposal include the changes that were rejected or left out earlier.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ProposalStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ProposalStatus is the state of a proposal, and the record of its decision.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"state": {
+						SchemaProps: spec.SchemaProps{
+							Description: "state is Pending, Approved, PartlyApproved, Rejected, Superseded or Expired.\n\nPossible enum values:\n - `\"Approved\"` means that all its changes are in the project.\n - `\"Expired\"` means that nobody decided within the project's proposalRetention.\n - `\"PartlyApproved\"` means that some of its changes are in the project, and that the others were declined.\n - `\"Pending\"` means that the proposal is waiting for a decision.\n - `\"Rejected\"` means that all its changes were declined.\n - `\"Superseded\"` means that a later version of the same work has taken its place.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Approved", "Expired", "PartlyApproved", "Pending", "Rejected", "Superseded"},
+						},
+					},
+					"series": {
+						SchemaProps: spec.SchemaProps{
+							Description: "series is the name of the first of the proposals that this one has superseded, or else its own name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"expiresAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiresAt is when the proposal expires if it is still Pending.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"warnedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "warnedAt is when the Event ProposalExpiring was recorded.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"closedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "closedAt is when the proposal stopped being Pending.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"closedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "closedBy names the version that approved, rejected or superseded it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"decidedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "decidedBy is the user who approved or rejected it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is what that user wrote for the agent.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"leftOut": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "leftOut lists the paths that a partial approval declined, as far as the approval's changes list them.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -4722,8 +4928,11 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_PromotionOptions(ref common.Re
 						},
 					},
 				},
+				Required: []string{"state", "series", "expiresAt"},
 			},
 		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -7776,6 +7985,158 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreviewStatus(ref commo
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProject(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxProject names a project's directory on the workspace volume, and sets the rules for changing it. They hold for every AgentRuntime of the namespace. Deleting a SandboxProject lifts its rules, and leaves its files and proposals.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the object's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec holds the path and its rules.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxProjectSpec{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxProjectSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProjectList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxProjectList is a list of SandboxProjects.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the list's metadata.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Description: "items are the projects.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.SandboxProject{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxProject{}.OpenAPIModelName(), metav1.ListMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProjectSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxProjectSpec holds a project's path and its rules.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"path": {
+						SchemaProps: spec.SchemaProps{
+							Description: "path is the project's directory, relative to the workspace's content, such as projects/shop.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"requireApproval": {
+						SchemaProps: spec.SchemaProps{
+							Description: "requireApproval turns every promotion of a sandbox's work into a proposal, which changes the project only when somebody approves it. It also holds for a targetPath inside or around path, and refuses new writable mounts there.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"gitignore": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gitignore leaves out the new files that the project's own .gitignore files ignore.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"merge": {
+						SchemaProps: spec.SchemaProps{
+							Description: "merge merges a text file of up to 1 MiB if a sandbox and the project have changed different lines of it. It holds for sandboxes that start afterwards.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"proposalRetention": {
+						SchemaProps: spec.SchemaProps{
+							Description: "proposalRetention is how long a new proposal waits for a decision: 1h to 8760h. Defaults to 720h.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"maxProposals": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxProposals is how many proposals may wait before new claims are refused: 1 to 1000. Defaults to 100. Existing claims can always make theirs.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"path"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxProxyOptions(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -8804,7 +9165,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSync(ref common.Referen
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSync starts a promotion and waits for it to end. It is the request and the response of sandboxclaims/{name}/sync, projectversions/{name}/undo and projectversions/{name}/retry.",
+				Description: "SandboxSync starts a promotion and waits for it to end. It is the request and the response of the subresources sync and propose of sandboxclaims; undo, retry, review, approve, reject and outcome of projectversions; and push and pull of sandboxprojects.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kind": {
@@ -8854,7 +9215,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSyncSpec is a sync, undo or retry request.",
+				Description: "SandboxSyncSpec is the request for a promotion.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"preview": {
@@ -8873,10 +9234,10 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 					},
 					"conflicts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "conflicts is Refuse (the default) or KeepBoth.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
+							Description: "conflicts is Refuse (the default), KeepBoth or, for a push, Overwrite.\n\nPossible enum values:\n - `\"KeepBoth\"` keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.\n - `\"Overwrite\"` replaces the project's file. Only a push may ask for it.\n - `\"Refuse\"` refuses the whole promotion, and leaves the project unchanged.",
 							Type:        []string{"string"},
 							Format:      "",
-							Enum:        []interface{}{"KeepBoth", "Refuse"},
+							Enum:        []interface{}{"KeepBoth", "Overwrite", "Refuse"},
 						},
 					},
 					"exclude": {
@@ -8886,7 +9247,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used.",
+							Description: "exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry does not set it, the original version's list is used. In a review or an approval, a leading slash ties a name to the project's root.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8898,6 +9259,39 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 							},
 						},
 					},
+					"paths": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "paths limits a review or an approval to these files and directories (at most 1,000). An approval declines the proposal's other changes.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason explains a rejection or an approval to the agent (at most 4,096 bytes). A rejection requires it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"includeDeclined": {
+						SchemaProps: spec.SchemaProps{
+							Description: "includeDeclined makes a new proposal include the changes that were rejected or left out earlier.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"version": {
 						SchemaProps: spec.SchemaProps{
 							Description: "version continues waiting for the ProjectVersion that an earlier call returned, instead of starting a new promotion.",
@@ -8907,7 +9301,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 					},
 					"uid": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uid, if set, must match the UID of the claim or the ProjectVersion named in the URL.",
+							Description: "uid, if set, must match the UID of the object named in the URL.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -8926,6 +9320,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncSpec(ref common.Ref
 							Format:      "",
 						},
 					},
+					"patch": {
+						SchemaProps: spec.SchemaProps{
+							Description: "patch adds a patch for git apply to that diff.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 			},
 		},
@@ -8936,7 +9337,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSyncStatus is the response to a sync, an undo or a retry. Check phase to see whether the changes were applied.",
+				Description: "SandboxSyncStatus is the response. Check phase and proposedIn to see whether the changes were applied.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"version": {
@@ -8948,7 +9349,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 					},
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project, or that a preview lists them.\n - `\"Failed\"` means that an error stopped the promotion. The project is unchanged.\n - `\"Refused\"` means that the changes were rejected, for example because of conflicts. The project is unchanged.\n - `\"Running\"` means that the promotion's pod has been started.\n - `\"Waiting\"` means that the promotion is queued, or that its pod cannot start. The message says which.",
+							Description: "phase is Waiting, Running, Completed, Refused or Failed.\n\nPossible enum values:\n - `\"Completed\"` means that all changes are in the project or in a proposal, or that a preview lists them.\n - `\"Failed\"` means that an error stopped the promotion. The project is unchanged.\n - `\"Refused\"` means that the changes were rejected, for example because of conflicts. The project is unchanged.\n - `\"Running\"` means that the promotion's pod has been started.\n - `\"Waiting\"` means that the promotion is queued, or that its pod cannot start. The message says which.",
 							Type:        []string{"string"},
 							Format:      "",
 							Enum:        []interface{}{"Completed", "Failed", "Refused", "Running", "Waiting"},
@@ -9022,6 +9423,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 							Format:      "int32",
 						},
 					},
+					"merged": {
+						SchemaProps: spec.SchemaProps{
+							Description: "merged is how many of the changed files were changed on both sides, and merged.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"ignored": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ignored is how many paths the project's .gitignore files leave out. An ignored directory counts as one.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
 					"bytes": {
 						SchemaProps: spec.SchemaProps{
 							Description: "bytes is the size of the new and replaced files.",
@@ -9045,6 +9460,19 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 									},
 								},
 							},
+						},
+					},
+					"proposedIn": {
+						SchemaProps: spec.SchemaProps{
+							Description: "proposedIn names the version that holds these changes as a proposal: this one, or an earlier one with the same changes. If it is set, the project was not changed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"proposal": {
+						SchemaProps: spec.SchemaProps{
+							Description: "proposal is set if this version is a proposal. It is the only part of the status that changes after endedAt.",
+							Ref:         ref(v1alpha1.ProposalStatus{}.OpenAPIModelName()),
 						},
 					},
 					"conditions": {
@@ -9079,7 +9507,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSyncStatus(ref common.R
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ProjectChange{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.ProjectChange{}.OpenAPIModelName(), v1alpha1.ProposalStatus{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -9353,6 +9781,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref common.Re
 							Description: "maxBytes is the maximum size of that project.",
 							Type:        []string{"integer"},
 							Format:      "int64",
+						},
+					},
+					"keepBase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keepBase keeps a second copy of that project's text files, as the base of later merges.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},

@@ -3,6 +3,7 @@ package install
 import (
 	"math/rand"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/apitesting/fuzzer"
@@ -41,6 +42,11 @@ func defaulted(serializer.CodecFactory) []any {
 		func(spec *sandbox.SandboxPoolSpec, c randfill.Continue) {
 			c.FillNoCustom(spec)
 			spec.Replicas = ptr.To(c.Int31())
+		},
+		func(spec *sandbox.SandboxProjectSpec, c randfill.Continue) {
+			c.FillNoCustom(spec)
+			spec.MaxProposals = ptr.To(c.Int31())
+			spec.ProposalRetention = &metav1.Duration{Duration: time.Duration(c.Int63())}
 		},
 		func(access *sandbox.ConnectionAccess, c randfill.Continue) {
 			c.FillNoCustom(access)

@@ -12,6 +12,12 @@ import (
 // DefaultEnrolmentDuration is the default of spec.enrolment.maxDuration.
 const DefaultEnrolmentDuration = 15 * time.Minute
 
+// The defaults of a SandboxProject's spec.proposalRetention and spec.maxProposals.
+const (
+	DefaultProposalRetention = 720 * time.Hour
+	DefaultMaxProposals      = 100
+)
+
 // SetDefaults_SandboxClaimSpec makes the namespaced kind the default, so that a claim gets a cluster-wide class only if it asks for one.
 func SetDefaults_SandboxClaimSpec(spec *SandboxClaimSpec) {
 	spec.ClassRef.Kind = cmp.Or(spec.ClassRef.Kind, SandboxClassKind)
@@ -33,6 +39,11 @@ func SetDefaults_SandboxPoolSpec(spec *SandboxPoolSpec) {
 	if spec.Replicas == nil {
 		spec.Replicas = ptr.To[int32](1)
 	}
+}
+
+func SetDefaults_SandboxProjectSpec(spec *SandboxProjectSpec) {
+	spec.ProposalRetention = cmp.Or(spec.ProposalRetention, &metav1.Duration{Duration: DefaultProposalRetention})
+	spec.MaxProposals = cmp.Or(spec.MaxProposals, ptr.To[int32](DefaultMaxProposals))
 }
 
 func SetDefaults_ScratchVolume(v *ScratchVolume) {

@@ -27,7 +27,10 @@ var PoolFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.agen
 var DirectoryFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.agentRuntimeRef.name", "spec.sessionID"}
 
 // VersionFieldLabels are the field selectors that a list or watch of ProjectVersions accepts.
-var VersionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.project", "spec.claimRef.name", "status.phase"}
+var VersionFieldLabels = []string{
+	"metadata.name", "metadata.namespace", "spec.project", "spec.claimRef.name", "status.phase",
+	"status.proposal.state",
+}
 
 // SessionFieldLabels are the field selectors that a list or watch of AgentSessions accepts.
 var SessionFieldLabels = []string{"metadata.name", "metadata.namespace", "spec.agentRef.name", "status.principal.user", "status.phase"}

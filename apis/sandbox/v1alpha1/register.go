@@ -31,6 +31,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&ClusterSandboxClass{}, &ClusterSandboxClassList{},
 		&WorkspaceDirectory{}, &WorkspaceDirectoryList{},
 		&ProjectVersion{}, &ProjectVersionList{},
+		&SandboxProject{}, &SandboxProjectList{},
 		&Connection{}, &ConnectionList{},
 		&ConnectionSession{}, &ConnectionSessionList{},
 		&AgentSession{}, &AgentSessionList{}, &AgentSessionActivity{}, &AgentSessionResult{},

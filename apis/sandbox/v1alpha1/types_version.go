@@ -9,11 +9,16 @@ import (
 // +genclient:noStatus
 // +genclient:method=Undo,verb=create,subresource=undo,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
 // +genclient:method=Retry,verb=create,subresource=retry,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
+// +genclient:method=Review,verb=create,subresource=review,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
+// +genclient:method=Approve,verb=create,subresource=approve,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
+// +genclient:method=Reject,verb=create,subresource=reject,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
+// +genclient:method=Outcome,verb=create,subresource=outcome,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSync
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:validation-gen=false
 
 // ProjectVersion records one promotion, in which a sandbox's changes are copied into a project, or a preview of one. Only the
-// server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried.
+// server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried. If the
+// project requires approval, the version holds the changes as a proposal instead, and a later version applies them.
 type ProjectVersion struct {
 	metav1.TypeMeta `json:",inline"`
 	// metadata is the object's metadata. Its name ends with its number.
@@ -59,6 +64,14 @@ const (
 	CauseUndo PromotionCause = "Undo"
 	// CauseRetry means that a failed or refused version is being retried.
 	CauseRetry PromotionCause = "Retry"
+	// CauseApproval means that a proposal is being approved or, in a preview, reviewed.
+	CauseApproval PromotionCause = "Approval"
+	// CauseRejection means that a proposal is being rejected.
+	CauseRejection PromotionCause = "Rejection"
+	// CausePush means that someone is uploading files to the project.
+	CausePush PromotionCause = "Push"
+	// CausePull means that someone is downloading the project's files. Such a version is a preview.
+	CausePull PromotionCause = "Pull"
 )
 
 // ProjectVersionSpec describes what is promoted.
@@ -68,13 +81,16 @@ type ProjectVersionSpec struct {
 	// number is the version's sequence number within the project, starting at 1. A preview has none.
 	// +optional
 	Number int64 `json:"number,omitempty"`
-	// cause is Asked, Idle, Released, Final, Undo or Retry.
+	// cause is Asked, Idle, Released, Final, Undo, Retry, Approval, Rejection, Push or Pull.
 	Cause PromotionCause `json:"cause"`
 	// volume is where the project is stored.
 	Volume WorkspaceVolume `json:"volume"`
-	// claimRef names the claim whose work is promoted; unset for an undo.
+	// claimRef names the claim whose work is promoted; unset for an undo, a push and a pull.
 	// +optional
 	ClaimRef *ClaimReference `json:"claimRef,omitempty"`
+	// agentRuntime names the claim's AgentRuntime.
+	// +optional
+	AgentRuntime string `json:"agentRuntime,omitempty"`
 	// directory is the directory that holds the claim's work, relative to the workspace's content.
 	// +optional
 	Directory string `json:"directory,omitempty"`
@@ -85,18 +101,25 @@ type ProjectVersionSpec struct {
 	// afterSandbox is the UID of the Sandbox whose pod must have ended before this promotion starts, if the cause is Final.
 	// +optional
 	AfterSandbox types.UID `json:"afterSandbox,omitempty"`
-	// of names the version that is being undone or retried.
+	// of names the version that is being undone, retried, approved or rejected.
 	// +optional
 	Of *VersionReference `json:"of,omitempty"`
 	// requestedBy is copied from the claim. It is not a credential.
 	// +optional
 	RequestedBy *RequestedBy `json:"requestedBy,omitempty"`
-	// caller is the authenticated user who called sync, undo or retry.
+	// caller is the authenticated user who requested the version.
 	// +optional
 	Caller string `json:"caller,omitempty"`
+	// approved is true for an undo or a push whose caller was found to have the right to approve. Without it, they are
+	// refused if the project requires approval.
+	// +optional
+	Approved bool `json:"approved,omitempty"`
 	// diff is true for a preview whose caller fetches the changed lines from projectversions/{name}/diff.
 	// +optional
-	Diff             bool `json:"diff,omitempty"`
+	Diff bool `json:"diff,omitempty"`
+	// patch is true if that diff includes a patch for git apply.
+	// +optional
+	Patch            bool `json:"patch,omitempty"`
 	PromotionOptions `json:",inline"`
 }
 
@@ -117,6 +140,8 @@ const (
 	ConflictsRefuse ConflictPolicy = "Refuse"
 	// ConflictsKeepBoth keeps the project's file, and writes the other one next to it as <name>.conflict-<number>.
 	ConflictsKeepBoth ConflictPolicy = "KeepBoth"
+	// ConflictsOverwrite replaces the project's file. Only a push may ask for it.
+	ConflictsOverwrite ConflictPolicy = "Overwrite"
 )
 
 // PromotionOptions control a promotion.
@@ -127,14 +152,26 @@ type PromotionOptions struct {
 	// expect is the digest of a preview. If the changes no longer match it, the promotion is refused with PlanChanged.
 	// +optional
 	Expect string `json:"expect,omitempty"`
-	// conflicts is Refuse (the default) or KeepBoth.
+	// conflicts is Refuse (the default), KeepBoth or, for a push, Overwrite.
 	// +optional
 	Conflicts ConflictPolicy `json:"conflicts,omitempty"`
 	// exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry
-	// does not set it, the original version's list is used.
+	// does not set it, the original version's list is used. In a review or an approval, a leading slash ties a name to
+	// the project's root.
 	// +optional
 	// +listType=atomic
 	Exclude []string `json:"exclude,omitempty"`
+	// paths limits a review or an approval to these files and directories (at most 1,000). An approval declines the
+	// proposal's other changes.
+	// +optional
+	// +listType=atomic
+	Paths []string `json:"paths,omitempty"`
+	// reason explains a rejection or an approval to the agent (at most 4,096 bytes). A rejection requires it.
+	// +optional
+	Reason string `json:"reason,omitempty"`
+	// includeDeclined makes a new proposal include the changes that were rejected or left out earlier.
+	// +optional
+	IncludeDeclined bool `json:"includeDeclined,omitempty"`
 }
 
 // PromotionPhase is the phase of a ProjectVersion.
@@ -146,7 +183,7 @@ const (
 	PromotionWaiting PromotionPhase = "Waiting"
 	// PromotionRunning means that the promotion's pod has been started.
 	PromotionRunning PromotionPhase = "Running"
-	// PromotionCompleted means that all changes are in the project, or that a preview lists them.
+	// PromotionCompleted means that all changes are in the project or in a proposal, or that a preview lists them.
 	PromotionCompleted PromotionPhase = "Completed"
 	// PromotionRefused means that the changes were rejected, for example because of conflicts. The project is unchanged.
 	PromotionRefused PromotionPhase = "Refused"
@@ -189,6 +226,12 @@ type ProjectVersionStatus struct {
 	// conflicts is how many files were changed on both sides.
 	// +optional
 	Conflicts int32 `json:"conflicts,omitempty"`
+	// merged is how many of the changed files were changed on both sides, and merged.
+	// +optional
+	Merged int32 `json:"merged,omitempty"`
+	// ignored is how many paths the project's .gitignore files leave out. An ignored directory counts as one.
+	// +optional
+	Ignored int32 `json:"ignored,omitempty"`
 	// bytes is the size of the new and replaced files.
 	// +optional
 	Bytes int64 `json:"bytes,omitempty"`
@@ -196,11 +239,66 @@ type ProjectVersionStatus struct {
 	// +optional
 	// +listType=atomic
 	Changes []ProjectChange `json:"changes,omitempty"`
+	// proposedIn names the version that holds these changes as a proposal: this one, or an earlier one with the same
+	// changes. If it is set, the project was not changed.
+	// +optional
+	ProposedIn string `json:"proposedIn,omitempty"`
+	// proposal is set if this version is a proposal. It is the only part of the status that changes after endedAt.
+	// +optional
+	Proposal *ProposalStatus `json:"proposal,omitempty"`
 	// conditions include Complete, which is true once the phase is Completed, and may include PodUnconfirmed.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// ProposalState is what has become of a proposal.
+// +enum
+type ProposalState string
+
+const (
+	// ProposalPending means that the proposal is waiting for a decision.
+	ProposalPending ProposalState = "Pending"
+	// ProposalApproved means that all its changes are in the project.
+	ProposalApproved ProposalState = "Approved"
+	// ProposalPartlyApproved means that some of its changes are in the project, and that the others were declined.
+	ProposalPartlyApproved ProposalState = "PartlyApproved"
+	// ProposalRejected means that all its changes were declined.
+	ProposalRejected ProposalState = "Rejected"
+	// ProposalSuperseded means that a later version of the same work has taken its place.
+	ProposalSuperseded ProposalState = "Superseded"
+	// ProposalExpired means that nobody decided within the project's proposalRetention.
+	ProposalExpired ProposalState = "Expired"
+)
+
+// ProposalStatus is the state of a proposal, and the record of its decision.
+type ProposalStatus struct {
+	// state is Pending, Approved, PartlyApproved, Rejected, Superseded or Expired.
+	State ProposalState `json:"state"`
+	// series is the name of the first of the proposals that this one has superseded, or else its own name.
+	Series string `json:"series"`
+	// expiresAt is when the proposal expires if it is still Pending.
+	ExpiresAt metav1.Time `json:"expiresAt"`
+	// warnedAt is when the Event ProposalExpiring was recorded.
+	// +optional
+	WarnedAt *metav1.Time `json:"warnedAt,omitempty"`
+	// closedAt is when the proposal stopped being Pending.
+	// +optional
+	ClosedAt *metav1.Time `json:"closedAt,omitempty"`
+	// closedBy names the version that approved, rejected or superseded it.
+	// +optional
+	ClosedBy string `json:"closedBy,omitempty"`
+	// decidedBy is the user who approved or rejected it.
+	// +optional
+	DecidedBy string `json:"decidedBy,omitempty"`
+	// reason is what that user wrote for the agent.
+	// +optional
+	Reason string `json:"reason,omitempty"`
+	// leftOut lists the paths that a partial approval declined, as far as the approval's changes list them.
+	// +optional
+	// +listType=atomic
+	LeftOut []string `json:"leftOut,omitempty"`
 }
 
 // ProjectChange is what a promotion does to one path.
@@ -209,7 +307,7 @@ type ProjectChange struct {
 	Path string `json:"path"`
 	// action is Added, Changed, Removed, Skipped or Conflict.
 	Action string `json:"action"`
-	// note explains why the path is skipped, or what the conflict is.
+	// note explains why the path is skipped, what the conflict is, or that the file was merged.
 	// +optional
 	Note string `json:"note,omitempty"`
 }
@@ -217,8 +315,9 @@ type ProjectChange struct {
 // +k8s:validation-gen=false
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 
-// SandboxSync starts a promotion and waits for it to end. It is the request and the response of sandboxclaims/{name}/sync,
-// projectversions/{name}/undo and projectversions/{name}/retry.
+// SandboxSync starts a promotion and waits for it to end. It is the request and the response of the
+// subresources sync and propose of sandboxclaims; undo, retry, review, approve, reject and outcome of projectversions;
+// and push and pull of sandboxprojects.
 type SandboxSync struct {
 	metav1.TypeMeta `json:",inline"`
 	// metadata may be empty. If it has a name or a namespace, they must match the URL.
@@ -233,13 +332,13 @@ type SandboxSync struct {
 	Status SandboxSyncStatus `json:"status,omitempty"`
 }
 
-// SandboxSyncSpec is a sync, undo or retry request.
+// SandboxSyncSpec is the request for a promotion.
 type SandboxSyncSpec struct {
 	PromotionOptions `json:",inline"`
 	// version continues waiting for the ProjectVersion that an earlier call returned, instead of starting a new promotion.
 	// +optional
 	Version string `json:"version,omitempty"`
-	// uid, if set, must match the UID of the claim or the ProjectVersion named in the URL.
+	// uid, if set, must match the UID of the object named in the URL.
 	// +optional
 	UID types.UID `json:"uid,omitempty"`
 	// waitSeconds is how long this call may wait. The maximum and the default are 25.
@@ -249,9 +348,12 @@ type SandboxSyncSpec struct {
 	// have been fetched, or after 90 seconds, so set waitSeconds to 0.
 	// +optional
 	Diff bool `json:"diff,omitempty"`
+	// patch adds a patch for git apply to that diff.
+	// +optional
+	Patch bool `json:"patch,omitempty"`
 }
 
-// SandboxSyncStatus is the response to a sync, an undo or a retry. Check phase to see whether the changes were applied.
+// SandboxSyncStatus is the response. Check phase and proposedIn to see whether the changes were applied.
 type SandboxSyncStatus struct {
 	// version is the ProjectVersion's name.
 	// +optional

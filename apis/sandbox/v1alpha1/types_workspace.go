@@ -131,4 +131,7 @@ type SandboxWorkspace struct {
 	// maxBytes is the maximum size of that project.
 	// +optional
 	MaxBytes int64 `json:"maxBytes,omitempty"`
+	// keepBase keeps a second copy of that project's text files, as the base of later merges.
+	// +optional
+	KeepBase bool `json:"keepBase,omitempty"`
 }

@@ -168,7 +168,9 @@ const (
 	ReasonImageNotFound        = "ImageNotFound"        // settings.image does not exist, or the registry denies access to it.
 	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image or size.
 	// the class has fullRoot, and the namespace does not allow that. A claim that already has a Sandbox stays Pending.
-	ReasonFullRootNotAllowed    = "FullRootNotAllowed"
+	ReasonFullRootNotAllowed = "FullRootNotAllowed"
+	// the mount is writable, and its project requires approval. A claim that already has a Sandbox stays Pending.
+	ReasonProjectProtected      = "ProjectProtected"
 	ReasonSnapshotNotRestorable = "SnapshotNotRestorable" // the class or its image does not match the claim's snapshot.
 	ReasonRestoreFailed         = "RestoreFailed"         // the archive is missing or corrupt, or cannot be unpacked.
 	ReasonPrepareFailed         = "PrepareFailed"         // the init container could not prepare the sandbox; the message is the container's.
@@ -256,6 +258,12 @@ const (
 	ReasonFilesGone          = "FilesGone"          // Failed: the work to promote, or what an undo needs, is no longer there.
 	ReasonAbandoned          = "Abandoned"          // Failed: it was deleted, or its pods kept failing, before it changed anything.
 	ReasonFileError          = "FileError"          // Failed: any other filesystem error.
+
+	ReasonProposed         = "Proposed"         // Completed: the changes are in the proposal that proposedIn names.
+	ReasonRejected         = "Rejected"         // Completed: the proposal was rejected.
+	ReasonProposalClosed   = "ProposalClosed"   // Refused: the proposal is no longer pending.
+	ReasonInvalidPaths     = "InvalidPaths"     // Refused: paths does not fit the proposal's changes.
+	ReasonApprovalRequired = "ApprovalRequired" // Refused: the project began to require approval after the request.
 )
 
 // Condition types of AgentSessions, besides Ready.
@@ -397,6 +405,18 @@ const (
 	StatusReasonNotRetriable         metav1.StatusReason = "NotRetriable"         // 409: the version is not a failed or refused promotion.
 	// 429: the namespace has too many waiting promotions, or too many ProjectVersions.
 	StatusReasonMaxPromotions metav1.StatusReason = "MaxPromotions"
+)
+
+// Reasons of requests that a SandboxProject's rules or the state of a proposal refuse.
+const (
+	// 403: the mount is writable, and overlaps a project that requires approval.
+	StatusReasonProjectProtected metav1.StatusReason = "ProjectProtected"
+	// 403: the project has spec.maxProposals proposals waiting, so it gets no new claim.
+	StatusReasonMaxProposals metav1.StatusReason = "MaxProposals"
+	// 409: the claim's project does not require approval, so there is nothing to propose.
+	StatusReasonApprovalNotRequired metav1.StatusReason = "ApprovalNotRequired"
+	// 409: the version is not a proposal that is waiting for a decision.
+	StatusReasonNotPending metav1.StatusReason = "NotPending"
 )
 
 // Reasons of a refused acquire or touch that asks for more than a plain sandbox.

@@ -32,6 +32,8 @@ func RegisterDefaults(scheme *runtime.Scheme) error {
 	scheme.AddTypeDefaultingFunc(&SandboxList{}, func(obj interface{}) { SetObjectDefaults_SandboxList(obj.(*SandboxList)) })
 	scheme.AddTypeDefaultingFunc(&SandboxPool{}, func(obj interface{}) { SetObjectDefaults_SandboxPool(obj.(*SandboxPool)) })
 	scheme.AddTypeDefaultingFunc(&SandboxPoolList{}, func(obj interface{}) { SetObjectDefaults_SandboxPoolList(obj.(*SandboxPoolList)) })
+	scheme.AddTypeDefaultingFunc(&SandboxProject{}, func(obj interface{}) { SetObjectDefaults_SandboxProject(obj.(*SandboxProject)) })
+	scheme.AddTypeDefaultingFunc(&SandboxProjectList{}, func(obj interface{}) { SetObjectDefaults_SandboxProjectList(obj.(*SandboxProjectList)) })
 	scheme.AddTypeDefaultingFunc(&SovereigntyPolicy{}, func(obj interface{}) { SetObjectDefaults_SovereigntyPolicy(obj.(*SovereigntyPolicy)) })
 	scheme.AddTypeDefaultingFunc(&SovereigntyPolicyList{}, func(obj interface{}) { SetObjectDefaults_SovereigntyPolicyList(obj.(*SovereigntyPolicyList)) })
 	scheme.AddTypeDefaultingFunc(&TrustTier{}, func(obj interface{}) { SetObjectDefaults_TrustTier(obj.(*TrustTier)) })
@@ -183,6 +185,17 @@ func SetObjectDefaults_SandboxPoolList(in *SandboxPoolList) {
 	for i := range in.Items {
 		a := &in.Items[i]
 		SetObjectDefaults_SandboxPool(a)
+	}
+}
+
+func SetObjectDefaults_SandboxProject(in *SandboxProject) {
+	SetDefaults_SandboxProjectSpec(&in.Spec)
+}
+
+func SetObjectDefaults_SandboxProjectList(in *SandboxProjectList) {
+	for i := range in.Items {
+		a := &in.Items[i]
+		SetObjectDefaults_SandboxProject(a)
 	}
 }
 

@@ -374,6 +374,11 @@ func (in PromotionOptions) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ProposalStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ProposalStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Readiness) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.Readiness"
 }
@@ -581,6 +586,21 @@ func (in SandboxPreview) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxPreviewStatus) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxPreviewStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxProject) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxProject"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxProjectList) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxProjectList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxProjectSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxProjectSpec"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

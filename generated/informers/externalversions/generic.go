@@ -66,6 +66,8 @@ func (f *sharedInformerFactory) ForResource(resource schema.GroupVersionResource
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxKeys().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxpools"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxPools().Informer()}, nil
+	case v1alpha1.SchemeGroupVersion.WithResource("sandboxprojects"):
+		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxProjects().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sandboxsnapshots"):
 		return &genericInformer{resource: resource.GroupResource(), informer: f.Sandbox().V1alpha1().SandboxSnapshots().Informer()}, nil
 	case v1alpha1.SchemeGroupVersion.WithResource("sovereigntypolicies"):

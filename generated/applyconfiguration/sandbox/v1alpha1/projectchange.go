@@ -14,7 +14,7 @@ type ProjectChangeApplyConfiguration struct {
 	Path *string `json:"path,omitempty"`
 	// action is Added, Changed, Removed, Skipped or Conflict.
 	Action *string `json:"action,omitempty"`
-	// note explains why the path is skipped, or what the conflict is.
+	// note explains why the path is skipped, what the conflict is, or that the file was merged.
 	Note *string `json:"note,omitempty"`
 }
 

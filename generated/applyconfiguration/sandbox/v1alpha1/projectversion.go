@@ -15,7 +15,8 @@ import (
 // with apply.
 //
 // ProjectVersion records one promotion, in which a sandbox's changes are copied into a project, or a preview of one. Only the
-// server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried.
+// server writes it. While it exists, a completed promotion can be undone, and a failed one can be retried. If the
+// project requires approval, the version holds the changes as a proposal instead, and a later version applies them.
 type ProjectVersionApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. Its name ends with its number.

@@ -20,12 +20,14 @@ type ProjectVersionSpecApplyConfiguration struct {
 	Project *string `json:"project,omitempty"`
 	// number is the version's sequence number within the project, starting at 1. A preview has none.
 	Number *int64 `json:"number,omitempty"`
-	// cause is Asked, Idle, Released, Final, Undo or Retry.
+	// cause is Asked, Idle, Released, Final, Undo, Retry, Approval, Rejection, Push or Pull.
 	Cause *sandboxv1alpha1.PromotionCause `json:"cause,omitempty"`
 	// volume is where the project is stored.
 	Volume *WorkspaceVolumeApplyConfiguration `json:"volume,omitempty"`
-	// claimRef names the claim whose work is promoted; unset for an undo.
+	// claimRef names the claim whose work is promoted; unset for an undo, a push and a pull.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
+	// agentRuntime names the claim's AgentRuntime.
+	AgentRuntime *string `json:"agentRuntime,omitempty"`
 	// directory is the directory that holds the claim's work, relative to the workspace's content.
 	Directory *string `json:"directory,omitempty"`
 	// due is the claim's deadline that triggered this promotion. An Idle or Released promotion runs before the claim ends, and a
@@ -33,14 +35,19 @@ type ProjectVersionSpecApplyConfiguration struct {
 	Due *v1.MicroTime `json:"due,omitempty"`
 	// afterSandbox is the UID of the Sandbox whose pod must have ended before this promotion starts, if the cause is Final.
 	AfterSandbox *types.UID `json:"afterSandbox,omitempty"`
-	// of names the version that is being undone or retried.
+	// of names the version that is being undone, retried, approved or rejected.
 	Of *VersionReferenceApplyConfiguration `json:"of,omitempty"`
 	// requestedBy is copied from the claim. It is not a credential.
 	RequestedBy *RequestedByApplyConfiguration `json:"requestedBy,omitempty"`
-	// caller is the authenticated user who called sync, undo or retry.
+	// caller is the authenticated user who requested the version.
 	Caller *string `json:"caller,omitempty"`
+	// approved is true for an undo or a push whose caller was found to have the right to approve. Without it, they are
+	// refused if the project requires approval.
+	Approved *bool `json:"approved,omitempty"`
 	// diff is true for a preview whose caller fetches the changed lines from projectversions/{name}/diff.
-	Diff                               *bool `json:"diff,omitempty"`
+	Diff *bool `json:"diff,omitempty"`
+	// patch is true if that diff includes a patch for git apply.
+	Patch                              *bool `json:"patch,omitempty"`
 	PromotionOptionsApplyConfiguration `json:""`
 }
 
@@ -87,6 +94,14 @@ func (b *ProjectVersionSpecApplyConfiguration) WithVolume(value *WorkspaceVolume
 // If called multiple times, the ClaimRef field is set to the value of the last call.
 func (b *ProjectVersionSpecApplyConfiguration) WithClaimRef(value *ClaimReferenceApplyConfiguration) *ProjectVersionSpecApplyConfiguration {
 	b.ClaimRef = value
+	return b
+}
+
+// WithAgentRuntime sets the AgentRuntime field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the AgentRuntime field is set to the value of the last call.
+func (b *ProjectVersionSpecApplyConfiguration) WithAgentRuntime(value string) *ProjectVersionSpecApplyConfiguration {
+	b.AgentRuntime = &value
 	return b
 }
 
@@ -138,11 +153,27 @@ func (b *ProjectVersionSpecApplyConfiguration) WithCaller(value string) *Project
 	return b
 }
 
+// WithApproved sets the Approved field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Approved field is set to the value of the last call.
+func (b *ProjectVersionSpecApplyConfiguration) WithApproved(value bool) *ProjectVersionSpecApplyConfiguration {
+	b.Approved = &value
+	return b
+}
+
 // WithDiff sets the Diff field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Diff field is set to the value of the last call.
 func (b *ProjectVersionSpecApplyConfiguration) WithDiff(value bool) *ProjectVersionSpecApplyConfiguration {
 	b.Diff = &value
+	return b
+}
+
+// WithPatch sets the Patch field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Patch field is set to the value of the last call.
+func (b *ProjectVersionSpecApplyConfiguration) WithPatch(value bool) *ProjectVersionSpecApplyConfiguration {
+	b.Patch = &value
 	return b
 }
 
@@ -177,5 +208,31 @@ func (b *ProjectVersionSpecApplyConfiguration) WithExclude(values ...string) *Pr
 	for i := range values {
 		b.PromotionOptionsApplyConfiguration.Exclude = append(b.PromotionOptionsApplyConfiguration.Exclude, values[i])
 	}
+	return b
+}
+
+// WithPaths adds the given value to the Paths field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the Paths field.
+func (b *ProjectVersionSpecApplyConfiguration) WithPaths(values ...string) *ProjectVersionSpecApplyConfiguration {
+	for i := range values {
+		b.PromotionOptionsApplyConfiguration.Paths = append(b.PromotionOptionsApplyConfiguration.Paths, values[i])
+	}
+	return b
+}
+
+// WithReason sets the Reason field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Reason field is set to the value of the last call.
+func (b *ProjectVersionSpecApplyConfiguration) WithReason(value string) *ProjectVersionSpecApplyConfiguration {
+	b.PromotionOptionsApplyConfiguration.Reason = &value
+	return b
+}
+
+// WithIncludeDeclined sets the IncludeDeclined field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the IncludeDeclined field is set to the value of the last call.
+func (b *ProjectVersionSpecApplyConfiguration) WithIncludeDeclined(value bool) *ProjectVersionSpecApplyConfiguration {
+	b.PromotionOptionsApplyConfiguration.IncludeDeclined = &value
 	return b
 }

@@ -38,10 +38,19 @@ type ProjectVersionStatusApplyConfiguration struct {
 	Skipped *int32 `json:"skipped,omitempty"`
 	// conflicts is how many files were changed on both sides.
 	Conflicts *int32 `json:"conflicts,omitempty"`
+	// merged is how many of the changed files were changed on both sides, and merged.
+	Merged *int32 `json:"merged,omitempty"`
+	// ignored is how many paths the project's .gitignore files leave out. An ignored directory counts as one.
+	Ignored *int32 `json:"ignored,omitempty"`
 	// bytes is the size of the new and replaced files.
 	Bytes *int64 `json:"bytes,omitempty"`
 	// changes lists up to 256 paths, conflicts and skipped ones first. It is empty if the log of the promotion's pod could not be read.
 	Changes []ProjectChangeApplyConfiguration `json:"changes,omitempty"`
+	// proposedIn names the version that holds these changes as a proposal: this one, or an earlier one with the same
+	// changes. If it is set, the project was not changed.
+	ProposedIn *string `json:"proposedIn,omitempty"`
+	// proposal is set if this version is a proposal. It is the only part of the status that changes after endedAt.
+	Proposal *ProposalStatusApplyConfiguration `json:"proposal,omitempty"`
 	// conditions include Complete, which is true once the phase is Completed, and may include PodUnconfirmed.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
@@ -140,6 +149,22 @@ func (b *ProjectVersionStatusApplyConfiguration) WithConflicts(value int32) *Pro
 	return b
 }
 
+// WithMerged sets the Merged field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Merged field is set to the value of the last call.
+func (b *ProjectVersionStatusApplyConfiguration) WithMerged(value int32) *ProjectVersionStatusApplyConfiguration {
+	b.Merged = &value
+	return b
+}
+
+// WithIgnored sets the Ignored field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Ignored field is set to the value of the last call.
+func (b *ProjectVersionStatusApplyConfiguration) WithIgnored(value int32) *ProjectVersionStatusApplyConfiguration {
+	b.Ignored = &value
+	return b
+}
+
 // WithBytes sets the Bytes field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Bytes field is set to the value of the last call.
@@ -158,6 +183,22 @@ func (b *ProjectVersionStatusApplyConfiguration) WithChanges(values ...*ProjectC
 		}
 		b.Changes = append(b.Changes, *values[i])
 	}
+	return b
+}
+
+// WithProposedIn sets the ProposedIn field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the ProposedIn field is set to the value of the last call.
+func (b *ProjectVersionStatusApplyConfiguration) WithProposedIn(value string) *ProjectVersionStatusApplyConfiguration {
+	b.ProposedIn = &value
+	return b
+}
+
+// WithProposal sets the Proposal field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Proposal field is set to the value of the last call.
+func (b *ProjectVersionStatusApplyConfiguration) WithProposal(value *ProposalStatusApplyConfiguration) *ProjectVersionStatusApplyConfiguration {
+	b.Proposal = value
 	return b
 }
 

@@ -18,11 +18,19 @@ type PromotionOptionsApplyConfiguration struct {
 	Preview *bool `json:"preview,omitempty"`
 	// expect is the digest of a preview. If the changes no longer match it, the promotion is refused with PlanChanged.
 	Expect *string `json:"expect,omitempty"`
-	// conflicts is Refuse (the default) or KeepBoth.
+	// conflicts is Refuse (the default), KeepBoth or, for a push, Overwrite.
 	Conflicts *sandboxv1alpha1.ConflictPolicy `json:"conflicts,omitempty"`
 	// exclude lists paths to leave out (at most 32). A name without a slash, such as node_modules, matches at any depth. If a retry
-	// does not set it, the original version's list is used.
+	// does not set it, the original version's list is used. In a review or an approval, a leading slash ties a name to
+	// the project's root.
 	Exclude []string `json:"exclude,omitempty"`
+	// paths limits a review or an approval to these files and directories (at most 1,000). An approval declines the
+	// proposal's other changes.
+	Paths []string `json:"paths,omitempty"`
+	// reason explains a rejection or an approval to the agent (at most 4,096 bytes). A rejection requires it.
+	Reason *string `json:"reason,omitempty"`
+	// includeDeclined makes a new proposal include the changes that were rejected or left out earlier.
+	IncludeDeclined *bool `json:"includeDeclined,omitempty"`
 }
 
 // PromotionOptionsApplyConfiguration constructs a declarative configuration of the PromotionOptions type for use with
@@ -62,5 +70,31 @@ func (b *PromotionOptionsApplyConfiguration) WithExclude(values ...string) *Prom
 	for i := range values {
 		b.Exclude = append(b.Exclude, values[i])
 	}
+	return b
+}
+
+// WithPaths adds the given value to the Paths field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the Paths field.
+func (b *PromotionOptionsApplyConfiguration) WithPaths(values ...string) *PromotionOptionsApplyConfiguration {
+	for i := range values {
+		b.Paths = append(b.Paths, values[i])
+	}
+	return b
+}
+
+// WithReason sets the Reason field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Reason field is set to the value of the last call.
+func (b *PromotionOptionsApplyConfiguration) WithReason(value string) *PromotionOptionsApplyConfiguration {
+	b.Reason = &value
+	return b
+}
+
+// WithIncludeDeclined sets the IncludeDeclined field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the IncludeDeclined field is set to the value of the last call.
+func (b *PromotionOptionsApplyConfiguration) WithIncludeDeclined(value bool) *PromotionOptionsApplyConfiguration {
+	b.IncludeDeclined = &value
 	return b
 }

@@ -26,6 +26,8 @@ type SandboxWorkspaceApplyConfiguration struct {
 	MaxFiles *int64 `json:"maxFiles,omitempty"`
 	// maxBytes is the maximum size of that project.
 	MaxBytes *int64 `json:"maxBytes,omitempty"`
+	// keepBase keeps a second copy of that project's text files, as the base of later merges.
+	KeepBase *bool `json:"keepBase,omitempty"`
 }
 
 // SandboxWorkspaceApplyConfiguration constructs a declarative configuration of the SandboxWorkspace type for use with
@@ -111,5 +113,13 @@ func (b *SandboxWorkspaceApplyConfiguration) WithMaxFiles(value int64) *SandboxW
 // If called multiple times, the MaxBytes field is set to the value of the last call.
 func (b *SandboxWorkspaceApplyConfiguration) WithMaxBytes(value int64) *SandboxWorkspaceApplyConfiguration {
 	b.MaxBytes = &value
+	return b
+}
+
+// WithKeepBase sets the KeepBase field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the KeepBase field is set to the value of the last call.
+func (b *SandboxWorkspaceApplyConfiguration) WithKeepBase(value bool) *SandboxWorkspaceApplyConfiguration {
+	b.KeepBase = &value
 	return b
 }

@@ -101,6 +101,14 @@ type SandboxPoolListerExpansion interface{}
 // SandboxPoolNamespaceLister.
 type SandboxPoolNamespaceListerExpansion interface{}
 
+// SandboxProjectListerExpansion allows custom methods to be added to
+// SandboxProjectLister.
+type SandboxProjectListerExpansion interface{}
+
+// SandboxProjectNamespaceListerExpansion allows custom methods to be added to
+// SandboxProjectNamespaceLister.
+type SandboxProjectNamespaceListerExpansion interface{}
+
 // SandboxSnapshotListerExpansion allows custom methods to be added to
 // SandboxSnapshotLister.
 type SandboxSnapshotListerExpansion interface{}

@@ -37,6 +37,8 @@ type Interface interface {
 	SandboxKeys() TypedSandboxKeyInformer
 	// SandboxPools returns a SandboxPoolInformer.
 	SandboxPools() TypedSandboxPoolInformer
+	// SandboxProjects returns a SandboxProjectInformer.
+	SandboxProjects() TypedSandboxProjectInformer
 	// SandboxSnapshots returns a SandboxSnapshotInformer.
 	SandboxSnapshots() TypedSandboxSnapshotInformer
 	// SovereigntyPolicies returns a SovereigntyPolicyInformer.
@@ -121,6 +123,11 @@ func (v *version) SandboxKeys() TypedSandboxKeyInformer {
 // SandboxPools returns a TypedSandboxPoolInformer.
 func (v *version) SandboxPools() TypedSandboxPoolInformer {
 	return &sandboxPoolInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
+}
+
+// SandboxProjects returns a TypedSandboxProjectInformer.
+func (v *version) SandboxProjects() TypedSandboxProjectInformer {
+	return &sandboxProjectInformer{factory: v.factory, namespace: v.namespace, tweakListOptions: v.tweakListOptions}
 }
 
 // SandboxSnapshots returns a TypedSandboxSnapshotInformer.

@@ -31,6 +31,8 @@ type SandboxKeyExpansion interface{}
 
 type SandboxPoolExpansion interface{}
 
+type SandboxProjectExpansion interface{}
+
 type SandboxSnapshotExpansion interface{}
 
 type SovereigntyPolicyExpansion interface{}

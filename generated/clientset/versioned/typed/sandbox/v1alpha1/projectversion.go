@@ -36,6 +36,10 @@ type ProjectVersionInterface interface {
 	Apply(ctx context.Context, projectVersion *applyconfigurationsandboxv1alpha1.ProjectVersionApplyConfiguration, opts v1.ApplyOptions) (result *sandboxv1alpha1.ProjectVersion, err error)
 	Undo(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
 	Retry(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
+	Review(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
+	Approve(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
+	Reject(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
+	Outcome(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
 
 	ProjectVersionExpansion
 }
@@ -82,6 +86,66 @@ func (c *projectVersions) Retry(ctx context.Context, projectVersionName string, 
 		Resource("projectversions").
 		Name(projectVersionName).
 		SubResource("retry").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxSync).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Review takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *projectVersions) Review(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxSync, err error) {
+	result = &sandboxv1alpha1.SandboxSync{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("projectversions").
+		Name(projectVersionName).
+		SubResource("review").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxSync).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Approve takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *projectVersions) Approve(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxSync, err error) {
+	result = &sandboxv1alpha1.SandboxSync{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("projectversions").
+		Name(projectVersionName).
+		SubResource("approve").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxSync).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Reject takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *projectVersions) Reject(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxSync, err error) {
+	result = &sandboxv1alpha1.SandboxSync{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("projectversions").
+		Name(projectVersionName).
+		SubResource("reject").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxSync).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Outcome takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *projectVersions) Outcome(ctx context.Context, projectVersionName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxSync, err error) {
+	result = &sandboxv1alpha1.SandboxSync{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("projectversions").
+		Name(projectVersionName).
+		SubResource("outcome").
 		VersionedParams(&opts, scheme.ParameterCodec).
 		Body(sandboxSync).
 		Do(ctx).

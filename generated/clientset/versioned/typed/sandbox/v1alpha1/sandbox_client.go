@@ -28,6 +28,7 @@ type SandboxV1alpha1Interface interface {
 	SandboxClassesGetter
 	SandboxKeysGetter
 	SandboxPoolsGetter
+	SandboxProjectsGetter
 	SandboxSnapshotsGetter
 	SovereigntyPoliciesGetter
 	TrustTiersGetter
@@ -89,6 +90,10 @@ func (c *SandboxV1alpha1Client) SandboxKeys(namespace string) SandboxKeyInterfac
 
 func (c *SandboxV1alpha1Client) SandboxPools(namespace string) SandboxPoolInterface {
 	return newSandboxPools(c, namespace)
+}
+
+func (c *SandboxV1alpha1Client) SandboxProjects(namespace string) SandboxProjectInterface {
+	return newSandboxProjects(c, namespace)
 }
 
 func (c *SandboxV1alpha1Client) SandboxSnapshots(namespace string) SandboxSnapshotInterface {

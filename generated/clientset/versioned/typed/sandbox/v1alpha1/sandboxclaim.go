@@ -42,6 +42,7 @@ type SandboxClaimInterface interface {
 	Touch(ctx context.Context, sandboxClaimName string, sandboxTouch *sandboxv1alpha1.SandboxTouch, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxTouch, error)
 	Release(ctx context.Context, sandboxClaimName string, sandboxRelease *sandboxv1alpha1.SandboxRelease, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxRelease, error)
 	Sync(ctx context.Context, sandboxClaimName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
+	Propose(ctx context.Context, sandboxClaimName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSync, error)
 	Enrol(ctx context.Context, sandboxClaimName string, sandboxEnrol *sandboxv1alpha1.SandboxEnrol, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxEnrol, error)
 	Search(ctx context.Context, sandboxClaimName string, sandboxSearch *sandboxv1alpha1.SandboxSearch, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSearch, error)
 	Preview(ctx context.Context, sandboxClaimName string, sandboxPreview *sandboxv1alpha1.SandboxPreview, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxPreview, error)
@@ -122,6 +123,21 @@ func (c *sandboxClaims) Sync(ctx context.Context, sandboxClaimName string, sandb
 		Resource("sandboxclaims").
 		Name(sandboxClaimName).
 		SubResource("sync").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxSync).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// Propose takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *sandboxClaims) Propose(ctx context.Context, sandboxClaimName string, sandboxSync *sandboxv1alpha1.SandboxSync, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxSync, err error) {
+	result = &sandboxv1alpha1.SandboxSync{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("sandboxclaims").
+		Name(sandboxClaimName).
+		SubResource("propose").
 		VersionedParams(&opts, scheme.ParameterCodec).
 		Body(sandboxSync).
 		Do(ctx).

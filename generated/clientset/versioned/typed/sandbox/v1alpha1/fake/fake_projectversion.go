@@ -66,3 +66,51 @@ func (c *fakeProjectVersions) Retry(ctx context.Context, projectVersionName stri
 	}
 	return obj.(*v1alpha1.SandboxSync), err
 }
+
+// Review takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *fakeProjectVersions) Review(ctx context.Context, projectVersionName string, sandboxSync *v1alpha1.SandboxSync, opts v1.CreateOptions) (result *v1alpha1.SandboxSync, err error) {
+	emptyResult := &v1alpha1.SandboxSync{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), projectVersionName, "review", c.Namespace(), sandboxSync, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxSync), err
+}
+
+// Approve takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *fakeProjectVersions) Approve(ctx context.Context, projectVersionName string, sandboxSync *v1alpha1.SandboxSync, opts v1.CreateOptions) (result *v1alpha1.SandboxSync, err error) {
+	emptyResult := &v1alpha1.SandboxSync{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), projectVersionName, "approve", c.Namespace(), sandboxSync, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxSync), err
+}
+
+// Reject takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *fakeProjectVersions) Reject(ctx context.Context, projectVersionName string, sandboxSync *v1alpha1.SandboxSync, opts v1.CreateOptions) (result *v1alpha1.SandboxSync, err error) {
+	emptyResult := &v1alpha1.SandboxSync{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), projectVersionName, "reject", c.Namespace(), sandboxSync, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxSync), err
+}
+
+// Outcome takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *fakeProjectVersions) Outcome(ctx context.Context, projectVersionName string, sandboxSync *v1alpha1.SandboxSync, opts v1.CreateOptions) (result *v1alpha1.SandboxSync, err error) {
+	emptyResult := &v1alpha1.SandboxSync{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), projectVersionName, "outcome", c.Namespace(), sandboxSync, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxSync), err
+}

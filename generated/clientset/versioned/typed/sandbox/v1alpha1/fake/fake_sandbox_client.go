@@ -67,6 +67,10 @@ func (c *FakeSandboxV1alpha1) SandboxPools(namespace string) v1alpha1.SandboxPoo
 	return newFakeSandboxPools(c, namespace)
 }
 
+func (c *FakeSandboxV1alpha1) SandboxProjects(namespace string) v1alpha1.SandboxProjectInterface {
+	return newFakeSandboxProjects(c, namespace)
+}
+
 func (c *FakeSandboxV1alpha1) SandboxSnapshots(namespace string) v1alpha1.SandboxSnapshotInterface {
 	return newFakeSandboxSnapshots(c, namespace)
 }

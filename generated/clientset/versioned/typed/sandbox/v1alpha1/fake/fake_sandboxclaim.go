@@ -91,6 +91,18 @@ func (c *fakeSandboxClaims) Sync(ctx context.Context, sandboxClaimName string, s
 	return obj.(*v1alpha1.SandboxSync), err
 }
 
+// Propose takes the representation of a sandboxSync and creates it.  Returns the server's representation of the sandboxSync, and an error, if there is any.
+func (c *fakeSandboxClaims) Propose(ctx context.Context, sandboxClaimName string, sandboxSync *v1alpha1.SandboxSync, opts v1.CreateOptions) (result *v1alpha1.SandboxSync, err error) {
+	emptyResult := &v1alpha1.SandboxSync{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), sandboxClaimName, "propose", c.Namespace(), sandboxSync, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxSync), err
+}
+
 // Enrol takes the representation of a sandboxEnrol and creates it.  Returns the server's representation of the sandboxEnrol, and an error, if there is any.
 func (c *fakeSandboxClaims) Enrol(ctx context.Context, sandboxClaimName string, sandboxEnrol *v1alpha1.SandboxEnrol, opts v1.CreateOptions) (result *v1alpha1.SandboxEnrol, err error) {
 	emptyResult := &v1alpha1.SandboxEnrol{}
