@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that Python, Node and npm are new enough for the tests, and installs Debian's packages for those that are not.
+# Checks that Python, Node, npm and git are new enough for the tests, and installs Debian's packages for those that are not.
 # Debian 12's versions are the oldest that the tests and their tools must work with.
 set -o errexit -o nounset -o pipefail
 
@@ -25,6 +25,10 @@ check() {
 	if ! at_least 9 npm --version; then
 		unfit+=("npm 9 or later")
 		packages+=(npm)
+	fi
+	if ! at_least 2.39 git --version; then
+		unfit+=("git 2.39 or later")
+		packages+=(git)
 	fi
 }
 

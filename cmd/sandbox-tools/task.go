@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"runtime/debug"
@@ -77,12 +79,39 @@ func runTask(command, volume, taskJSON string) (task.Answer, task.Details) {
 	syscall.Umask(0) // A directory then has its mode even if the process is killed right after creating it.
 	if command == task.CommandPrepare {
 		debug.SetMemoryLimit(prepareMemory)
-		return files.Run(context.Background(), command, volume, []byte(taskJSON))
+		return files.Run(context.Background(), command, volume, []byte(taskJSON), nil)
 	}
 	debug.SetMemoryLimit(workspacePodMemory)
 	ctx, cancel := context.WithTimeout(context.Background(), workspacePodTime)
 	defer cancel()
-	return files.Run(ctx, command, volume, []byte(taskJSON))
+	return files.Run(ctx, command, volume, []byte(taskJSON), acceptServer)
+}
+
+// acceptServer waits for the server to relay a push or a pull.
+func acceptServer(ctx context.Context, server string) (io.ReadWriteCloser, error) {
+	listener, certificate, err := listen(task.Details{})
+	if err != nil {
+		return nil, err
+	}
+	waiting, cancel := context.WithTimeout(ctx, handover.Patience)
+	defer cancel()
+	conn, err := handover.Accept(waiting, listener, certificate, server)
+	if err != nil {
+		return nil, err
+	}
+	deadline, _ := ctx.Deadline()
+	return conn, conn.SetDeadline(deadline)
+}
+
+// listen opens the port for the server, and logs the details with the key by which the server knows this pod.
+func listen(details task.Details) (net.Listener, tls.Certificate, error) {
+	certificate := handover.NewCertificate()
+	listener, err := net.Listen("tcp", fmt.Sprint(":", handover.Port))
+	if err != nil {
+		return nil, certificate, err
+	}
+	details.DiffKey = handover.Fingerprint(certificate)
+	return listener, certificate, json.NewEncoder(os.Stdout).Encode(details)
 }
 
 // report writes the details first, so that they are in the log whenever there is an answer.
@@ -98,17 +127,11 @@ func report(answer task.Answer, details task.Details, terminationLog string) err
 
 // publish logs the details. If they offer a diff, it then waits until the server has fetched that.
 func publish(details task.Details) error {
-	log := json.NewEncoder(os.Stdout)
 	if details.Offer == nil {
-		return log.Encode(details)
+		return json.NewEncoder(os.Stdout).Encode(details)
 	}
-	listener, err := net.Listen("tcp", fmt.Sprint(":", handover.Port))
+	listener, certificate, err := listen(details)
 	if err != nil {
-		return err
-	}
-	certificate := handover.NewCertificate()
-	details.DiffKey = handover.Fingerprint(certificate)
-	if err := log.Encode(details); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), handover.Patience)

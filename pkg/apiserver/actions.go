@@ -50,14 +50,18 @@ var watches = genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch"
 // bounded by --max-waiters. Promotions and requests to a sandbox have limits of their own too.
 func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
 	return watches(r, info) || isProxied(info) || isOf(info, "projectversions") && info.Subresource == "diff" ||
-		isOf(info, "sandboxclaims", "projectversions") && info.Verb == "create" &&
-			slices.Contains([]string{"acquire", "enrol", "sync", "undo", "retry", "snapshot"}, info.Subresource)
+		isOf(info, "sandboxclaims", "projectversions", "sandboxprojects") && info.Verb == "create" &&
+			slices.Contains(waitingActions, info.Subresource)
 }
 
-// isProxied reports whether a request is forwarded to a sandbox or to the snapshot store. Its body is streamed, and
-// never decoded.
+var waitingActions = []string{
+	"acquire", "enrol", "snapshot", "sync", "propose", "undo", "retry", "review", "approve", "reject", "push", "pull",
+}
+
+// isProxied reports whether a request is forwarded to a sandbox, a workspace pod or the snapshot store. Its body is
+// streamed, and never decoded.
 func isProxied(info *request.RequestInfo) bool {
-	return isOf(info, "sandboxclaims", "sandboxbuilds") && info.Subresource == "proxy"
+	return isOf(info, "sandboxclaims", "sandboxbuilds", "projectversions") && info.Subresource == "proxy"
 }
 
 func isOf(info *request.RequestInfo, resources ...string) bool {
@@ -80,7 +84,7 @@ func limitCallers(next http.Handler) http.Handler {
 			}
 			defer open.Return(user.GetName())
 		case isOf(info, "sandboxclaims", "sandboxpools", "sandboxkeys", "projectversions", "agentsessions", "agents",
-			"sandboxsnapshots", "sandboxbuilds") && !isProxied(info) && r.Body != nil:
+			"sandboxsnapshots", "sandboxbuilds", "sandboxprojects") && !isProxied(info) && r.Body != nil:
 			if err := limitBody(r, info); err != nil {
 				refuse(w, r, err)
 				return

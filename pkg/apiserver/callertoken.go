@@ -22,9 +22,9 @@ const (
 	maxCallerToken = 16 << 10
 )
 
-// withCallerToken makes the user of CallerTokenHeader the caller of an acquire, touch, release or search, or of an action
-// on snapshots or builds. So the gateway can act for a caller only while it holds a valid token of that caller.
-// With any other token the request is refused: it never falls back to the sender's own rights.
+// withCallerToken makes the user of CallerTokenHeader the caller of an acquire, touch, release, search, propose or
+// outcome, or of an action on snapshots or builds. So the gateway can act for a caller only while it holds a valid
+// token of that caller. With any other token the request is refused: it never falls back to the sender's own rights.
 func withCallerToken(ordinary authenticator.Request, known *credentials) authenticator.Request {
 	return authenticator.RequestFunc(func(r *http.Request) (*authenticator.Response, bool, error) {
 		given := r.Header.Values(v1alpha1.CallerTokenHeader)
@@ -66,8 +66,8 @@ func takesCallerToken(r *http.Request) bool {
 	if ok && isOf(info, "sandboxbuilds") {
 		return info.Subresource != ""
 	}
-	return ok && isOf(info, "sandboxclaims", "sandboxsnapshots") &&
-		slices.Contains([]string{"acquire", "touch", "release", "search", "snapshot", "remove"}, info.Subresource)
+	return ok && isOf(info, "sandboxclaims", "sandboxsnapshots", "projectversions") && slices.Contains(
+		[]string{"acquire", "touch", "release", "search", "snapshot", "remove", "propose", "outcome"}, info.Subresource)
 }
 
 // markGateway marks the requests that carry a caller's token, before authentication removes it.

@@ -102,7 +102,14 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
-	workspaces, err := c.newWorkspaces(completed.RESTOptionsGetter, boxes)
+	projects, err := governance.NewProjects(Scheme, completed.RESTOptionsGetter)
+	if err != nil {
+		return nil, err
+	}
+	workspaces, err := c.newWorkspaces(completed.RESTOptionsGetter, boxes, records.Surroundings{
+		Authorizer: completed.Authorization.Authorizer, Projects: projects.All,
+		VolumeFacts: c.volumeFacts(s.neighbours),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -143,6 +150,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	}
 	boxes.Status.BindClaim = claims.BindClaim
 	s.claims, s.free, s.versions = claims, boxes.Free, workspaces.Versions
+	diffs, transfers := workspaces.Versions.Relays(c.Host.CoreV1(), c.Keys.Ring)
 	maps.Copy(resources, map[string]rest.Storage{
 		"sandboxclaims":         claims.Claims,
 		"sandboxclaims/status":  claims.Status,
@@ -170,7 +178,17 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"projectversions":       workspaces.Versions,
 		"projectversions/undo":  workspaces.Versions.Undo(),
 		"projectversions/retry": workspaces.Versions.Retry(),
-		"projectversions/diff":  workspaces.Versions.Diff(completed.Authorization.Authorizer, c.Host.CoreV1(), c.Keys.Ring),
+		"projectversions/diff":  diffs,
+
+		"sandboxprojects":         projects,
+		"sandboxprojects/push":    workspaces.Versions.Push(),
+		"sandboxprojects/pull":    workspaces.Versions.Pull(),
+		"sandboxclaims/propose":   claims.Propose,
+		"projectversions/outcome": claims.Outcome,
+		"projectversions/review":  workspaces.Versions.Review(),
+		"projectversions/approve": workspaces.Versions.Approve(),
+		"projectversions/reject":  workspaces.Versions.Reject(),
+		"projectversions/proxy":   transfers,
 
 		"sandboxclaims/snapshot":  claims.TakeSnapshot,
 		"sandboxsnapshots":        s.snapshots,

@@ -27,6 +27,7 @@ var bodiesWithUnits = map[[2]string]reflect.Type{
 	{"clustersandboxclasses"}:    reflect.TypeFor[v1alpha1.ClusterSandboxClass](),
 	{"agents"}:                   reflect.TypeFor[v1alpha1.Agent](),
 	{"trusttiers"}:               reflect.TypeFor[v1alpha1.TrustTier](),
+	{"sandboxprojects"}:          reflect.TypeFor[v1alpha1.SandboxProject](),
 	{"agentsessions"}:            reflect.TypeFor[v1alpha1.AgentSession](),
 	{"sandboxclaims"}:            reflect.TypeFor[v1alpha1.SandboxClaim](),
 	{"sandboxclaims", "acquire"}: reflect.TypeFor[v1alpha1.SandboxAcquire](),

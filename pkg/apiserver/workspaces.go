@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,14 +10,19 @@ import (
 
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/generic"
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
+	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
@@ -106,7 +112,8 @@ func (o *WorkspaceOptions) forControllers() setup.Workspaces {
 }
 
 // newWorkspaces builds the registries of workspaces, and what else claims need for their mounts.
-func (c *Config) newWorkspaces(getter generic.RESTOptionsGetter, boxes *sandboxes.Storage) (out sandboxclaim.Workspaces, err error) {
+func (c *Config) newWorkspaces(getter generic.RESTOptionsGetter, boxes *sandboxes.Storage,
+	in records.Surroundings) (out sandboxclaim.Workspaces, err error) {
 	out.Sandboxes, out.Users = boxes.Find, delegation.New(c.Workspaces.Issuer, c.Workspaces.JWKS, clock.RealClock{})
 	if out.Roles, err = c.Workspaces.roles(); err != nil {
 		return out, err
@@ -114,6 +121,28 @@ func (c *Config) newWorkspaces(getter generic.RESTOptionsGetter, boxes *sandboxe
 	if out.Directories, err = records.NewDirectories(Scheme, getter, c.Etcd, c.Workspaces.MaxDirectories); err != nil {
 		return out, err
 	}
-	out.Versions, err = records.NewVersions(Scheme, getter, c.Clock)
+	out.Versions, err = records.NewVersions(Scheme, getter, c.Clock, in)
 	return out, err
+}
+
+// volumeFacts returns the function that reads what decides about the volume of a request's namespace.
+func (c *Config) volumeFacts(reader *neighbours.Reader) func(context.Context) (lifecycle.StorageFacts, error) {
+	return func(ctx context.Context) (lifecycle.StorageFacts, error) {
+		namespace := request.NamespaceValue(ctx)
+		facts := lifecycle.StorageFacts{Namespace: namespace, Provision: c.Workspaces.Provision,
+			Scoped: c.Workspaces.ContentScoped}
+		workspace, err := reader.Workspace(ctx, namespace)
+		if err != nil {
+			return facts, err
+		}
+		if workspace != nil {
+			facts.Workspaces.Items = append(facts.Workspaces.Items, *workspace)
+		}
+		claim, err := c.Host.CoreV1().PersistentVolumeClaims(namespace).Get(ctx, lifecycle.VolumeName(namespace),
+			metav1.GetOptions{})
+		if err == nil {
+			facts.Claim = claim
+		}
+		return facts, client.IgnoreNotFound(err)
+	}
 }

@@ -20,6 +20,8 @@ const (
 	MaxBytes, MaxLines = 2 << 20, 20_000
 	// maxCompared bounds the time that a diff takes, because the namespace's promotions wait for it.
 	maxCompared = 32 << 20
+	// MaxPatch is the size of the largest patch for git apply.
+	MaxPatch = 16 << 20
 	// MaxEncoded bounds a diff as JSON, which can take six bytes for a character.
 	MaxEncoded = 48 << 20
 )
@@ -30,6 +32,8 @@ const (
 	OmittedLarge      = "it is larger than 512 KiB"
 	OmittedOverLimit  = "the diff would be too long"
 	OmittedUnreadable = "it changed while it was read, or cannot be read"
+	// OmittedLargePatch is for the patch as a whole.
+	OmittedLargePatch = "the patch, or one of its files, is larger than 16 MiB"
 )
 
 // Diff holds the changes of a preview.
@@ -40,6 +44,10 @@ type Diff struct {
 	Files []File `json:"files,omitempty"`
 	// Unlisted is how many changes are missing from Files. Skipped paths that are missing do not count, because they change nothing.
 	Unlisted int `json:"unlisted,omitempty"`
+	// Patch has all changes but the conflicts in the format of git apply, if it was requested. It is complete or
+	// absent, and PatchOmitted then gives the reason.
+	Patch        []byte `json:"patch,omitempty"`
+	PatchOmitted string `json:"patchOmitted,omitempty"`
 }
 
 // File is the change to one path.

@@ -48,6 +48,7 @@ var remedies = map[string]string{
 	v1alpha1.ReasonResumeFailed: "Fix the cause that is named above, and acquire it again. Its snapshot is kept meanwhile.",
 	v1alpha1.ReasonRestoreFailed: "If the files did not fit, ask for a sandbox with more disk. " +
 		"If the archive is missing or corrupt, use another snapshot, or take a new snapshot of a running sandbox.",
+	v1alpha1.ReasonProjectProtected: "Release the claim, and work on a copy of the project instead.",
 	v1alpha1.ReasonSnapshotNotRestorable: "Give {class} snapshots: true, and the user and fullRoot that the snapshot " +
 		"was taken with. It must also have or allow the snapshot's image. Otherwise take a new snapshot.",
 

@@ -109,7 +109,7 @@ func (r *reader) read(ctx context.Context, n *node, consume func(chunk []byte, o
 	hash := sha256.New()
 	for offset := int64(0); offset < n.Size; offset += chunkSize {
 		chunk := r.buffer[:min(chunkSize, n.Size-offset)]
-		err := n.parent.call("reading", n.name, func() error { return transfer(unix.Pread, fd, chunk, offset) })
+		err := n.parent.call("reading", n.name, func() error { return transferAll(unix.Pread, fd, chunk, offset) })
 		if is(err, io.ErrUnexpectedEOF, unix.ESPIPE, unix.EISDIR) {
 			return errChanging
 		} else if err != nil {
@@ -132,34 +132,70 @@ func (r *reader) read(ctx context.Context, n *node, consume func(chunk []byte, o
 	return nil
 }
 
+// content returns the bytes of a file that the caller knows to be small, and sets its checksum.
+func (r *reader) content(ctx context.Context, n *node) ([]byte, error) {
+	content := make([]byte, 0, n.Size)
+	err := r.read(ctx, n, func(chunk []byte, _ int64) error {
+		content = append(content, chunk...)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return content, nil
+}
+
 // copy creates a copy of a file or a link, and sets the checksum of n. If it fails, it leaves nothing.
 func (r *reader) copy(ctx context.Context, n *node, to dir, name string, a access) error {
 	if n.Kind == kindLink {
 		return to.symlink(n.target, name)
 	}
-	fd, err := to.openat(name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL)
+	return to.createWith(name, a, func(write writeAt) error {
+		return r.read(ctx, n, func(chunk []byte, offset int64) error {
+			if offset+chunkSize < n.Size && bytes.Equal(chunk, zeros[:]) {
+				return nil // A sparse file stays sparse. Its last chunk gives it its size.
+			}
+			return write(chunk, offset)
+		})
+	})
+}
+
+// writeAt writes all of a chunk to a file. It is an io.WriterAt.
+type writeAt func(chunk []byte, offset int64) error
+
+func (w writeAt) WriteAt(chunk []byte, offset int64) (int, error) {
+	return len(chunk), w(chunk, offset)
+}
+
+// create creates a file with the given content. If it fails, it leaves nothing.
+func (d dir) create(name string, content io.Reader, a access) error {
+	return d.createWith(name, a, func(write writeAt) error {
+		_, err := io.Copy(io.NewOffsetWriter(write, 0), content)
+		return err
+	})
+}
+
+func (d dir) createWith(name string, a access, fill func(writeAt) error) error {
+	fd, err := d.openat(name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL)
 	if err != nil {
 		return err
 	}
-	err = r.read(ctx, n, func(chunk []byte, offset int64) error {
-		if offset+chunkSize < n.Size && bytes.Equal(chunk, zeros[:]) {
-			return nil // A sparse file stays sparse. Its last chunk gives it its size.
-		}
-		return to.call("writing", name, func() error { return transfer(unix.Pwrite, fd, chunk, offset) })
+	err = fill(func(chunk []byte, offset int64) error {
+		return d.call("writing", name, func() error { return transferAll(unix.Pwrite, fd, chunk, offset) })
 	})
 	if a.group != defaultGroup {
 		_ = unix.Fchown(fd, -1, a.group) // Only a member of the group may do that.
 	}
 	// A share whose modes are fixed by its mount options answers EPERM.
-	modeErr := ignore(to.call("setting the mode of", name, func() error { return unix.Fchmod(fd, a.mode) }), unix.EPERM)
+	modeErr := ignore(d.call("setting the mode of", name, func() error { return unix.Fchmod(fd, a.mode) }), unix.EPERM)
 	if err := cmp.Or(err, modeErr, unix.Close(fd)); err != nil {
-		return cmp.Or(to.unlink(name), err)
+		return cmp.Or(d.unlink(name), err)
 	}
 	return nil
 }
 
-// transfer reads or writes all of a chunk.
-func transfer(syscall func(int, []byte, int64) (int, error), fd int, chunk []byte, offset int64) error {
+// transferAll reads or writes all of a chunk.
+func transferAll(syscall func(int, []byte, int64) (int, error), fd int, chunk []byte, offset int64) error {
 	for len(chunk) > 0 {
 		n, err := syscall(fd, chunk, offset)
 		if n <= 0 {

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"path"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff/gitpatch"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
@@ -25,7 +27,7 @@ func (p *promotion) diff(ctx context.Context, planned *plan) (*diff.Diff, error)
 		return nil, err
 	}
 	defer project.close()
-	source, err := p.volume.open(p.Content, cmp.Or(p.Directory, path.Join(task.Promotions, p.Undo, wasDir)))
+	source, err := p.volume.open(p.Content, p.sourcePath())
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +50,46 @@ func (p *promotion) diff(ctx context.Context, planned *plan) (*diff.Diff, error)
 	for _, skipped := range planned.Skipped[:min(len(planned.Skipped), diff.MaxFiles-len(out.Files))] {
 		out.Files = append(out.Files, diff.File{Path: skipped.Path, Action: skipped.Action, Note: skipped.Note})
 	}
+	if p.Patch {
+		out.Patch, out.PatchOmitted = d.patch(ctx, planned.steps)
+	}
 	return out, ctx.Err()
+}
+
+// patch returns all steps but the conflicts in git's format, or the reason why it cannot.
+func (d *differ) patch(ctx context.Context, steps []*step) (patch []byte, omitted string) {
+	var out bytes.Buffer
+	for _, s := range steps {
+		if s.Conflict != "" || s.action() == "" {
+			continue
+		}
+		if s.size() > diff.MaxPatch {
+			return nil, diff.OmittedLargePatch
+		}
+		before, after, omitted := d.sides(ctx, s)
+		if omitted != "" {
+			return nil, quote(s.Path) + ": " + omitted
+		}
+		if err := gitpatch.Write(&out, s.Path, blobOf(s.Before, before), blobOf(s.After, after)); err != nil {
+			return nil, err.Error()
+		}
+		if out.Len() > diff.MaxPatch {
+			return nil, diff.OmittedLargePatch
+		}
+	}
+	return out.Bytes(), ""
+}
+
+func blobOf(s state, content string) gitpatch.Blob {
+	switch {
+	case s.Kind == kindLink:
+		return gitpatch.Blob{Mode: gitpatch.Link, Content: []byte(strings.TrimSuffix(content, "\n"))}
+	case s.executable():
+		return gitpatch.Blob{Mode: gitpatch.Executable, Content: []byte(content)}
+	case s.Kind == kindFile:
+		return gitpatch.Blob{Mode: gitpatch.Regular, Content: []byte(content)}
+	}
+	return gitpatch.Blob{}
 }
 
 // listedSteps returns the conflicts, the other steps that change a file or a link, and the directories that no other step implies.
@@ -86,14 +127,9 @@ func (d *differ) describe(ctx context.Context, s *step) diff.File {
 		file.Omitted = diff.OmittedLarge
 		return file
 	}
-	sourcePath := s.Path
-	if s.undoes != nil {
-		sourcePath = s.undoes.slotName()
-	}
-	before, beforeErr := d.content(ctx, &d.project, s.Path, s.Before)
-	after, afterErr := d.content(ctx, &d.source, sourcePath, s.After)
-	if beforeErr != nil || afterErr != nil {
-		file.Omitted = diff.OmittedUnreadable
+	before, after, omitted := d.sides(ctx, s)
+	if omitted != "" {
+		file.Omitted = omitted
 		return file
 	}
 	file.Patch, file.Omitted = d.budget.Patch(before, after)
@@ -101,6 +137,26 @@ func (d *differ) describe(ctx context.Context, s *step) diff.File {
 		file.Note = strings.TrimPrefix(file.Note+"; it has control characters or invisible ones, which are shown as escapes", "; ")
 	}
 	return file
+}
+
+// sides returns the content before and after a step, or the reason why it cannot.
+func (d *differ) sides(ctx context.Context, s *step) (before, after, omitted string) {
+	before, beforeErr := d.content(ctx, &d.project, s.Path, s.Before)
+	var afterErr error
+	switch {
+	case s.Merged && int64(len(s.merged)) != s.After.Size:
+		return "", "", diff.OmittedOverLimit
+	case s.Merged:
+		after = string(s.merged)
+	case s.undoes != nil:
+		after, afterErr = d.content(ctx, &d.source, s.undoes.slotName(), s.After)
+	default:
+		after, afterErr = d.content(ctx, &d.source, s.Path, s.After)
+	}
+	if beforeErr != nil || afterErr != nil {
+		return "", "", diff.OmittedUnreadable
+	}
+	return before, after, ""
 }
 
 // content returns a file's bytes or a link's target. It fails with errChanging unless they are what the plan saw.
@@ -134,8 +190,8 @@ func (d *differ) content(ctx context.Context, tree *cursor, at string, planned s
 // remarks returns what a reviewer cannot see in the step's lines.
 func (s *step) remarks() string {
 	var remarks []string
-	if s.Conflict != "" {
-		remarks = append(remarks, s.Conflict)
+	if note := s.note(); note != "" {
+		remarks = append(remarks, note)
 	}
 	if s.After.Kind == kindLink {
 		remarks = append(remarks, "it is a symbolic link")

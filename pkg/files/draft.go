@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -63,7 +64,7 @@ func (d draft) settle(ctx context.Context, id string) error {
 	} else if !discarded {
 		return ignore(d.rename(draftManifest+id, d.manifests, d.name), unix.ENOENT)
 	}
-	if err := d.unlink(draftManifest + id); err != nil {
+	if err := cmp.Or(d.unlink(draftManifest+id), d.unlink(textsFile+id)); err != nil {
 		return err
 	}
 	// If the attempt still writes there, it removes the rest itself.

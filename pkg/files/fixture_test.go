@@ -33,6 +33,7 @@ type fixture struct {
 	*testing.T
 	volume, content, project, work, outside string
 	promotions                              int64
+	peer                                    Peer
 }
 
 // newFixture puts the volume in memory if it can: the flush of a disk would wait for all that other programs have written.
@@ -88,7 +89,7 @@ func (f *fixture) next(t task.Promote) task.Promote {
 	f.promotions++
 	t.Content, t.Number, t.Limits = testContent, f.promotions, cmp.Or(t.Limits, testLimits)
 	t.Project, t.ID = cmp.Or(t.Project, testProject), cmp.Or(t.ID, strconv.FormatInt(f.promotions, 10))
-	if t.Undo == "" {
+	if t.Undo == "" && t.Proposal == "" && !t.Push && !t.Pull {
 		t.Directory = cmp.Or(t.Directory, testWork)
 	}
 	return t
@@ -104,7 +105,7 @@ func (f *fixture) run(t any) result { return f.runWith(f.Context(), t) }
 
 func (f *fixture) runWith(ctx context.Context, t any) (r result) {
 	command, data := f.encode(t)
-	r.Answer, r.Details = Run(ctx, command, f.volume, data)
+	r.Answer, r.Details = Run(ctx, command, f.volume, data, f.peer)
 	require.LessOrEqual(f, encodedSize(r.Answer), task.MaxAnswer)
 	require.Less(f, encodedSize(r.Details), task.MaxDetails)
 	return r

@@ -43,6 +43,7 @@ type round struct {
 	ofOthers   map[string]bool // the contents that others wrote
 	touched    []string        // the paths that others edited
 	agentPaths [][]string
+	approves   bool // the work goes through a proposal
 }
 
 func TestKills_RandomTreesAndEditsOfOthers_NothingHalfDoneLostOrFollowed(t *testing.T) {
@@ -53,9 +54,14 @@ func TestKills_RandomTreesAndEditsOfOthers_NothingHalfDoneLostOrFollowed(t *test
 	for i := uint64(0); total.killed < *kills && !t.Failed(); i++ {
 		require.NoError(t, cmp.Or(os.RemoveAll(f.volume), os.MkdirAll(f.project, 0o755)))
 		r := &round{fixture: f, score: total, random: rand.New(rand.NewPCG(seed, i)), alone: i%4 == 0,
+			approves:   i%5 < 2,
 			fileSystem: slices.Sorted(maps.Keys(fileSystems))[i%3],
 			written:    map[string]bool{"/": true}, destroyed: map[string]bool{}, ofOthers: map[string]bool{}}
-		r.play()
+		if i%7 == 6 {
+			r.playMerge()
+		} else {
+			r.play()
+		}
 	}
 	for _, phase := range slices.Sorted(maps.Keys(total.killedIn)) {
 		fmt.Printf("%6d in %s\n", total.killedIn[phase], phase)
@@ -73,8 +79,7 @@ func (r *round) play() {
 		r.edit(r.work, "agent")
 	}
 	work := r.snapshot(r.work)
-	promotion := r.next(task.Promote{KeepBoth: true})
-	r.promote("promote", promotion)
+	promotion := r.deliver(task.Promote{KeepBoth: true})
 	r.judgeArrival(copied, work)
 	r.judgeUntouched(work, 0o100)
 	again := r.run(r.next(task.Promote{Preview: true}))
@@ -83,6 +88,59 @@ func (r *round) play() {
 	r.promote("undo", r.next(task.Promote{KeepBoth: true, Undo: promotion.ID}))
 	r.judgeUntouched(original, 0o7777)
 	r.judge(&r.halfDone, maps.Equal(work, r.snapshot(r.work)), "the work directory has changed")
+}
+
+// deliver brings the work into the project, directly or through a proposal, and returns the promotion that has done so.
+func (r *round) deliver(t task.Promote) task.Promote {
+	name := "promote"
+	if r.approves {
+		if proposal := r.propose(); proposal != "" {
+			name, t.Proposal = "approve", proposal
+		}
+	}
+	if t.Merge {
+		name += " with merges"
+	}
+	t = r.next(t)
+	r.promote(name, t)
+	return t
+}
+
+// propose returns the ID of the proposal, or "" if there was nothing to propose.
+func (r *round) propose() string {
+	t, project := r.next(task.Promote{Propose: testWork, Merge: true}), r.snapshot(r.project)
+	for calls := 30; r.attempt(t, calls, func() bool { return true }); calls += 10 {
+		r.killedIn["propose"]++
+	}
+	r.judge(&r.halfDone, maps.Equal(project, r.snapshot(r.project)), "a proposal has changed the project")
+	return r.run(t).Answer.ProposedIn
+}
+
+// playMerge has the agent and a person edit different lines of the same files, twice. The second merge needs the base
+// that the first has saved.
+func (r *round) playMerge() {
+	r.alone = true
+	text := func(agent, person string) string {
+		content := "=" + agent + "\na\nb\n" + person
+		r.written[content] = true
+		return content
+	}
+	write := func(root, agent, person string) {
+		r.sh(root, fmt.Sprintf("for f in x y/x y/z; do put $f'%s'; done", text(agent, person)))
+	}
+	write(r.project, "agent 0", "person 0")
+	r.prepare()
+	for i := range 2 {
+		agent, person := fmt.Sprint("agent ", i+1), fmt.Sprint("person ", i+1)
+		write(r.work, agent, "person 0")
+		write(r.project, fmt.Sprint("agent ", i), person)
+		merged := text(agent, person)
+		r.deliver(task.Promote{Merge: true})
+		project := r.snapshot(r.project)
+		for _, p := range []string{"x", "y/x", "y/z"} {
+			r.judge(&r.halfDone, project[p].content == merged, "%s is %q after a merge", p, project[p].content)
+		}
+	}
 }
 
 func (r *round) judge(count *int, ok bool, format string, args ...any) {
@@ -168,7 +226,9 @@ func (r *round) attempt(t any, calls int, armed func() bool) (killed bool) {
 func (r *round) prepare() {
 	for calls := 50; ; calls += 30 {
 		project := r.snapshot(r.project)
-		killed := r.attempt(copyTask(), calls, func() bool { return true })
+		t := copyTask()
+		t.KeepBase = true
+		killed := r.attempt(t, calls, func() bool { return true })
 		work := r.snapshot(r.work)
 		whole := maps.EqualFunc(project, work, func(a, b item) bool { return a.content == b.content })
 		r.judge(&r.halfDone, whole || killed && len(work) == 0, "the copy of %v is %v", project, work)

@@ -64,7 +64,7 @@ func (q *quota) largest() string {
 }
 
 // quotas are all limits of a task. Directories are counted apart, so that a project can have as many files as its limit says.
-type quotas struct{ files, dirs, bytes, pathBytes, changedFiles, changedDirs quota }
+type quotas struct{ files, dirs, bytes, pathBytes, changedFiles, changedDirs, listed quota }
 
 func newQuotas(l task.Limits) *quotas {
 	return &quotas{
@@ -74,6 +74,7 @@ func newQuotas(l task.Limits) *quotas {
 		pathBytes:    quota{limit: maxPathBytes, unit: "bytes of path names"},
 		changedFiles: quota{limit: l.Changes, unit: "changed files", flag: "--promotion-max-files"},
 		changedDirs:  quota{limit: l.Changes, unit: "changed directories", flag: "--promotion-max-files"},
+		listed:       quota{limit: l.Files, unit: "files in the client's folder", flag: "--project-max-files"},
 	}
 }
 

@@ -22,6 +22,13 @@ import (
 type manifest struct {
 	manifestHeader
 	states map[string]*state
+	// proposed has the other side of a path. In a proposal, it is the new state. In a work directory, it is a change
+	// that a reviewer has declined, which is left out for as long as the directory has exactly that state.
+	proposed map[string]*state
+}
+
+func newManifest() *manifest {
+	return &manifest{states: map[string]*state{}, proposed: map[string]*state{}}
 }
 
 // manifestHeader is the first line of a manifest. Each further line is a manifestEntry.
@@ -33,11 +40,14 @@ type manifestHeader struct {
 	ProjectExisted bool `json:"projectExisted,omitempty"`
 	// ProjectInode is a hint at which directory the project was; zero if that is not known.
 	ProjectInode uint64 `json:"projectInode,omitempty"`
+	// Texts names the file of the manifest's texts, if that is not textsFile.
+	Texts string `json:"texts,omitempty"`
 }
 
 type manifestEntry struct {
 	Path string `json:"path"`
 	state
+	Proposed *state `json:"proposed,omitempty"`
 }
 
 // manifestsOf returns the directory in which the manifest of a work directory lies, under the same name.
@@ -56,12 +66,28 @@ func (m *manifest) read(d dir, name, project string) error {
 		return err
 	}
 	return readLines(d, name, &m.manifestHeader, func(e *manifestEntry) {
-		if m.Project == project {
+		if m.Project != project {
+			return
+		}
+		if e.Kind != kindNone {
 			// No agent can reach a new copy before its manifest is complete.
 			e.Verified = cmp.Or(e.Verified, file.Modified)
 			m.states[e.Path] = &e.state
 		}
+		if e.Proposed != nil {
+			m.proposed[e.Path] = e.Proposed
+		}
 	})
+}
+
+// readManifestOf loads the manifest of a work directory.
+func (p *promotion) readManifestOf(directory string, into *manifest) error {
+	manifests, err := p.volume.open(p.Content, manifestsOf(directory))
+	if err != nil {
+		return ignore(err, unix.ENOENT)
+	}
+	defer manifests.close()
+	return ignore(into.read(manifests, path.Base(directory), p.Project), unix.ENOENT)
 }
 
 func (m *manifest) get(p string) state {
@@ -72,6 +98,9 @@ func (m *manifest) get(p string) state {
 }
 
 func (m *manifest) set(p string, s state) {
+	if old := m.get(p); s.equals(old) {
+		s.Text = old.Text
+	}
 	if s.Kind == kindNone {
 		delete(m.states, p)
 	} else {
@@ -81,7 +110,15 @@ func (m *manifest) set(p string, s state) {
 
 func (m *manifest) encode(lines *json.Encoder) error {
 	for p, s := range m.states {
-		if err := lines.Encode(manifestEntry{p, *s}); err != nil {
+		if err := lines.Encode(manifestEntry{p, *s, m.proposed[p]}); err != nil {
+			return err
+		}
+	}
+	for p, proposed := range m.proposed {
+		if m.states[p] != nil {
+			continue
+		}
+		if err := lines.Encode(manifestEntry{Path: p, Proposed: proposed}); err != nil {
 			return err
 		}
 	}

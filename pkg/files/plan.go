@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
@@ -20,18 +21,22 @@ type plan struct {
 	Project string `json:"project"`
 	Number  int64  `json:"number"`
 	Digest  string `json:"digest"`
-	// Directory is empty for an undo. BaseRevision is the revision of its manifest that the plan was made from.
+	// Directory is empty for an undo and a push. BaseRevision is the revision of its manifest that the plan was made
+	// from.
 	Directory    string `json:"directory,omitempty"`
 	BaseRevision string `json:"baseRevision,omitempty"`
-	// Skipped lists the first of SkippedCount paths.
-	Skipped      []task.Change `json:"skipped,omitempty"`
-	SkippedCount int32         `json:"skippedCount,omitempty"`
-	// RetriableCount is how many of them a retry could promote.
-	RetriableCount int32 `json:"retriableCount,omitempty"`
+	omissions
+	// Supersedes is the ID of the undecided proposal whose changes the plan contains.
+	Supersedes string `json:"supersedes,omitempty"`
 	// ProjectExists is false if the promotion creates the project.
 	ProjectExists bool `json:"projectExists,omitempty"`
 
 	steps []*step // sorted by path, so a directory comes before what it holds
+
+	// Only the process that made the plan knows these.
+	base    manifestHeader
+	earlier map[string]*state // the changes of the proposal that it supersedes
+	skipped map[string]error
 }
 
 // step changes one path of the project.
@@ -43,12 +48,16 @@ type step struct {
 	After  state `json:"after,omitzero"`
 	// Conflict says why the path stays as it is. New content then goes beside it.
 	Conflict string `json:"conflict,omitempty"`
+	// Merged is true if After combines the changes of both sides.
+	Merged bool `json:"merged,omitempty"`
 
 	// These are found out while the step is placed.
 	applied bool
 	beside  string
-	// undoes is the step that this one takes back. Only the process that made the plan knows it.
-	undoes *step
+	// Only the process that made the plan knows these.
+	base   state
+	undoes *step  // the step that this one takes back
+	merged []byte // the content of After, for a diff
 }
 
 func (s *step) slotName() string { return strconv.Itoa(s.Slot) }
@@ -61,50 +70,104 @@ func readPlan(home dir) (*plan, error) {
 // planner makes a plan. It writes nothing but the staged files, and for a preview nothing at all.
 type planner struct {
 	*promotion
-	source     dir // the work directory, or what the promotion to be undone has replaced
+	source     dir // see sourcePath
 	staged     dir
 	project    cursor
-	began      int64 // by the volume's clock, before anything was read
+	texts      *texts // of the base
+	began      int64  // by the volume's clock, before anything was read
 	candidates []candidate
 	slots      int
+	ignored    int32
 
-	mutex   sync.Mutex // guards the rest while the stagers run
-	base    manifest
-	quotas  *quotas
-	steps   map[string]*step
-	skipped map[string]error
+	// earlier has the changes of the work directory's undecided proposal. A new proposal must contain all of them, so
+	// undecided has their paths, and those of their parents.
+	earlier   map[string]*state
+	undecided map[string]bool
+	// proposal describes the source if that is one. selected is nil unless only a part of it is to be approved.
+	proposal proposalHeader
+	selected map[string]bool
+
+	merging     sync.Mutex // The pod has memory for only one merge of a million lines.
+	mergedBytes atomic.Int64
+	mutex       sync.Mutex // guards the rest while the stagers run
+	base        *manifest
+	quotas      *quotas
+	steps       map[string]*step
+	skipped     map[string]error
 }
 
-// makePlan returns the plan, and the manifest that holds after it.
+func (p *promotion) newPlanner(project dir) *planner {
+	return &planner{
+		promotion: p, source: noDir, project: cursor{root: project}, undecided: map[string]bool{},
+		base: newManifest(), quotas: newQuotas(p.Limits), steps: map[string]*step{}, skipped: map[string]error{},
+	}
+}
+
+func (p *planner) close() {
+	p.source.close()
+	p.project.close()
+	p.texts.close()
+}
+
+// sourcePath returns the directory that holds the new content.
+func (p *promotion) sourcePath() string {
+	switch {
+	case p.Undo != "":
+		return path.Join(homeOf(p.Undo), wasDir)
+	case p.Proposal != "":
+		return path.Join(homeOf(p.Proposal), filesDir)
+	}
+	return p.Directory
+}
+
+// makePlan returns the plan, and the manifest of its source that holds after it.
 func (p *promotion) makePlan(ctx context.Context, staged dir, began int64) (*plan, *manifest, error) {
 	project, err := p.volume.open(p.Content, p.Project)
 	if err != nil && !isMissing(err) {
 		return nil, nil, projectNotWritable(err)
 	}
 	defer project.close()
-	pl := &planner{promotion: p, source: noDir, staged: staged, project: cursor{root: project}, began: began, quotas: newQuotas(p.Limits),
-		base: manifest{states: map[string]*state{}}, steps: map[string]*step{}, skipped: map[string]error{}}
-	defer func() { pl.source.close(); pl.project.close() }()
+	pl := p.newPlanner(project)
+	defer pl.close()
+	pl.staged = staged
+	pl.began = began
 	if err := pl.run(ctx); err != nil {
 		return nil, nil, err
 	}
-	made := &plan{Project: p.Project, Number: p.Number, Directory: p.Directory, BaseRevision: pl.base.Revision,
-		SkippedCount: int32(len(pl.skipped)), ProjectExists: project != noDir, steps: pl.sortedSteps()}
+	made := &plan{
+		Project: p.Project, Number: p.Number, Directory: cmp.Or(p.Directory, pl.proposal.Directory),
+		BaseRevision: pl.base.Revision, ProjectExists: project != noDir,
+		steps: pl.sortedSteps(), base: pl.base.manifestHeader, earlier: pl.earlier, skipped: pl.skipped,
+	}
 	made.Digest = made.digest()
-	made.Skipped, made.RetriableCount = listSkipped(pl.skipped)
+	if p.Preview { // A reviewer also learns what the proposal lacks.
+		made.omissions = pl.proposal.omissions
+	}
+	made.add(pl.skipped)
+	made.IgnoredCount += pl.ignored
+	if pl.earlier != nil {
+		made.Supersedes = p.Earlier
+	}
 	pl.base.manifestHeader = newHeader(p.Project, project)
 	pl.base.ProjectExisted = made.needsProject()
-	return made, &pl.base, nil
+	pl.base.Texts = made.base.Texts
+	return made, pl.base, nil
 }
 
 // needsProject is false if the project does not exist and nothing would go into it. An empty one would hide that it was renamed.
 func (p *plan) needsProject() bool { return p.ProjectExists || len(p.steps) > 0 }
 
 func (p *planner) run(ctx context.Context) (err error) {
-	if p.Undo != "" {
+	switch {
+	case p.Undo != "":
 		err = p.reverse()
-	} else {
-		err = p.scan(ctx)
+	case p.Proposal != "":
+		err = p.openProposal()
+	default:
+		err = p.openWork()
+	}
+	if err == nil && p.Undo == "" {
+		err = p.walkSource(ctx)
 	}
 	if err != nil {
 		return err
@@ -121,7 +184,13 @@ func (p *planner) run(ctx context.Context) (err error) {
 	if err := p.settleRemovedDirectories(ctx); err != nil {
 		return projectNotWritable(err)
 	}
-	return projectNotWritable(p.checkWritable())
+	if err := p.checkWritable(); err != nil {
+		return projectNotWritable(err)
+	}
+	if len(p.undecided) > 0 && !p.Preview {
+		return p.carryUnread(ctx)
+	}
+	return nil
 }
 
 func (p *planner) sortedSteps() []*step {

@@ -22,6 +22,7 @@ type preparation struct {
 	quotas  *quotas
 	reader  reader
 	skipped []task.Change
+	texts   *texts // nil unless the task has KeepBase
 }
 
 func prepare(ctx context.Context, v volume, t task.Prepare) result {
@@ -104,7 +105,11 @@ func (p *preparation) attempt(ctx context.Context, d draft, id string) error {
 	defer parent.close()
 	from, missing := p.volume.open(p.Content, p.CopyFrom)
 	defer from.close()
-	err = writeLines(d.dir, draftPartial+id, newHeader(p.CopyFrom, from), func(entries *json.Encoder) error {
+	header := newHeader(p.CopyFrom, from)
+	if p.KeepBase {
+		header.Texts = textsFile + id
+	}
+	err = writeLines(d.dir, draftPartial+id, header, func(entries *json.Encoder) error {
 		// This attempt can be seen by now. So of two that begin at once, at least one stops the other.
 		if err := d.settleAll(ctx, id); err != nil {
 			return err
@@ -116,6 +121,12 @@ func (p *preparation) attempt(ctx context.Context, d draft, id string) error {
 		defer to.close()
 		if err != nil || missing != nil {
 			return cmp.Or(err, ignore(missing, unix.ENOENT)) // The first promotion creates the project.
+		}
+		if p.KeepBase {
+			if p.texts, err = extendTexts(d.dir, header.Texts); err != nil {
+				return err
+			}
+			defer p.texts.close()
 		}
 		return p.copyTree(ctx, from, to, ".", entries)
 	})
@@ -196,10 +207,15 @@ func (p *preparation) copyNode(ctx context.Context, n node, to dir, at string, e
 		return err
 	}
 	copied, err := to.stat(n.name)
+	if err != nil {
+		return err
+	}
 	if copied.Sum = n.Sum; isGit(n.name) {
 		copied.Sum = gitFingerprint(ctx, to, n.name)
+	} else if copied.Text, err = p.texts.addFile(ctx, &p.reader, &n); err != nil {
+		return err
 	}
-	return cmp.Or(err, entries.Encode(manifestEntry{at, copied}))
+	return entries.Encode(manifestEntry{Path: at, state: copied})
 }
 
 func (p *preparation) copyLeaf(ctx context.Context, n *node, to dir) error {

@@ -87,7 +87,7 @@ func TestPrepare_KilledAtEachCallAndThenUsedWithoutACopy_WorkSurvives(t *testing
 func TestRun_UnusableCommandTaskOrVolume_Refused(t *testing.T) {
 	for _, c := range [][3]string{{"dance", "{}", "no command"},
 		{"check", "{", "--tools-image"}, {"remove", `{"paths":["sessions/s"]}`, "no such"}} {
-		answer, _ := Run(t.Context(), c[0], t.TempDir()+"/unmounted", []byte(c[1]))
+		answer, _ := Run(t.Context(), c[0], t.TempDir()+"/unmounted", []byte(c[1]), nil)
 		assertRefused(t, result{Answer: answer}, task.ReasonFileError, c[2])
 	}
 }

@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	var r result
-	r.Answer, r.Details = Run(context.Background(), os.Args[3], os.Args[4], []byte(os.Args[5]))
+	r.Answer, r.Details = Run(context.Background(), os.Args[3], os.Args[4], []byte(os.Args[5]), nil)
 	if err := json.NewEncoder(os.Stdout).Encode(r); err != nil {
 		panic(err)
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"path"
+	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -32,12 +34,17 @@ type promotion struct {
 	task.Promote
 	volume volume
 	home   dir // its own directory
+	peer   Peer
 }
 
-func promote(ctx context.Context, v volume, t task.Promote) result {
-	p := &promotion{Promote: t, volume: v, home: noDir}
+func (peer Peer) promote(ctx context.Context, v volume, t task.Promote) result {
+	p := &promotion{Promote: t, volume: v, home: noDir, peer: peer}
+	p.Directory = cmp.Or(p.Propose, p.Directory)
 	if err := p.validate(); err != nil {
 		return failure(err)
+	}
+	if p.Push {
+		p.Proposal = p.ID
 	}
 	run := p.runLocked
 	if t.Preview {
@@ -65,15 +72,27 @@ func (p *promotion) validate() error {
 		return invalidTask("%q in %q cannot be a project", p.Project, p.Content)
 	case !isID(p.ID) && !p.Preview:
 		return invalidTask("%q cannot be the ID of a promotion", p.ID)
-	case p.FinishOnly, p.Undo == "" && isWorkDirectory(p.Directory), p.Directory == "" && isID(p.Undo):
+	case p.FinishOnly:
+		return nil
+	case p.IgnoreFrom != "" && !strings.HasPrefix(p.Project+"/", p.IgnoreFrom+"/"):
+		return invalidTask("the project is not in %q", p.IgnoreFrom)
+	case p.Earlier != "" && !isID(p.Earlier), strings.Contains(p.Expect, "/"):
+		return invalidTask("it has a path in place of an ID or a digest")
+	case countTrue(p.Directory != "", p.Undo != "", p.Proposal != "", p.Push, p.Pull) != 1:
+	case isWorkDirectory(p.Directory), isID(p.Undo), isID(p.Proposal), p.Push && !p.Preview, p.Pull && p.Preview:
 		return nil
 	}
-	return invalidTask("it must name either the directory of a sandbox or a session, or a promotion to undo")
+	return invalidTask("it must name either the directory of a sandbox or a session, or a promotion to undo, " +
+		"or a proposal, or be a push or a pull")
+}
+
+func countTrue(conditions ...bool) int {
+	return len(slices.DeleteFunc(conditions, func(holds bool) bool { return !holds }))
 }
 
 // mayBeCommitted is false only if there is certainly no plan.
 func (p *promotion) mayBeCommitted() bool {
-	home, err := p.volume.open(p.Content, path.Join(task.Promotions, p.ID))
+	home, err := p.volume.open(p.Content, homeOf(p.ID))
 	if err != nil {
 		return !isAbsent(err)
 	}
@@ -86,9 +105,15 @@ func (p *promotion) preview(ctx context.Context) (result, error) {
 	if p.FinishOnly {
 		return result{}, errAbandoned
 	}
+	if p.Pull {
+		return result{}, p.pull(ctx)
+	}
 	planned, _, err := p.makePlan(ctx, noDir, 0)
 	if err != nil {
 		return result{}, err
+	}
+	if p.Proposal != "" {
+		p.recordReview(planned)
 	}
 	r := planned.report()
 	if p.DiffFor != "" {
@@ -126,6 +151,9 @@ func (p *promotion) runLocked(ctx context.Context) (result, error) {
 
 	planned, err := readPlan(p.home)
 	resumed := !isMissing(err)
+	if !resumed && p.proposes() {
+		return p.runProposal(ctx)
+	}
 	if !resumed {
 		if planned, err = p.commit(ctx); err != nil && !is(err, context.Canceled) && !p.mayBeCommitted() {
 			return p.giveUp(context.WithoutCancel(ctx), planned, err)
@@ -137,52 +165,90 @@ func (p *promotion) runLocked(ctx context.Context) (result, error) {
 	return p.finish(context.WithoutCancel(ctx), planned, resumed)
 }
 
-// commit stages the changes and stores their plan. If it refuses a plan, it returns that too.
-func (p *promotion) commit(ctx context.Context) (*plan, error) {
+func (p *promotion) runProposal(ctx context.Context) (result, error) {
+	r, err := p.propose(ctx)
+	if err == nil {
+		r, err = p.conclude(r)
+	}
+	if err == nil || is(err, context.Canceled) {
+		return r, err
+	}
+	// If the result was stored after all, it names a proposal that is about to be discarded.
+	if err := p.home.unlink(doneFile); err != nil {
+		return result{}, err
+	}
+	return p.giveUp(context.WithoutCancel(ctx), nil, err)
+}
+
+// stagePlan makes the plan, with its new content in newDir. It also returns the source's next manifest.
+func (p *promotion) stagePlan(ctx context.Context) (*plan, *manifest, error) {
 	if p.FinishOnly {
-		return nil, errAbandoned
+		return nil, nil, errAbandoned
 	}
 	if err := p.discardStaged(ctx); err != nil {
-		return nil, err
+		return nil, nil, err
+	}
+	if p.Reject {
+		return p.planRejection()
 	}
 	dirs := cursor{root: p.home}
 	defer dirs.close()
 	if _, err := dirs.ensure(wasDir); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	staged, err := dirs.ensure(newDir)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	created, err := staged.self()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	planned, base, err := p.makePlan(ctx, staged, created.ctime)
+	if p.Push {
+		return p.stagePush(ctx, staged, created.ctime)
+	}
+	return p.makePlan(ctx, staged, created.ctime)
+}
+
+// commit stages the changes and stores their plan. If it refuses a plan, it returns that too.
+func (p *promotion) commit(ctx context.Context) (*plan, error) {
+	planned, next, err := p.stagePlan(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if p.Expect != "" && p.Expect != planned.Digest {
-		return planned, errPlanChanged
+	if err := p.checkExpected(planned); err != nil {
+		return planned, err
 	}
 	if err := planned.refuseConflicts(); err != nil && !p.KeepBoth {
 		return planned, err
 	}
-	if err := cmp.Or(p.stageManifest(planned, base), ctx.Err()); err != nil {
+	if err := cmp.Or(p.stageManifest(ctx, planned, next), ctx.Err()); err != nil {
 		return nil, err
 	}
 	return planned, p.publish(planFile, planned, planned.steps)
 }
 
-func (p *promotion) stageManifest(planned *plan, base *manifest) error {
+func (p *promotion) stageManifest(ctx context.Context, planned *plan, next *manifest) error {
 	if planned.Directory == "" {
 		return nil
 	}
-	// If the directory was being removed while it was read, the files that it lacked were not removed by the agent.
-	if current, err := p.isBaseCurrent(planned); !current {
-		return cmp.Or(err, p.directoryGone())
+	current, err := p.isBaseCurrent(planned)
+	switch {
+	case err != nil:
+	case p.Proposal != "" && !current: // A proposal outlives its directory.
+		return nil
+	case p.Proposal != "":
+		next, err = p.decidedManifest(planned, next)
+	case !current: // The directory was being removed while it was read, so the agent did not remove what it lacked.
+		err = p.directoryGone()
 	}
-	return writeLines(p.home, manifestFile, base.manifestHeader, base.encode)
+	if err == nil && p.Merge && !p.Reject {
+		err = p.saveTexts(ctx, planned.Directory, next)
+	}
+	if err != nil {
+		return err
+	}
+	return writeLines(p.home, manifestFile, next.manifestHeader, next.encode)
 }
 
 // isBaseCurrent reports whether the work directory is still there, with the manifest that the plan was made from.
@@ -214,6 +280,11 @@ func (p *promotion) finish(ctx context.Context, planned *plan, resumed bool) (re
 	if err := p.rebase(planned); err != nil {
 		return result{}, err
 	}
+	if p.Push {
+		if err := p.discardProposal(ctx); err != nil {
+			return result{}, err
+		}
+	}
 	return p.conclude(planned.report())
 }
 
@@ -237,6 +308,7 @@ func (p *promotion) rebase(planned *plan) error {
 func (p *promotion) giveUp(ctx context.Context, refused *plan, cause error) (r result, err error) {
 	if refused != nil {
 		r = refused.report()
+		r.Answer.Supersedes = ""
 	}
 	r.fail(explainDeadline(cause))
 	if err := p.discardStaged(ctx); err != nil {
@@ -246,7 +318,8 @@ func (p *promotion) giveUp(ctx context.Context, refused *plan, cause error) (r r
 }
 
 func (p *promotion) discardStaged(ctx context.Context) error {
-	return cmp.Or(p.home.removeAll(ctx, newDir), p.home.rmdir(wasDir), p.home.unlink(manifestFile), p.home.unlink(partialFile))
+	return cmp.Or(p.home.removeAll(ctx, newDir), p.home.rmdir(wasDir), p.home.unlink(manifestFile),
+		p.home.unlink(partialFile), p.discardProposal(ctx))
 }
 
 func (p *promotion) conclude(r result) (result, error) {

@@ -14,15 +14,23 @@ import (
 func (p *plan) digest() string {
 	hash := sha256.New()
 	for _, s := range p.steps {
-		fmt.Fprintln(hash, len(s.Path), s.Path, s.Conflict != "", s.Before.Kind, s.Before.executable(), s.Before.Size, s.Before.Sum,
-			s.After.Kind, s.After.executable(), s.After.Sum)
+		hash.Write([]byte(s.fingerprint()))
 	}
 	return hex.EncodeToString(hash.Sum(nil))
 }
 
+func (s *step) fingerprint() string {
+	return fmt.Sprintln(len(s.Path), s.Path, s.Conflict != "",
+		s.Before.Kind, s.Before.executable(), s.Before.Size, s.Before.Sum,
+		s.After.Kind, s.After.executable(), s.After.Sum)
+}
+
 // report counts and lists the steps: before they are placed as they are planned, and afterwards as they turned out.
 func (p *plan) report() result {
-	r := result{Answer: task.Answer{Digest: p.Digest, Skipped: p.SkippedCount, Retriable: p.RetriableCount}}
+	r := result{Answer: task.Answer{
+		Digest: p.Digest, Skipped: p.SkippedCount, Retriable: p.RetriableCount, LeftOut: p.LeftOutCount,
+		Ignored: p.IgnoredCount, Supersedes: p.Supersedes,
+	}}
 	var conflicts, changes []task.Change
 	for _, s := range p.steps {
 		if s.applied {
@@ -39,6 +47,9 @@ func (p *plan) report() result {
 			list(&conflicts, &r.Answer.Conflicts)
 		case task.ActionChanged:
 			list(&changes, &r.Answer.Changed)
+			if s.Merged {
+				r.Answer.Merged++
+			}
 		case task.ActionAdded:
 			list(&changes, &r.Answer.Added)
 		case task.ActionRemoved:
@@ -73,6 +84,9 @@ func byImportance(conflicts, skipped, changes []task.Change) []task.Change {
 func (s *step) note() string {
 	if s.beside != "" {
 		return s.Conflict + "; the promoted version is " + printable(s.beside)
+	}
+	if s.Merged && s.Conflict == "" {
+		return noteMerged
 	}
 	return s.Conflict
 }

@@ -66,6 +66,13 @@ func isBlocked(err error) bool { return is(err, unix.ENOTDIR, unix.ELOOP) }
 // isAbsent reports whether there is certainly no such directory.
 func isAbsent(err error) bool { return isMissing(err) || isBlocked(err) }
 
+// isOfVolume reports whether err is a refusal or an error of the file system, as opposed to one of a connection.
+func isOfVolume(err error) bool {
+	_, refused := errors.AsType[*refusal](err)
+	_, failed := errors.AsType[*fs.PathError](err)
+	return refused || failed
+}
+
 func failure(err error) (r result) {
 	r.fail(err)
 	return r

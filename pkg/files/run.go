@@ -12,6 +12,10 @@
 //	plan.go            settles what depends on several paths, and refuses what cannot be placed
 //	                   the commit point: the plan gets its name, and up to here the project is untouched
 //	place.go           carries the plan out, by renames
+//
+// A proposal (propose.go) stops before the commit point, and keeps the staged files as a sparse copy of the work
+// directory, with a manifest of its own. A review or an approval (decide.go) is then a promotion of that copy, and so
+// is a push (exchange.go).
 package files
 
 import (
@@ -24,7 +28,8 @@ import (
 
 // Run does one task on the volume that is mounted at the given path. A promotion that reaches the context's deadline before its commit
 // point ends as TooLarge, and one that is cancelled there must be run again. Past that point it ignores the context.
-func Run(ctx context.Context, command, volume string, taskJSON []byte) (task.Answer, task.Details) {
+// Only a push or a pull needs the peer.
+func Run(ctx context.Context, command, volume string, taskJSON []byte, peer Peer) (task.Answer, task.Details) {
 	var r result
 	switch command {
 	case task.CommandPrepare:
@@ -34,7 +39,7 @@ func Run(ctx context.Context, command, volume string, taskJSON []byte) (task.Ans
 	case task.CommandRemove:
 		r = decodeAndRun(ctx, volume, taskJSON, remove)
 	case task.CommandPromote:
-		r = decodeAndRun(ctx, volume, taskJSON, promote)
+		r = decodeAndRun(ctx, volume, taskJSON, peer.promote)
 	default:
 		r.fail(invalidTask("there is no command %q", command))
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"path"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
@@ -18,35 +16,67 @@ type candidate struct {
 	undoes  *step
 }
 
-// scanner finds the candidates in a directory. It reads no file, so a tree that is too large is refused before anything is copied.
+// find returns the candidate's node. It fails with errChanging unless that is what the scan has checked.
+func (c *candidate) find(in *cursor) (node, error) {
+	n, err := in.find(c.path)
+	if err == nil && (n.Kind != c.kind || n.Sum != c.linkSum) {
+		err = errChanging
+	}
+	return n, err
+}
+
+// scanner finds the candidates in a directory. It reads none of its files, so a tree that is too large is refused
+// before anything is copied.
 type scanner struct {
 	*planner
 	trees   []*cursor
+	ignorer *ignorer
 	present map[*state]bool // the states of the base whose paths are not to be removed
 }
 
-func (p *planner) scan(ctx context.Context) (err error) {
+// openWork makes a work directory the source, and its manifest the base.
+func (p *planner) openWork() (err error) {
 	if p.source, err = p.volume.open(p.Content, p.Directory); isAbsent(err) {
 		return p.directoryGone()
 	} else if err != nil {
 		return err
 	}
-	manifests, err := p.volume.open(p.Content, manifestsOf(p.Directory))
-	if err == nil {
-		defer manifests.close()
-		err = p.base.read(manifests, path.Base(p.Directory), p.Project)
-	}
-	if ignore(err, unix.ENOENT) != nil {
+	if err := p.readManifestOf(p.Directory, p.base); err != nil {
 		return err
 	}
+	p.texts = p.openTexts(textsOf(p.Directory, p.base.manifestHeader))
+	if p.earlier, err = p.readEarlier(p.base.Revision); err != nil || !p.proposes() {
+		return err
+	}
+	for at := range p.earlier {
+		addWithParents(p.undecided, at)
+	}
+	return nil
+}
+
+// walkSource finds the paths in which the source may differ from the base.
+func (p *planner) walkSource(ctx context.Context) error {
+	ignorer, err := p.newIgnorer(ctx)
+	if err != nil {
+		return err
+	}
+	defer ignorer.close()
 	source := &cursor{root: p.source}
 	defer source.close()
-	s := scanner{p, []*cursor{source, &p.project}, make(map[*state]bool, len(p.base.states))}
+	s := scanner{p, []*cursor{source, &p.project}, ignorer, make(map[*state]bool, len(p.base.states))}
 	if err := s.walk(ctx, p.source, ".", false); err != nil {
 		return err
 	}
 	s.findRemoved()
 	return nil
+}
+
+// excludes reports whether the caller has asked to leave out a path.
+func (p *planner) excludes(at string) bool {
+	if p.selected != nil {
+		return !p.selected[at]
+	}
+	return isExcluded(at, p.Exclude) && !p.undecided[at]
 }
 
 func (p *promotion) directoryGone() error {
@@ -57,7 +87,7 @@ func (p *promotion) directoryGone() error {
 func (s *scanner) walk(ctx context.Context, d dir, at string, moved bool) error {
 	return d.each(ctx, func(name string) error {
 		p := path.Join(at, name)
-		if isExcluded(p, s.Exclude) {
+		if s.excludes(p) {
 			return nil
 		}
 		return s.skipOn(p, s.visit(ctx, d, name, p, moved))
@@ -69,11 +99,19 @@ func (s *scanner) visit(ctx context.Context, d dir, name, p string, moved bool) 
 	if err != nil || n.Kind == kindNone {
 		return err
 	}
+	base := s.base.get(p)
+	if base.Kind == kindNone && !s.undecided[p] {
+		if ignored, err := s.ignorer.ignores(p, n.state); err != nil {
+			return err
+		} else if ignored {
+			s.ignored++
+			return nil
+		}
+	}
 	if err := s.quotas.addPath(p, n.state); err != nil {
 		return err
 	}
 	s.present[s.base.states[p]] = true
-	base := s.base.get(p)
 	moved = moved || n.mayHaveMoved(base)
 	switch {
 	case isGit(name):
@@ -94,13 +132,18 @@ func (s *scanner) visit(ctx context.Context, d dir, name, p string, moved bool) 
 	if n.Kind != kindDir {
 		return nil
 	}
-	return n.inside(func(sub dir) error { return s.walk(ctx, sub, p, moved) })
+	found, ignored := len(s.candidates), s.ignored
+	err = n.inside(func(sub dir) error { return s.walk(ctx, sub, p, moved) })
+	if base.Kind == kindNone && len(s.candidates) == found && s.ignored > ignored {
+		s.candidates = s.candidates[:found-1] // A new directory with nothing but ignored files is left out with them.
+	}
+	return err
 }
 
 // findRemoved adds the paths of the base that the walk would have seen, if they were still there.
 func (s *scanner) findRemoved() {
 	for p, base := range s.base.states {
-		if !s.present[base] && (isGit(path.Base(p)) || isExcluded(p, s.Exclude) || s.isSkipped(p)) {
+		if !s.present[base] && (isGit(path.Base(p)) || s.excludes(p) || s.isSkipped(p)) {
 			base.Verified = unverified // Its directory may have moved, which the next manifest no longer shows.
 			for above := range upwards(p) {
 				s.present[s.base.states[above]] = true

@@ -22,12 +22,14 @@ var (
 	errSpecial = errors.New("pipes, sockets and devices are left out")
 	errName    = errors.New("the name is not UTF-8 or holds control characters: rename it")
 	errLink    = errors.New("the link may lead outside the project or into .git: give it a relative target with .. only at the start")
+	// errDeclined is for a change that a reviewer has decided against.
+	errDeclined = errors.New("this change was rejected or left out before")
 )
 
 // skipNote returns the note for an error that leaves out one path, and "" for any other error.
 func skipNote(err error) string {
 	switch {
-	case is(err, errGit, errRepository, errSpecial, errName, errLink):
+	case is(err, errGit, errRepository, errSpecial, errName, errLink, errDeclined, errLeftOut):
 		return err.Error()
 	case is(err, errChanging):
 		return "it kept changing while it was read: stop the process that writes to it, and try again"
@@ -41,8 +43,19 @@ func skippedChange(p, note string) task.Change {
 	return task.Change{Path: printable(p), Action: task.ActionSkipped, Note: note}
 }
 
-// listSkipped lists the first of the skipped paths, beginning with those that a retry could promote. It also counts those.
-func listSkipped(causes map[string]error) (listed []task.Change, retriable int32) {
+// omissions describes what a plan or a proposal leaves out.
+type omissions struct {
+	// Skipped lists the first of SkippedCount paths.
+	Skipped      []task.Change `json:"skipped,omitempty"`
+	SkippedCount int32         `json:"skippedCount,omitempty"`
+	// RetriableCount is how many of them a retry could promote, and LeftOutCount how many an approval does not select.
+	RetriableCount int32 `json:"retriableCount,omitempty"`
+	LeftOutCount   int32 `json:"leftOutCount,omitempty"`
+	IgnoredCount   int32 `json:"ignoredCount,omitempty"`
+}
+
+// add adds skipped paths, beginning with those that a retry could promote.
+func (o *omissions) add(causes map[string]error) {
 	var first, rest []string
 	for _, at := range slices.Sorted(maps.Keys(causes)) {
 		if is(causes[at], errChanging, unix.EACCES) {
@@ -50,11 +63,15 @@ func listSkipped(causes map[string]error) (listed []task.Change, retriable int32
 		} else {
 			rest = append(rest, at)
 		}
+		if is(causes[at], errLeftOut) {
+			o.LeftOutCount++
+		}
 	}
-	for _, at := range slices.Concat(first, rest)[:min(len(causes), task.MaxChanges)] {
-		listed = append(listed, skippedChange(at, skipNote(causes[at])))
+	for _, at := range slices.Concat(first, rest)[:min(len(causes), task.MaxChanges-len(o.Skipped))] {
+		o.Skipped = append(o.Skipped, skippedChange(at, skipNote(causes[at])))
 	}
-	return listed, int32(len(first))
+	o.SkippedCount += int32(len(causes))
+	o.RetriableCount += int32(len(first))
 }
 
 // linkCheck finds out where a link would lead, without following it. After a promotion each path on its way can hold what the

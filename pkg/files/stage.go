@@ -76,6 +76,12 @@ func (w *stager) stage(ctx context.Context, c *candidate, slot int) error {
 	if now.equals(n.state) {
 		return w.record(c.path, n.state, nil)
 	}
+	if w.isDeclined(c.path, n.state) {
+		if n.isLeaf() || base.isLeaf() {
+			return errDeclined
+		}
+		return nil
+	}
 	a := n.accessReplacing(now)
 	if c.undoes != nil {
 		a = n.exactAccess()
@@ -83,11 +89,22 @@ func (w *stager) stage(ctx context.Context, c *candidate, slot int) error {
 		return err
 	}
 	s := &step{Path: c.path, Slot: slot, Before: now, After: state{Kind: n.Kind, Mode: a.mode, Size: n.Size, Sum: n.Sum},
-		Conflict: conflictOf(base, now, n.state), undoes: c.undoes}
-	if n.isLeaf() && !w.Preview {
-		if err := w.sourceReader.copy(ctx, &n, w.staged, s.slotName(), a); err != nil {
-			return err
-		}
+		base: base, undoes: c.undoes}
+	if !w.Overwrite {
+		s.Conflict = conflictOf(base, now, n.state)
+	}
+	merged, err := w.merge(ctx, s, &n)
+	switch {
+	case err != nil:
+	case s.Merged && s.After.equals(s.Before): // The project has the agent's changes, and more.
+		s = nil
+	case s.Merged:
+		err = w.stageMerged(s, merged, a.group)
+	case n.isLeaf() && !w.Preview:
+		err = w.sourceReader.copy(ctx, &n, w.staged, s.slotName(), a)
+	}
+	if err != nil {
+		return err
 	}
 	return w.record(c.path, n.state, s)
 }
@@ -96,11 +113,18 @@ func (w *stager) findSource(c *candidate) (node, error) {
 	if c.undoes != nil {
 		return c.undoes.findReplaced(w.source)
 	}
-	n, err := w.from.find(c.path)
-	if err == nil && (n.Kind != c.kind || n.Sum != c.linkSum) {
-		err = errChanging
+	return c.find(&w.from)
+}
+
+// isDeclined reports whether a reviewer has decided against exactly this state of a path in the work directory.
+func (p *planner) isDeclined(at string, source state) bool {
+	if p.Directory == "" || p.proposes() && p.IncludeDeclined || p.undecided[at] {
+		return false
 	}
-	return n, err
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	declined := p.base.proposed[at]
+	return declined != nil && declined.equals(source)
 }
 
 // readProject returns what the project holds at a path. A file that cannot be read, or is being written, gets no checksum. It then
@@ -122,6 +146,9 @@ func (p *planner) record(at string, source state, s *step) error {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	source.Verified = p.began
+	if p.Directory != "" {
+		delete(p.base.proposed, at)
+	}
 	if p.base.set(at, source); s == nil {
 		return nil
 	}

@@ -29,6 +29,8 @@ type state struct {
 	Inode uint64 `json:"inode,omitempty"`
 	// Foreign says that another user owns it.
 	Foreign bool `json:"foreign,omitempty"`
+	// Text locates a file's content among the texts of its manifest. Zero means that it has not been saved.
+	Text int64 `json:"text,omitempty"`
 
 	// These hold only within one run: gVisor numbers inodes itself, and a hard link changes the ctime.
 	ctime int64

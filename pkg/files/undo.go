@@ -1,7 +1,6 @@
 package files
 
 import (
-	"path"
 	"slices"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
@@ -18,7 +17,7 @@ func (p *planner) reverse() (err error) {
 			err = errNothingToUndo
 		}
 	}()
-	earlier, err := p.volume.open(p.Content, path.Join(task.Promotions, p.Undo))
+	earlier, err := p.volume.open(p.Content, homeOf(p.Undo))
 	if err != nil {
 		return err
 	}

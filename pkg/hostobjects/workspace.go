@@ -29,7 +29,8 @@ func mountWorkspace(pod *corev1.Pod, s *v1alpha1.Sandbox) {
 	})
 	alsoPrepare(&pod.Spec, s.Spec.ToolsImage, &wholeVolume, taskFlags(task.Prepare{
 		Content: workspace.Content, Path: lifecycle.DirectoryOf(s), MustExist: workspace.MustExist,
-		CopyFrom: workspace.CopyFrom, Limits: task.Limits{Files: workspace.MaxFiles, Bytes: workspace.MaxBytes},
+		CopyFrom: workspace.CopyFrom, KeepBase: workspace.KeepBase,
+		Limits: task.Limits{Files: workspace.MaxFiles, Bytes: workspace.MaxBytes},
 	})...)
 	if lifecycle.EditsInPlace(s) {
 		// For a container that restarts, the kubelet resolves the path again without prepare, and follows links that others have put there since.

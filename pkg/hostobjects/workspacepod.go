@@ -85,7 +85,7 @@ func WorksFor(pod *corev1.Pod) []types.UID {
 	return uids
 }
 
-// WorkspacePolicy denies workspace pods all traffic, except that the server may fetch a diff from them.
+// WorkspacePolicy denies workspace pods all traffic, except that the server may connect to them.
 func WorkspacePolicy(volume *corev1.PersistentVolumeClaim, serverNamespace string) *networkingv1.NetworkPolicy {
 	policy := denyAll(workspaceMeta(volume, WorkspacePods))
 	policy.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{{

@@ -18,8 +18,6 @@ import (
 const (
 	// RemovalDelay is for how long directories are gathered, so that one pod removes many.
 	RemovalDelay = 15 * time.Second
-	// previewRetention is for how long a preview can be read.
-	previewRetention = time.Hour
 	// answerRetention is for how long a version stays after its undo or retry has ended, because the caller asks at its URL how that went.
 	answerRetention = time.Minute
 	// retryRetention is for how long work is kept whose promotion before an end did not complete.
@@ -31,6 +29,7 @@ type Files struct {
 	Sandboxes []*v1alpha1.Sandbox
 	Records   []*v1alpha1.WorkspaceDirectory
 	Versions  []*v1alpha1.ProjectVersion
+	Projects  Projects
 	// Content is where the workspace's content lies now. A record does not say so itself.
 	Content string
 	Now     time.Time
@@ -92,13 +91,24 @@ func (f Files) Needed() sets.Set[string] {
 		if of := version.Spec.Of; of != nil && (!version.Status.Phase.Ended() || f.Now.Sub(version.Status.EndedAt.Time) < answerRetention) {
 			needed.Insert(promotionPath(of.UID))
 		}
+		// A decision writes the manifest of the proposal's directory.
+		if IsDecision(&version.Spec) && !version.Status.Phase.Ended() {
+			if proposal := f.version(version.Spec.Of.UID); proposal != nil {
+				needed.Insert(proposal.Spec.Directory)
+			}
+		}
 	}
 	return needed.Delete("")
 }
 
 // awaitsRetry says whether a version stands for work that would be lost: it belongs to the end of a claim, and neither it nor a later one promoted all.
 func (f Files) awaitsRetry(version *v1alpha1.ProjectVersion) bool {
-	if version.Spec.Due == nil || !Retriable(version) || version.DeletionTimestamp != nil || f.Now.Sub(version.Status.EndedAt.Time) >= retryRetention {
+	if version.Spec.Due == nil || !Retriable(version) || version.DeletionTimestamp != nil {
+		return false
+	}
+	// Work that needs approval is never dropped before it has been proposed.
+	if f.Now.Sub(version.Status.EndedAt.Time) >= retryRetention &&
+		f.Projects.RulesFor(version.Spec.Project).Guard == nil {
 		return false
 	}
 	return !slices.ContainsFunc(f.Versions, func(later *v1alpha1.ProjectVersion) bool {
@@ -126,11 +136,19 @@ func (f Files) NextPromotions() []*v1alpha1.ProjectVersion {
 		switch i := slices.IndexFunc(next, func(v *v1alpha1.ProjectVersion) bool { return v.Spec.Project == version.Spec.Project }); {
 		case i < 0:
 			next = append(next, version)
-		case !version.Spec.Preview && version.Spec.Number < next[i].Spec.Number: // the clocks of two replicas differ
+		case isBegunDecision(next[i]):
+		case isBegunDecision(version), !version.Spec.Preview &&
+			version.Spec.Number < next[i].Spec.Number: // the clocks of two replicas differ
 			next[i] = version
 		}
 	}
 	return next
+}
+
+// isBegunDecision reports whether a decision may be past its commit point. Until it has recorded what it declines, a
+// Final version with a lower number would propose that again.
+func isBegunDecision(version *v1alpha1.ProjectVersion) bool {
+	return IsDecision(&version.Spec) && version.Status.Reason != v1alpha1.ReasonInLine
 }
 
 // waitsForPod reports whether a version must see the last writes of a pod that has not ended yet. A retry must too, since it lets the directory go.
@@ -163,28 +181,4 @@ func (f Files) Superseded(version *v1alpha1.ProjectVersion) (Progress, bool) {
 
 func byQueuedAt(a, b *v1alpha1.ProjectVersion) int {
 	return cmp.Or(a.Status.QueuedAt.Compare(b.Status.QueuedAt.Time), cmp.Compare(a.Name, b.Name))
-}
-
-// Outdated gives the versions to delete. Of each project, this many stay that can be undone, as many that changed nothing, and as many previews. So the
-// newest always stays, and no number is used twice.
-func (f Files) Outdated(kept int) []*v1alpha1.ProjectVersion {
-	type group struct {
-		project           string
-		preview, undoable bool
-	}
-	ended := slices.DeleteFunc(slices.Clone(f.Versions), func(v *v1alpha1.ProjectVersion) bool { return !v.Status.Phase.Ended() || v.DeletionTimestamp != nil })
-	slices.SortFunc(ended, func(a, b *v1alpha1.ProjectVersion) int {
-		return cmp.Or(cmp.Compare(b.Spec.Number, a.Spec.Number), byQueuedAt(b, a))
-	})
-	needed, counts := f.Needed(), map[group]int{}
-	var outdated []*v1alpha1.ProjectVersion
-	for _, version := range ended {
-		of := group{version.Spec.Project, version.Spec.Preview, Undoable(version)}
-		counts[of]++
-		expired := of.preview && f.Now.Sub(version.Status.EndedAt.Time) >= previewRetention
-		if (counts[of] > kept || expired) && !needed.Has(promotionPath(version.UID)) {
-			outdated = append(outdated, version)
-		}
-	}
-	return outdated
 }

@@ -47,10 +47,10 @@ func numbered(number int64, changes ...versionChange) *v1alpha1.ProjectVersion {
 	return v
 }
 
-func placed(v *v1alpha1.ProjectVersion)    { SetAnswer(v, task.Answer{Added: 1}, nil, now) }
-func unchanged(v *v1alpha1.ProjectVersion) { SetAnswer(v, task.Answer{}, nil, now) }
+func placed(v *v1alpha1.ProjectVersion)    { Files{Now: now}.SetAnswer(v, task.Answer{Added: 1}, nil) }
+func unchanged(v *v1alpha1.ProjectVersion) { Files{Now: now}.SetAnswer(v, task.Answer{}, nil) }
 func tooLarge(v *v1alpha1.ProjectVersion) {
-	SetAnswer(v, task.Answer{Reason: task.ReasonTooLarge}, nil, now)
+	Files{Now: now}.SetAnswer(v, task.Answer{Reason: task.ReasonTooLarge}, nil)
 }
 func forced(v *v1alpha1.ProjectVersion)    { v.Spec.Due = at(0) }
 func previewed(v *v1alpha1.ProjectVersion) { v.Spec.Preview, v.Spec.Number = true, 0 }

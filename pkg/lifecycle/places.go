@@ -41,6 +41,8 @@ type Places struct {
 	FullRootRefusal string
 	// Storage is the namespace's workspace volume. It matters only if a pool or an Unbound claim has a class with a workspace.
 	Storage Storage
+	// Projects are those of the namespace. They matter only if the request of an Unbound claim NeedsProjects.
+	Projects Projects
 	// OfNamespace are the claims of all runtimes in the namespace. They matter only if an Unbound claim MayBeNested.
 	OfNamespace []v1alpha1.SandboxClaim
 }
@@ -242,6 +244,7 @@ func (p Places) resolve(class *v1alpha1.SandboxClassSpec, request Request) (*v1a
 	spec, verdict := Resolve(class, request, Environment{
 		Connections: p.Connections, Sessions: p.Sessions, Seal: p.Seal, FullRootRefusal: p.FullRootRefusal,
 		ToolsImage: p.ToolsImage, Volume: ptr.Deref(p.Storage.Volume, v1alpha1.WorkspaceVolume{}), Limits: p.Limits,
+		Projects: p.Projects,
 	})
 	if spec != nil && spec.Workspace != nil && p.Storage.Volume == nil {
 		return nil, p.Storage.Verdict

@@ -28,7 +28,8 @@ func WorkOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) (v1alpha1.Project
 	}
 	return v1alpha1.ProjectVersionSpec{
 		Project: claim.Spec.TargetPath, Volume: s.Spec.Workspace.WorkspaceVolume, Directory: DirectoryOf(s),
-		ClaimRef: s.Spec.ClaimRef.DeepCopy(), RequestedBy: claim.Spec.RequestedBy.DeepCopy(),
+		ClaimRef: s.Spec.ClaimRef.DeepCopy(), AgentRuntime: claim.RuntimeName(),
+		RequestedBy: claim.Spec.RequestedBy.DeepCopy(),
 	}, v1alpha1.WrittenByAcquire(claim.Status.Conditions)
 }
 
@@ -127,8 +128,10 @@ func SetProgress(version *v1alpha1.ProjectVersion, to Progress, now time.Time) {
 const maxChangesSize = 32 << 10
 
 // SetAnswer ends a version with what its pod has answered.
-func SetAnswer(version *v1alpha1.ProjectVersion, answer task.Answer, changes []task.Change, now time.Time) {
+func (f Files) SetAnswer(version *v1alpha1.ProjectVersion, answer task.Answer, changes []task.Change) {
 	status := &version.Status
+	status.Merged = answer.Merged
+	status.Ignored = answer.Ignored
 	status.Digest, status.Bytes = answer.Digest, answer.Bytes
 	status.Added, status.Changed, status.Removed, status.Skipped, status.Conflicts = answer.Added, answer.Changed, answer.Removed, answer.Skipped, answer.Conflicts
 	size := 0
@@ -137,14 +140,20 @@ func SetAnswer(version *v1alpha1.ProjectVersion, answer task.Answer, changes []t
 			status.Changes = append(status.Changes, v1alpha1.ProjectChange(change))
 		}
 	}
-	SetProgress(version, progressOf(version, answer), now)
+	f.noteProposal(version, answer)
+	progress, refused := f.Refused(version)
+	if !refused || answer.Reason != task.ReasonAbandoned {
+		progress = progressOf(version, answer)
+	}
+	SetProgress(version, progress, f.Now)
 }
 
 func progressOf(version *v1alpha1.ProjectVersion, answer task.Answer) Progress {
 	spec := &version.Spec
 	switch answer.Reason {
 	case "":
-	case task.ReasonConflicts, task.ReasonPlanChanged, task.ReasonTooLarge, task.ReasonProjectNotWritable, task.ReasonProjectNotFound:
+	case task.ReasonConflicts, task.ReasonPlanChanged, task.ReasonTooLarge, task.ReasonProjectNotWritable,
+		task.ReasonProjectNotFound, task.ReasonInvalidPaths:
 		return Progress{v1alpha1.PromotionRefused, answer.Reason, answer.Message}
 	case task.ReasonVolumeFull, task.ReasonVolumeNotWritable, task.ReasonFilesGone, task.ReasonAbandoned:
 		return Progress{v1alpha1.PromotionFailed, answer.Reason, answer.Message}
@@ -152,9 +161,18 @@ func progressOf(version *v1alpha1.ProjectVersion, answer task.Answer) Progress {
 		return Progress{v1alpha1.PromotionFailed, v1alpha1.ReasonFileError, answer.Message}
 	}
 	figures := fmt.Sprintf("%d added, %d changed, %d removed, %d skipped, %d in conflict", answer.Added, answer.Changed, answer.Removed, answer.Skipped, answer.Conflicts)
+	reason := v1alpha1.ReasonPromoted
 	switch {
+	case spec.Cause == v1alpha1.CausePull:
+		return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPreviewed, "the project's files were sent"}
 	case spec.Preview:
 		return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPreviewed, figures + "; nothing was written"}
+	case spec.Cause == v1alpha1.CauseRejection:
+		return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonRejected,
+			"proposal " + spec.Of.Name + " was rejected"}
+	case version.Status.ProposedIn != "":
+		reason = v1alpha1.ReasonProposed
+		figures += "; the project requires approval, so these changes are in proposal " + version.Status.ProposedIn
 	case answer.Conflicts > 0:
 		figures += fmt.Sprintf(": the project's versions were kept, so look for the *.conflict-%d files next to them", spec.Number)
 	}
@@ -164,7 +182,7 @@ func progressOf(version *v1alpha1.ProjectVersion, answer task.Answer) Progress {
 	case PodUnconfirmed(version.Status.Conditions):
 		return partly(figures, podUnconfirmedMessage)
 	}
-	return Progress{v1alpha1.PromotionCompleted, v1alpha1.ReasonPromoted, figures}
+	return Progress{v1alpha1.PromotionCompleted, reason, figures}
 }
 
 func partly(figures, why string) Progress {
@@ -189,7 +207,8 @@ func PodUnconfirmed(conditions []metav1.Condition) bool {
 // Undoable says whether a version has changed its project.
 func Undoable(version *v1alpha1.ProjectVersion) bool {
 	status := &version.Status
-	return !version.Spec.Preview && status.Phase == v1alpha1.PromotionCompleted && status.Added+status.Changed+status.Removed+status.Conflicts > 0
+	return !version.Spec.Preview && status.Phase == v1alpha1.PromotionCompleted && status.ProposedIn == "" &&
+		status.Added+status.Changed+status.Removed+status.Conflicts > 0
 }
 
 // Retriable reports whether a version was to promote a sandbox's work, and has not promoted all of it.
@@ -203,23 +222,68 @@ func promotedAll(version *v1alpha1.ProjectVersion) bool {
 
 // NoteSync writes into a claim's status how a promotion of its work has ended.
 func NoteSync(status *v1alpha1.SandboxClaimStatus, version *v1alpha1.ProjectVersion) {
-	if version.Status.Phase == v1alpha1.PromotionCompleted {
-		status.LastSyncedVersion, status.LastSyncedAt, status.SyncError = version.Name, version.Status.EndedAt.DeepCopy(), ""
-		return
+	completed := version.Status.Phase == v1alpha1.PromotionCompleted
+	if completed && version.Status.ProposedIn == "" && version.Spec.Cause != v1alpha1.CauseRejection {
+		status.LastSyncedVersion = version.Name
+		status.LastSyncedAt = version.Status.EndedAt.DeepCopy()
 	}
-	status.SyncError = fmt.Sprintf("%s: %s: %s", version.Name, version.Status.Reason, version.Status.Message)
+	switch {
+	case IsDecision(&version.Spec): // It has not read the claim's directory.
+	case completed:
+		status.SyncError = ""
+	default:
+		status.SyncError = fmt.Sprintf("%s: %s: %s", version.Name, version.Status.Reason, version.Status.Message)
+	}
 }
 
 // PromotionTask is what the pod of a version is to do. One that was deleted is only brought to an end, so that no project stays half done.
-func PromotionTask(version *v1alpha1.ProjectVersion, limits task.Limits) task.Promote {
+func (f Files) PromotionTask(version *v1alpha1.ProjectVersion, limits task.Limits) task.Promote {
 	spec := &version.Spec
+	rules := f.Projects.RulesFor(spec.Project)
 	out := task.Promote{
-		Content: spec.Volume.Content, Project: spec.Project, ID: string(version.UID), Number: spec.Number, Directory: spec.Directory, Limits: limits,
-		Preview: spec.Preview, Expect: spec.Expect, KeepBoth: spec.Conflicts == v1alpha1.ConflictsKeepBoth, Exclude: spec.Exclude,
-		FinishOnly: version.DeletionTimestamp != nil,
+		Content: spec.Volume.Content, Project: spec.Project, ID: string(version.UID), Number: spec.Number,
+		Directory: spec.Directory, Limits: limits, Preview: spec.Preview, Expect: spec.Expect, Patch: spec.Patch,
+		KeepBoth:  spec.Conflicts == v1alpha1.ConflictsKeepBoth,
+		Overwrite: spec.Conflicts == v1alpha1.ConflictsOverwrite,
+		Exclude:   spec.Exclude, Paths: spec.Paths, FinishOnly: version.DeletionTimestamp != nil,
 	}
-	if spec.Cause == v1alpha1.CauseUndo {
+	switch spec.Cause {
+	case v1alpha1.CauseUndo:
 		out.Undo = string(spec.Of.UID)
+	case v1alpha1.CauseApproval, v1alpha1.CauseRejection:
+		out.Proposal = string(spec.Of.UID)
+		out.Reject = spec.Cause == v1alpha1.CauseRejection
+		out.Merge = rules.Merge
+	case v1alpha1.CausePush:
+		out.Push = true
+	case v1alpha1.CausePull:
+		out.Pull = true
+	default:
+		if rules.Guard != nil {
+			out.Propose = spec.Directory
+			out.Directory = ""
+		}
+		out.Earlier = string(f.earlier(spec))
+		out.IncludeDeclined = spec.IncludeDeclined
+		out.IgnoreFrom = rules.IgnoreFrom
+		out.Merge = rules.Merge
+	}
+	if f.wasPushed(spec) {
+		out.Limits.Changes = limits.Files // The first push brings the whole project.
 	}
 	return out
+}
+
+// wasPushed reports whether a version is a push, or undoes one.
+func (f Files) wasPushed(spec *v1alpha1.ProjectVersionSpec) bool {
+	if spec.Cause == v1alpha1.CauseUndo {
+		undone := f.version(spec.Of.UID)
+		return undone != nil && undone.Spec.Cause == v1alpha1.CausePush
+	}
+	return spec.Cause == v1alpha1.CausePush
+}
+
+// IsTransfer reports whether a version's pod exchanges files with a client.
+func IsTransfer(cause v1alpha1.PromotionCause) bool {
+	return cause == v1alpha1.CausePush || cause == v1alpha1.CausePull
 }

@@ -70,7 +70,7 @@ func TestSetAnswer(t *testing.T) {
 		task.ReasonVolumeFull: "Failed VolumeFull", task.ReasonFilesGone: "Failed FilesGone", task.ReasonAbandoned: "Failed Abandoned",
 	} {
 		v := numbered(1)
-		SetAnswer(v, task.Answer{Reason: reason, Conflicts: 1}, nil, now)
+		Files{Now: now}.SetAnswer(v, task.Answer{Reason: reason, Conflicts: 1}, nil)
 		assert.Equal(t, want, string(v.Status.Phase)+" "+v.Status.Reason)
 		assert.Equal(t, reason == "", v.Status.Conditions[0].Status == metav1.ConditionTrue, want)
 		assert.Equal(t, reason == "", Undoable(v), want)
@@ -81,7 +81,8 @@ func TestSetAnswer(t *testing.T) {
 func TestSetAnswer_ManyChanges_TheListIsBounded(t *testing.T) {
 	for length, want := range map[int]int{1: task.MaxChanges, 1024: 32} {
 		v := numbered(1)
-		SetAnswer(v, task.Answer{}, slices.Repeat([]task.Change{{Path: strings.Repeat("a", length)}}, 1000), now)
+		Files{Now: now}.SetAnswer(v, task.Answer{},
+			slices.Repeat([]task.Change{{Path: strings.Repeat("a", length)}}, 1000))
 		assert.Len(t, v.Status.Changes, want)
 	}
 }

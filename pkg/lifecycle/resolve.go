@@ -41,6 +41,8 @@ type Environment struct {
 	Seal        keys.Seal
 	// FullRootRefusal is what that function returns for the namespace. It matters only for a class with fullRoot.
 	FullRootRefusal string
+	// Projects matter only for a request that NeedsProjects.
+	Projects Projects
 
 	// Acquire leaves the rest empty. It only looks for a free Sandbox, and Fits does not need them.
 	ToolsImage string
@@ -62,6 +64,9 @@ func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment)
 	spec := &v1alpha1.SandboxSpec{
 		AgentRuntimeRef: request.Runtime, Sandbox: request.Sandbox, ClassRef: request.ClassRef, Class: *class,
 		Workspace: workspaceFor(class, request, env),
+	}
+	if why := env.Projects.applyTo(spec.Workspace); why != "" {
+		return nil, failed(v1alpha1.ReasonProjectProtected, why)
 	}
 	var refusal *connections.Refusal
 	if spec.Egress, refusal = egressFor(class, request, env); refusal != nil {

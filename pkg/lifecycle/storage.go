@@ -64,11 +64,18 @@ func StorageOf(in StorageFacts) Storage {
 		return AwaitedStorage("PersistentVolumeClaim %s has no StorageClass: give the cluster a default one, "+
 			"or set the Workspace's spec.storage.storageClass and delete the PersistentVolumeClaim", name)
 	}
-	volume := &v1alpha1.WorkspaceVolume{ClaimName: name, Shared: slices.Contains(in.Claim.Spec.AccessModes, corev1.ReadWriteMany)}
+	volume := in.VolumeOf(workspace)
+	volume.Shared = slices.Contains(in.Claim.Spec.AccessModes, corev1.ReadWriteMany)
+	return Storage{Volume: &volume}
+}
+
+// VolumeOf returns where the namespace's content is, or will be. The Workspace that owns the namespace may be nil.
+func (in StorageFacts) VolumeOf(workspace *omniav1alpha1.Workspace) v1alpha1.WorkspaceVolume {
+	volume := v1alpha1.WorkspaceVolume{ClaimName: VolumeName(in.Namespace)}
 	if workspace != nil && !in.Scoped {
 		volume.Content = path.Join(workspace.Name, in.Namespace)
 	}
-	return Storage{Volume: volume}
+	return volume
 }
 
 // AwaitedStorage is a volume that claims wait for, for this reason.

@@ -58,7 +58,7 @@ func init() {
 		Ended.WithLabelValues(string(cause))
 	}
 	for _, cause := range []v1alpha1.PromotionCause{v1alpha1.CauseAsked, v1alpha1.CauseIdle, v1alpha1.CauseReleased, v1alpha1.CauseFinal,
-		v1alpha1.CauseUndo, v1alpha1.CauseRetry} {
+		v1alpha1.CauseUndo, v1alpha1.CauseRetry, v1alpha1.CauseApproval, v1alpha1.CauseRejection, v1alpha1.CausePush} {
 		for _, phase := range []v1alpha1.PromotionPhase{v1alpha1.PromotionCompleted, v1alpha1.PromotionRefused, v1alpha1.PromotionFailed} {
 			Promotions.WithLabelValues(string(cause), string(phase))
 		}

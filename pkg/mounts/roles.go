@@ -122,10 +122,11 @@ func checkAlone(role omniav1alpha1.MountRole) error {
 	case strings.Count(role.Path, idSegment) != 1 || strings.Count(role.Path, userSegment) > 1 || slices.ContainsFunc(segments, hasBraces):
 		return fmt.Errorf("path %q must have exactly one whole segment {id}, at most one {user}, and no other braces", role.Path)
 	}
-	return checkPath(role.Path)
+	return CheckPath(role.Path)
 }
 
-func checkPath(p string) error {
+// CheckPath checks the path of a role or a project, which must stay out of the reserved directories.
+func CheckPath(p string) error {
 	if !fs.ValidPath(p) || p == "." || len(p) > maxPathLength || strings.ContainsFunc(p, unicode.IsControl) {
 		return fmt.Errorf("path %q must be relative, of at most %d bytes, and without ., .., empty segments or control characters", p, maxPathLength)
 	}
@@ -156,7 +157,7 @@ func (r Roles) CheckSandbox(sandbox omniav1alpha1.RegistrySandbox) error {
 	if sandbox.TargetPath == "" {
 		return nil
 	}
-	if err := cmp.Or(checkPath(sandbox.TargetPath), r.checkApart(sandbox.TargetPath)); err != nil {
+	if err := cmp.Or(CheckPath(sandbox.TargetPath), r.checkApart(sandbox.TargetPath)); err != nil {
 		return fmt.Errorf("targetPath: %w", err)
 	}
 	return nil

@@ -24,7 +24,7 @@ import (
 // maxAgents is how many Agents a namespace may have. Kubernetes enforces no quota on an aggregated group.
 const maxAgents = 200
 
-// Storage serves the four kinds.
+// Storage serves the four kinds that govern AgentSessions.
 type Storage struct {
 	Agents, Tiers, Policies, Revocations *genericregistry.Store
 

@@ -1,5 +1,6 @@
-// Package governance is the registry of the four kinds that govern AgentSessions: Agents, TrustTiers, SovereigntyPolicies and AgentRevocations. It
-// refuses to judge a session: pkg/agentsession does.
+// Package governance is the registry of the kinds that only state rules. Agents, TrustTiers, SovereigntyPolicies and
+// AgentRevocations govern AgentSessions, and pkg/agentsession applies them. SandboxProjects govern promotions, and
+// pkg/lifecycle applies them.
 package governance
 
 import (
@@ -26,7 +27,7 @@ type object interface {
 	metav1.ObjectMetaAccessor
 }
 
-// kind is what the four differ in.
+// kind is what the kinds differ in.
 type kind[T object] struct {
 	plural, singular      string
 	namespaced, immutable bool

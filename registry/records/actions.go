@@ -15,7 +15,7 @@ import (
 
 // Undo gives projectversions/{name}/undo: a promotion whose changes are those of the version, backwards.
 func (v *Versions) Undo() *PromoteREST {
-	return v.actionOn(func(version *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
+	return v.actionOn("undo", func(version *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
 		if !lifecycle.Undoable(version) || version.DeletionTimestamp != nil {
 			return v1alpha1.ProjectVersionSpec{}, refuse(v1alpha1.StatusReasonNotUndoable, version.Name,
 				"%s: name a Completed version that has changed files", standing(version))
@@ -26,7 +26,7 @@ func (v *Versions) Undo() *PromoteREST {
 
 // Retry gives projectversions/{name}/retry: another promotion of the same directory, whose claim may have ended.
 func (v *Versions) Retry() *PromoteREST {
-	return v.actionOn(func(version *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
+	return v.actionOn("retry", func(version *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
 		if !lifecycle.Retriable(version) || version.DeletionTimestamp != nil {
 			return v1alpha1.ProjectVersionSpec{}, refuse(v1alpha1.StatusReasonNotRetriable, version.Name,
 				"%s: name a promotion of a sandbox's work that Failed, "+
@@ -34,6 +34,7 @@ func (v *Versions) Retry() *PromoteREST {
 		}
 		spec := following(version, v1alpha1.CauseRetry)
 		spec.Directory, spec.ClaimRef, spec.RequestedBy = version.Spec.Directory, version.Spec.ClaimRef, version.Spec.RequestedBy
+		spec.AgentRuntime = version.Spec.AgentRuntime
 		spec.Exclude = version.Spec.Exclude // what was meant to stay out does, unless the retry says something else
 		return spec, nil
 	})
@@ -49,8 +50,9 @@ func standing(version *v1alpha1.ProjectVersion) string {
 	return fmt.Sprintf("ProjectVersion %s is %s (%s)", version.Name, printing.Phase(string(version.Status.Phase), version.DeletionTimestamp), version.Status.Message)
 }
 
-func (v *Versions) actionOn(describe func(*v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error)) *PromoteREST {
-	return v.Action(func(ctx context.Context, name string, uid types.UID) (Source, error) {
+func (v *Versions) actionOn(subresource string,
+	describe func(*v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error)) *PromoteREST {
+	return v.Action(subresource, func(ctx context.Context, name string, uid types.UID) (Source, error) {
 		hub, err := v.get(ctx, name)
 		if err != nil {
 			return Source{}, err
@@ -62,6 +64,9 @@ func (v *Versions) actionOn(describe func(*v1alpha1.ProjectVersion) (v1alpha1.Pr
 		if err := v1alpha1.Convert_sandbox_ProjectVersion_To_v1alpha1_ProjectVersion(hub, version, nil); err != nil {
 			return Source{}, fmt.Errorf("converting a ProjectVersion: %w", err)
 		}
-		return Source{hub.UID, func() (v1alpha1.ProjectVersionSpec, error) { return describe(version) }}, nil
+		return Source{UID: hub.UID, Describe: func() (v1alpha1.ProjectVersionSpec,
+			error) {
+			return describe(version)
+		}}, nil
 	})
 }

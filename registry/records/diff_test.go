@@ -27,19 +27,35 @@ func (*failure) Object(int, runtime.Object) {}
 
 func (f *failure) Error(err error) { f.err = err }
 
-// diff calls the subresource for somebody who may create only that subresource. Time passes only if the pod offers no diff.
-func (r *replica) diff(ctx context.Context, version, may string, offered bool) (string, error) {
-	served := r.versions.Diff(authorizer.AuthorizerFunc(func(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-		if a.GetVerb() == "create" && a.GetSubresource() == may {
+func mayCreate(subresource string) authorizer.Authorizer {
+	return authorizer.AuthorizerFunc(func(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string,
+		error) {
+		if a.GetVerb() == "create" && a.GetSubresource() == subresource {
 			return authorizer.DecisionAllow, "", nil
 		}
 		return authorizer.DecisionNoOpinion, "", nil
-	}), nil, nil)
-	served.fetch = func(context.Context, *sandbox.ProjectVersion) (io.ReadCloser, error) {
+	})
+}
+
+type fakePod struct {
+	podConn
+	io.Reader
+}
+
+func (p *fakePod) Read(into []byte) (int, error) { return p.Reader.Read(into) }
+
+func (*fakePod) Close() error { return nil }
+
+// diff calls the subresource for somebody who may create only that subresource. Time passes only if the pod offers no
+// diff.
+func (r *replica) diff(ctx context.Context, version, may string, offered bool) (string, error) {
+	r.versions.Authorizer = mayCreate(may)
+	served, _ := r.versions.Relays(nil, nil)
+	served.dial = func(context.Context, *sandbox.ProjectVersion) (podConn, error) {
 		if !offered {
 			return nil, errNoOfferYet
 		}
-		return io.NopCloser(strings.NewReader("the diff")), nil
+		return &fakePod{Reader: strings.NewReader("the diff")}, nil
 	}
 	refused, answer := &failure{}, httptest.NewRecorder()
 	handler, err := served.Connect(ctx, version, nil, refused)

@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -22,6 +23,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
@@ -34,11 +36,13 @@ const (
 	auditVersion = "sandbox.omnia/project-version"
 )
 
-// Source is the claim or the version that the URL of a sync, an undo or a retry names.
+// Source is the claim, the version or the project that the URL of a request for a promotion names.
 type Source struct {
 	UID types.UID
 	// Describe gives what a new promotion of it is, or refuses one.
 	Describe func() (v1alpha1.ProjectVersionSpec, error)
+	// Project is set for a SandboxProject, to which its versions do not refer.
+	Project string
 }
 
 // SourceFinder reads the source of this name, if the caller may use it. uid must be its UID, unless it is empty.
@@ -46,12 +50,15 @@ type SourceFinder func(ctx context.Context, name string, uid types.UID) (Source,
 
 // PromoteREST serves a subresource that starts a promotion and waits for its end.
 type PromoteREST struct {
-	versions *Versions
-	find     SourceFinder
+	versions    *Versions
+	subresource string
+	find        SourceFinder
 }
 
-// Action gives the subresource that promotes such sources.
-func (v *Versions) Action(find SourceFinder) *PromoteREST { return &PromoteREST{v, find} }
+// Action returns the subresource that promotes such sources.
+func (v *Versions) Action(subresource string, find SourceFinder) *PromoteREST {
+	return &PromoteREST{v, subresource, find}
+}
 
 var _ rest.NamedCreater = &PromoteREST{}
 
@@ -60,7 +67,7 @@ func (*PromoteREST) New() runtime.Object { return &sandbox.SandboxSync{} }
 func (*PromoteREST) Destroy() {} // the main resource destroys the store
 
 func (r *PromoteREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
-	body, err := checkBody(ctx, name, obj, admit)
+	body, err := checkBody(ctx, r.subresource, name, obj, admit)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +97,8 @@ func (r *PromoteREST) Create(ctx context.Context, name string, obj runtime.Objec
 }
 
 // checkBody validates the body, and then sends it through admission.
-func checkBody(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc) (*sandbox.SandboxSync, error) {
+func checkBody(ctx context.Context, subresource, name string, obj runtime.Object,
+	admit rest.ValidateObjectFunc) (*sandbox.SandboxSync, error) {
 	body, ok := obj.(*sandbox.SandboxSync)
 	if !ok {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxSync", obj))
@@ -98,7 +106,14 @@ func checkBody(ctx context.Context, name string, obj runtime.Object, admit rest.
 	if err := refusal.OtherName("SandboxSync", body.Name, name); err != nil {
 		return nil, err
 	}
-	if errs := validation.ValidateSandboxSync(body); len(errs) > 0 {
+	if access.CallerOf(ctx).Grant != nil {
+		return nil, apierrors.NewForbidden(sandbox.Resource(versionKind.plural), "",
+			errors.New("a sandbox's token does not give access to proposals: use your own token or key"))
+	}
+	if subresource == "review" {
+		body.Spec.Preview = true
+	}
+	if errs := validation.ValidateSandboxSyncFor(subresource, body); len(errs) > 0 {
 		return nil, apierrors.NewInvalid(sandbox.Kind("SandboxSync"), name, errs)
 	}
 	if admit == nil {
@@ -113,16 +128,24 @@ func (v *Versions) start(ctx context.Context, source Source, how *sandbox.Sandbo
 	if err != nil {
 		return nil, err
 	}
-	spec.Preview, spec.Expect, spec.Conflicts = how.Preview, how.Expect, cmp.Or(v1alpha1.ConflictPolicy(how.Conflicts), v1alpha1.ConflictsRefuse)
-	spec.Diff = how.Diff
+	spec.PromotionOptions = v1alpha1.PromotionOptions{
+		Preview: spec.Preview || how.Preview, Expect: how.Expect, Exclude: spec.Exclude,
+		Conflicts: cmp.Or(v1alpha1.ConflictPolicy(how.Conflicts), v1alpha1.ConflictsRefuse),
+		Paths:     how.Paths, Reason: how.Reason, IncludeDeclined: how.IncludeDeclined,
+	}
 	if len(how.Exclude) > 0 {
 		spec.Exclude = how.Exclude
+	}
+	spec.Diff = how.Diff
+	spec.Patch = how.Patch
+	if spec.Approved, err = v.checkApprover(ctx, &spec); err != nil {
+		return nil, err
 	}
 	if caller, ok := request.UserFrom(ctx); ok {
 		spec.Caller = caller.GetName()
 	}
 	for ctx = v.own(ctx); ; {
-		existing, err := v.listIfRoom(ctx)
+		existing, err := v.listIfRoom(ctx, &spec)
 		if err != nil {
 			return nil, err
 		}
@@ -140,9 +163,9 @@ func (v *Versions) start(ctx context.Context, source Source, how *sandbox.Sandbo
 	}
 }
 
-// listIfRoom lists the namespace's versions, unless it may have no more.
-func (v *Versions) listIfRoom(ctx context.Context) ([]v1alpha1.ProjectVersion, error) {
-	obj, err := v.List(ctx, &internalversion.ListOptions{})
+// All lists the versions of the namespace of ctx.
+func (v *Versions) All(ctx context.Context) ([]v1alpha1.ProjectVersion, error) {
+	obj, err := v.List(v.own(ctx), &internalversion.ListOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -150,26 +173,49 @@ func (v *Versions) listIfRoom(ctx context.Context) ([]v1alpha1.ProjectVersion, e
 	if err := v1alpha1.Convert_sandbox_ProjectVersionList_To_v1alpha1_ProjectVersionList(obj.(*sandbox.ProjectVersionList), &all, nil); err != nil {
 		return nil, fmt.Errorf("converting ProjectVersions: %w", err)
 	}
-	inLine := 0
-	for i := range all.Items {
-		if version := &all.Items[i]; !version.Status.Phase.Ended() && version.Spec.Cause != v1alpha1.CauseFinal {
+	return all.Items, nil
+}
+
+// listIfRoom lists the namespace's versions, unless it may have no further one like this. Proposals have a limit of
+// their own. Their reviews and decisions are counted apart, so that no agent can crowd them out.
+func (v *Versions) listIfRoom(ctx context.Context, next *v1alpha1.ProjectVersionSpec) ([]v1alpha1.ProjectVersion,
+	error) {
+	all, err := v.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var counted, inLine int
+	for i := range all {
+		version := &all[i]
+		if version.Status.Proposal != nil || lifecycle.IsOfProposal(&version.Spec) != lifecycle.IsOfProposal(next) {
+			continue
+		}
+		counted++
+		if !version.Status.Phase.Ended() && version.Spec.Cause != v1alpha1.CauseFinal {
 			inLine++
 		}
 	}
-	if inLine >= maxInLine || len(all.Items) >= maxVersions {
+	if inLine >= maxInLine || counted >= maxVersions {
 		return nil, refuse(v1alpha1.StatusReasonMaxPromotions, "", "the namespace has %d ProjectVersions (at most %d), of which %d are waiting (at most %d): "+
-			"try again later; kubectl get pver says what they wait for, and which can be deleted", len(all.Items), maxVersions, inLine, maxInLine)
+			"try again later; kubectl get pver says what they wait for, "+
+			"and which can be deleted", counted, maxVersions, inLine, maxInLine)
 	}
-	return all.Items, nil
+	return all, nil
 }
 
 // startedFrom reads a version that an earlier call has started. One of another source does not exist for the caller, who may have no right to read it.
 func (v *Versions) startedFrom(ctx context.Context, source Source, name string) (*sandbox.ProjectVersion, error) {
 	version, err := v.get(ctx, name)
-	if err == nil && claimOf(version).UID != source.UID && ptr.Deref(version.Spec.Of, sandbox.VersionReference{}).UID != source.UID {
+	if err != nil {
+		return nil, err
+	}
+	transfers := version.Spec.Project == source.Project &&
+		lifecycle.IsTransfer(v1alpha1.PromotionCause(version.Spec.Cause))
+	if !transfers && claimOf(version).UID != source.UID &&
+		ptr.Deref(version.Spec.Of, sandbox.VersionReference{}).UID != source.UID {
 		return nil, apierrors.NewNotFound(v.DefaultQualifiedResource, name)
 	}
-	return version, err
+	return version, nil
 }
 
 // refuse makes a refusal about a ProjectVersion.

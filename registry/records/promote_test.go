@@ -25,10 +25,11 @@ import (
 
 // sync promotes into the project that the URL names, from a claim whose UID is that name too.
 func (r *replica) sync() *PromoteREST {
-	return r.versions.Action(func(_ context.Context, name string, _ types.UID) (Source, error) {
-		return Source{types.UID(name), func() (v1alpha1.ProjectVersionSpec, error) {
+	return r.versions.Action("sync", func(_ context.Context, name string, _ types.UID) (Source, error) {
+		return Source{UID: types.UID(name), Describe: func() (v1alpha1.ProjectVersionSpec, error) {
 			return v1alpha1.ProjectVersionSpec{
-				Project: name, Cause: v1alpha1.CauseAsked, Directory: "sandboxes/box", Volume: v1alpha1.WorkspaceVolume{ClaimName: "content"},
+				Project: name, Cause: v1alpha1.CauseAsked, AgentRuntime: "agent", Directory: "sandboxes/box",
+				Volume:   v1alpha1.WorkspaceVolume{ClaimName: "content"},
 				ClaimRef: &v1alpha1.ClaimReference{UID: types.UID(name)},
 			}, nil
 		}}, nil
@@ -188,6 +189,7 @@ func TestRetryAndUndo_FollowTheirVersion(t *testing.T) {
 
 	undo := r.starts(r.versions.Undo(), r.ends(retry.Name, "Completed", 1), asked{PromotionOptions: how})
 	want.Number, want.Cause, want.Directory, want.ClaimRef, want.Of = 3, sandbox.CauseUndo, "", nil, &sandbox.VersionReference{Name: retry.Name, UID: retry.UID}
+	want.AgentRuntime = ""
 	assert.Equal(t, want, undo.Spec)
 	assert.Equal(t, undo.UID, r.starts(r.versions.Undo(), retry.Name, asked{Version: undo.Name}).UID)
 

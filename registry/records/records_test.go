@@ -24,6 +24,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -42,6 +43,7 @@ type replica struct {
 	clock       *clocktesting.FakeClock
 	directories *Directories
 	versions    *Versions
+	projects    lifecycle.Projects
 }
 
 func newReplica(t *testing.T, store *registrytest.Store) *replica {
@@ -53,7 +55,9 @@ func newReplica(t *testing.T, store *registrytest.Store) *replica {
 	r.directories, err = NewDirectories(store.Scheme, store, client, 10)
 	require.NoError(t, err)
 	t.Cleanup(r.directories.Destroy)
-	r.versions, err = NewVersions(store.Scheme, store, r.clock)
+	r.versions, err = NewVersions(store.Scheme, store, r.clock, Surroundings{
+		Projects: func(context.Context) (lifecycle.Projects, error) { return r.projects, nil },
+	})
 	require.NoError(t, err)
 	t.Cleanup(r.versions.Destroy)
 	require.Eventually(t, func() bool { return r.directories.ReadinessCheck() == nil && r.versions.ReadinessCheck() == nil }, patience, time.Millisecond)

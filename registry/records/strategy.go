@@ -1,5 +1,6 @@
 // Package records is the registry of the kinds that only the server writes. Two record what lies on a workspace volume: WorkspaceDirectories (directory.go)
-// and ProjectVersions (version.go), with the actions that start a promotion (promote.go, actions.go). ConnectionSessions (session.go) record who has signed
+// and ProjectVersions (version.go), with the actions that start a promotion (promote.go, actions.go, proposals.go,
+// transfer.go). ConnectionSessions (session.go) record who has signed
 // in, SandboxSnapshots (snapshot.go) what the snapshot store holds, and SandboxBuilds (build.go) what is to become one.
 // The package refuses to touch a file, which controller/workspace has done, and to open a session.
 package records

@@ -6,12 +6,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/registry/generic"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
 )
 
@@ -25,14 +28,19 @@ var versionKind = kind[*sandbox.ProjectVersion]{
 	validateUpdate: validation.ValidateProjectVersionUpdate,
 	instead:        "promote through sandboxclaims/{name}/sync, or undo or retry a version",
 	selectable: func(v *sandbox.ProjectVersion) fields.Set {
-		return fields.Set{"spec.project": v.Spec.Project, "spec.claimRef.name": claimOf(v).Name, "status.phase": string(v.Status.Phase)}
+		return fields.Set{
+			"spec.project": v.Spec.Project, "spec.claimRef.name": claimOf(v).Name,
+			"status.phase":          string(v.Status.Phase),
+			"status.proposal.state": string(ptr.Deref(v.Status.Proposal, sandbox.ProposalStatus{}).State),
+		}
 	},
 	columns: []metav1.TableColumnDefinition{
 		printing.NameColumn,
 		{Name: "Project", Type: "string", Description: "The project's directory."},
-		{Name: "Cause", Type: "string", Description: "Asked, Idle, Released, Final, Undo or Retry; Preview if it only reports what would change."},
+		{Name: "Cause", Type: "string", Description: "What triggered it; Preview if it only reports what would " +
+			"change."},
 		{Name: "Phase", Type: "string", Description: "Waiting, Running, Completed, Refused or Failed."},
-		{Name: "Reason", Type: "string", Description: "What it waits for, or how it ended."},
+		{Name: "Reason", Type: "string", Description: "What it waits for, or how it ended; for a proposal, its state."},
 		{Name: "Added", Type: "integer", Description: "How many files are new."},
 		{Name: "Changed", Type: "integer", Description: "How many files are replaced."},
 		{Name: "Removed", Type: "integer", Description: "How many files are removed."},
@@ -43,11 +51,15 @@ var versionKind = kind[*sandbox.ProjectVersion]{
 	},
 	cells: func(v *sandbox.ProjectVersion, age string) []any {
 		status, cause := &v.Status, string(v.Spec.Cause)
-		if v.Spec.Preview {
+		if v.Spec.Preview && cause != string(v1alpha1.CausePull) {
 			cause = "Preview"
 		}
+		reason := status.Reason
+		if status.Proposal != nil && reason == v1alpha1.ReasonProposed {
+			reason = "Proposal" + string(status.Proposal.State)
+		}
 		return []any{
-			v.Name, v.Spec.Project, cause, printing.Phase(string(status.Phase), v.DeletionTimestamp), status.Reason,
+			v.Name, v.Spec.Project, cause, printing.Phase(string(status.Phase), v.DeletionTimestamp), reason,
 			status.Added, status.Changed, status.Removed, status.Conflicts, age, claimOf(v).Name, status.Message,
 		}
 	},
@@ -61,14 +73,23 @@ func claimOf(v *sandbox.ProjectVersion) sandbox.ClaimReference {
 type Versions struct {
 	*REST
 	waits
+	Surroundings
 }
 
-func NewVersions(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, clock clock.Clock) (*Versions, error) {
+// Surroundings is what the actions on versions need to know. The functions are for the namespace of their context.
+type Surroundings struct {
+	Authorizer  authorizer.Authorizer
+	Projects    func(context.Context) (lifecycle.Projects, error)
+	VolumeFacts func(context.Context) (lifecycle.StorageFacts, error)
+}
+
+func NewVersions(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, clock clock.Clock,
+	in Surroundings) (*Versions, error) {
 	served, err := newREST(scheme, getter, versionKind)
 	if err != nil {
 		return nil, err
 	}
-	return &Versions{served, newWaits(clock)}, nil
+	return &Versions{served, newWaits(clock), in}, nil
 }
 
 func (v *Versions) get(ctx context.Context, name string) (*sandbox.ProjectVersion, error) {

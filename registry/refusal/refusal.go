@@ -77,6 +77,11 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonNotUndoable:          http.StatusConflict,
 	v1alpha1.StatusReasonNotRetriable:         http.StatusConflict,
 	v1alpha1.StatusReasonMaxPromotions:        http.StatusTooManyRequests,
+
+	v1alpha1.StatusReasonProjectProtected:    http.StatusForbidden,
+	v1alpha1.StatusReasonMaxProposals:        http.StatusForbidden,
+	v1alpha1.StatusReasonApprovalNotRequired: http.StatusConflict,
+	v1alpha1.StatusReasonNotPending:          http.StatusConflict,
 }
 
 // New makes an error with one of v1alpha1's reasons. claim is the claim's name, or empty.

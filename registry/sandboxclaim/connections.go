@@ -40,6 +40,9 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 		env.FullRootRefusal = a.fullRootRefusal()
 	}
 	asked := lifecycle.RequestOf(versionedClaim(fresh))
+	if env.Projects, err = a.workspaces.projectsFor(ctx, a.req.name, asked); err != nil {
+		return nil, nil, err
+	}
 	if !asked.Settings.NoNetwork {
 		asked.Connections = connections.Resolve(class, a.terms.owner, a.req.sandbox)
 	}

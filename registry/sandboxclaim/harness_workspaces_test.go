@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation/delegationtest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -38,7 +39,9 @@ func (w *world) newWorkspaces(client *txn.Client) Workspaces {
 	directories, err := records.NewDirectories(w.etcd.Scheme, options{w.etcd, &w.recordReads}, client, maxDirectories)
 	require.NoError(w.t, err)
 	w.t.Cleanup(directories.Destroy)
-	versions, err := records.NewVersions(w.etcd.Scheme, w.etcd, w.clock)
+	versions, err := records.NewVersions(w.etcd.Scheme, w.etcd, w.clock, records.Surroundings{
+		Projects: func(context.Context) (lifecycle.Projects, error) { return w.projects, nil },
+	})
 	require.NoError(w.t, err)
 	w.t.Cleanup(versions.Destroy)
 	require.Eventually(w.t, func() bool { return directories.ReadinessCheck() == nil && versions.ReadinessCheck() == nil }, patience, time.Millisecond)

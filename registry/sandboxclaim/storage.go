@@ -69,6 +69,8 @@ type Storage struct {
 	Touch   *TouchREST
 	Release *ReleaseREST
 	Sync    *records.PromoteREST
+	Propose *records.PromoteREST
+	Outcome *records.OutcomeREST
 	Proxy   *ProxyREST
 	Search  *SearchREST
 	Preview *PreviewREST
@@ -150,6 +152,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 		claims: writes, callers: callers, classes: cfg.Classes, sandboxes: cfg.Sandboxes,
 		snapshots: cfg.Snapshots, builds: cfg.Builds,
 	}
+	syncs := syncing{writes, callers, cfg.Workspaces}
 	return &Storage{
 		Claims: &REST{store},
 		Status: &status.REST{Store: &statusStore},
@@ -161,7 +164,9 @@ func NewStorage(cfg Config) (*Storage, error) {
 		Enrol: &EnrolREST{
 			claims: writes, callers: callers, classes: cfg.Classes, connections: cfg.Connections, keys: cfg.Keys, waiters: waiters, defaultClass: cfg.EnrolmentClass,
 		},
-		Sync:    cfg.Workspaces.Versions.Action(syncing{writes, callers, cfg.Workspaces}.source),
+		Sync:    cfg.Workspaces.Versions.Action("sync", syncs.source),
+		Propose: cfg.Workspaces.Versions.Action("propose", syncs.proposal),
+		Outcome: cfg.Workspaces.Versions.Outcome(syncs.mayActFor),
 		Touch:   touch,
 		Search:  &SearchREST{claims: writes, callers: callers, sandboxes: cfg.Sandboxes},
 		Preview: &PreviewREST{claims: writes, touch: touch},

@@ -8,6 +8,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -33,6 +34,50 @@ func (s syncing) source(ctx context.Context, name string, uid types.UID) (record
 		return records.Source{}, err
 	}
 	return records.Source{UID: claim.UID, Describe: func() (v1alpha1.ProjectVersionSpec, error) { return s.describe(ctx, versionedClaim(claim)) }}, nil
+}
+
+// proposal is the records.SourceFinder of sandboxclaims/{name}/propose. That is a sync which is refused if it would
+// change the project at once, so callers of the gateway may use it.
+func (s syncing) proposal(ctx context.Context, name string, uid types.UID) (records.Source, error) {
+	source, err := s.source(ctx, name, uid)
+	describe := source.Describe
+	source.Describe = func() (v1alpha1.ProjectVersionSpec, error) {
+		spec, err := describe()
+		if err != nil {
+			return spec, err
+		}
+		projects, err := s.workspaces.Versions.Projects(ctx)
+		if err == nil && projects.RulesFor(spec.Project).Guard == nil {
+			err = refusal.New(v1alpha1.StatusReasonApprovalNotRequired, name,
+				"changes to %s need no approval, and are "+
+					"promoted when the sandbox ends: create a SandboxProject with requireApproval for that "+
+					"path", spec.Project)
+		}
+		return spec, err
+	}
+	return source, err
+}
+
+func (s syncing) mayActFor(ctx context.Context, runtime string) error {
+	_, err := s.callers.authorizeEvenIfGone(ctx, request.NamespaceValue(ctx), runtime)
+	return err
+}
+
+// projectsFor reads the projects that can affect a new claim. It refuses the claim if too many proposals are waiting.
+func (w Workspaces) projectsFor(ctx context.Context, claim string, asked lifecycle.Request) (lifecycle.Projects,
+	error) {
+	if !asked.NeedsProjects() {
+		return nil, nil
+	}
+	projects, err := w.Versions.Projects(ctx)
+	if err != nil || v1alpha1.IsConfiguredRole(asked.Mount.Role) || projects.RulesFor(asked.TargetPath).Guard == nil {
+		return projects, err
+	}
+	versions, err := w.Versions.All(ctx)
+	if why := projects.TooManyProposals(asked.TargetPath, versions); why != "" {
+		return nil, refusal.New(v1alpha1.StatusReasonMaxProposals, claim, "%s", why)
+	}
+	return projects, err
 }
 
 func (s syncing) describe(ctx context.Context, claim *v1alpha1.SandboxClaim) (_ v1alpha1.ProjectVersionSpec, err error) {

@@ -44,7 +44,8 @@ func TestSync_PromotesTheSandboxsDirectory_WhateverTheClaimsStatusSays(t *testin
 	version, err := w.Acquire.workspaces.Versions.Get(w.agent(), name, &metav1.GetOptions{})
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.ProjectVersionSpec{
-		Project: "projects/x", Number: 1, Cause: sandbox.CauseAsked, Directory: "sandboxes/box", Caller: "system:serviceaccount:agents:my-agent-facade",
+		Project: "projects/x", Number: 1, Cause: sandbox.CauseAsked, AgentRuntime: "my-agent",
+		Directory: "sandboxes/box", Caller: "system:serviceaccount:agents:my-agent-facade",
 		Volume:           sandbox.WorkspaceVolume{ClaimName: "content", Content: "team/agents"},
 		ClaimRef:         &sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID},
 		PromotionOptions: sandbox.PromotionOptions{Conflicts: sandbox.ConflictsRefuse},

@@ -49,6 +49,12 @@ spec:
             - sandboxclaims/sync
             - projectversions/undo
             - projectversions/retry
+            - sandboxclaims/propose
+            - projectversions/review
+            - projectversions/approve
+            - projectversions/reject
+            - sandboxprojects/push
+            - sandboxprojects/pull
           verbs: [create]
           namespaces: ["*"]
         - apiGroups: [sandbox.omnia]

@@ -16,7 +16,7 @@ rules:
     resources: [workspacedirectories, projectversions, connections, connections/status, connectionsessions, agents, agentsessions, agentsessions/status]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxkeys, sandboxsnapshots, sandboxbuilds]
+    resources: [sandboxkeys, sandboxsnapshots, sandboxbuilds, sandboxprojects]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxes/scale, sandboxpools/scale]
@@ -48,7 +48,7 @@ metadata:
     app.kubernetes.io/part-of: omnia-sandboxes
 rules:
   - apiGroups: [sandbox.omnia]
-    resources: [sandboxclaims, sandboxes, sandboxpools, sandboxclasses, clustersandboxclasses, connections, agents, agentsessions]
+    resources: [sandboxclaims, sandboxes, sandboxpools, sandboxclasses, clustersandboxclasses, connections, agents, agentsessions, sandboxprojects]
     verbs: [get, list, watch]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims]
@@ -64,6 +64,9 @@ rules:
     resources: [sandboxclaims/snapshot, sandboxsnapshots/search, sandboxsnapshots/remove]
     verbs: [create]
   - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/propose, projectversions/outcome]
+    verbs: [create]
+  - apiGroups: [sandbox.omnia]
     resources: [sandboxbuilds/start, sandboxbuilds/progress]
     verbs: [create]
   # The files that a build copies.
@@ -74,8 +77,9 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [workspacedirectories, projectversions, connectionsessions, sandboxsnapshots, sandboxbuilds]
     verbs: [get, list, watch, delete]
+  # It may read proposals and projects, but not approve. If a project requires approval, so does an undo.
   - apiGroups: [sandbox.omnia]
-    resources: [projectversions/undo, projectversions/retry]
+    resources: [projectversions/undo, projectversions/retry, projectversions/review, projectversions/proxy, sandboxprojects/pull]
     verbs: [create]
   # The server gives a diff only to the user who requested the preview.
   - apiGroups: [sandbox.omnia]
@@ -99,6 +103,40 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
+---
+# For people who decide what reaches the projects of a namespace: bind it there, and never to an agent's ServiceAccount.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: omnia-sandboxes:approver
+  labels:
+    app.kubernetes.io/part-of: omnia-sandboxes
+rules:
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxprojects, projectversions]
+    verbs: [get, list, watch]
+  - apiGroups: [sandbox.omnia]
+    resources: [projectversions/review, projectversions/approve, projectversions/reject, projectversions/undo]
+    verbs: [create]
+  - apiGroups: [sandbox.omnia]
+    resources: [projectversions/diff]
+    verbs: [get]
+  # The files travel through proxy, which the server opens only to the user who requested the push or the pull.
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxprojects/push, sandboxprojects/pull, projectversions/proxy]
+    verbs: [create]
+---
+# For whoever may set the rules of a namespace's projects. No other role includes it, because it can lift the need for approval.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: omnia-sandboxes:project-editor
+  labels:
+    app.kubernetes.io/part-of: omnia-sandboxes
+rules:
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxprojects]
+    verbs: [get, list, watch, create, update, patch, delete]
 ---
 # For whoever may choose what the sandboxes of a namespace run and reach. It is no part of edit, because an image is what an agent can do.
 # A Connection also takes get on each Secret that it names.
@@ -168,6 +206,9 @@ rules:
     verbs: [create]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclaims/snapshot, sandboxsnapshots/search, sandboxsnapshots/remove]
+    verbs: [create]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/propose, projectversions/outcome]
     verbs: [create]
   - apiGroups: [sandbox.omnia]
     resources: [sandboxbuilds/start, sandboxbuilds/progress]

@@ -266,6 +266,15 @@ spec:
             description: >-
               An agent's work is not in its project, and is kept for seven days. This alert ends after an hour, even if nobody
               has retried. kubectl get pver -A -o wide says why: docs/promotion.md, "Retry".
+        - alert: SandboxProposalsExpiring
+          expr: sum by (project_namespace, project) (sandbox_omnia_proposals_pending{expiring="true"}) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value | humanize }} proposals for {{ $labels.project }} in namespace {{ $labels.project_namespace }} are about to expire"
+            description: >-
+              Their changes are dropped unless somebody approves them. kubectl sandbox review -n {{ $labels.project_namespace }}
+              lists them: docs/approval.md, "Retention and limits".
         - alert: SandboxPromotionsOverdue
           # The pod of a large promotion may run for 15 minutes.
           expr: sum(sandbox_omnia_workspace_overdue{command="promote"}) > 0

@@ -27,6 +27,9 @@ rules:
     resources: [sandboxclaims/snapshot, sandboxsnapshots/search, sandboxsnapshots/remove]
     verbs: [create]
   - apiGroups: [sandbox.omnia]
+    resources: [sandboxclaims/propose, projectversions/outcome]
+    verbs: [create]
+  - apiGroups: [sandbox.omnia]
     resources: [sandboxbuilds/start, sandboxbuilds/progress]
     verbs: [create]
   # The files that a build copies.

@@ -94,7 +94,8 @@ func (r *Reconciler) startPromotion(ctx context.Context, claim *v1alpha1.Sandbox
 		return wait, nil
 	case apierrors.IsAlreadyExists(err): // another promotion has taken its number
 		return setup.Soon, nil
-	case r.refusedFor(claim) >= lifecycle.PromotionWait: // "a failure never blocks the reap"
+	case r.refusedFor(claim) >= lifecycle.PromotionWait && !r.mayNeedApproval(ctx, claim):
+		// "a failure never blocks the reap"
 		metrics.Promotions.WithLabelValues(string(version.Spec.Cause), string(v1alpha1.PromotionFailed)).Inc()
 		r.Events.Tell(setup.Event{
 			Regarding: setup.RuntimeRef(runtime), Related: setup.Ref(claim), Type: corev1.EventTypeWarning, Reason: reasonNotPromoted, Action: setup.ActionDelete,
@@ -104,6 +105,12 @@ func (r *Reconciler) startPromotion(ctx context.Context, claim *v1alpha1.Sandbox
 	default:
 		return 0, fmt.Errorf("promoting the work of claim %s/%s before its end: %w", claim.Namespace, claim.Name, err)
 	}
+}
+
+// mayNeedApproval reports whether the claim's work may have to become a proposal. The claim then stays until it can.
+func (r *Reconciler) mayNeedApproval(ctx context.Context, claim *v1alpha1.SandboxClaim) bool {
+	projects, err := r.Projects(ctx, claim.Namespace)
+	return err != nil || projects.RulesFor(claim.Spec.TargetPath).Guard != nil
 }
 
 // refusedFor counts from the first refusal, and not from the claim's deadline: after an outage, a single refusal would otherwise cost the work.

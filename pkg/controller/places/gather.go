@@ -66,6 +66,12 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 			return err
 		}
 	}
+	needsProjects := func(claim *v1alpha1.SandboxClaim) bool { return lifecycle.RequestOf(claim).NeedsProjects() }
+	if slices.ContainsFunc(unbound, needsProjects) {
+		if places.Projects, err = r.Projects(ctx, namespace); err != nil {
+			return err
+		}
+	}
 	if places.Connections, places.Sessions, err = r.readBound(ctx, namespace, bindings); err != nil {
 		return err
 	}

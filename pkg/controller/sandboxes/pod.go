@@ -66,6 +66,9 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 	if obstacle, err := r.checkFullRoot(ctx, w.sandbox); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
 	}
+	if obstacle, err := r.checkMount(ctx, w.sandbox); err != nil || obstacle.Exists() {
+		return nil, obstacle, err
+	}
 	pod, err := r.buildPod(ctx, w.sandbox)
 	if err != nil {
 		return nil, lifecycle.Obstacle{}, err
@@ -105,6 +108,15 @@ func (r *Reconciler) checkFullRoot(ctx context.Context, s *v1alpha1.Sandbox) (li
 		return lifecycle.Obstacle{}, err
 	}
 	return lifecycle.FullRootNotAllowed(refusal), nil
+}
+
+// checkMount returns an obstacle if the Sandbox edits a project in place that has begun to require approval.
+func (r *Reconciler) checkMount(ctx context.Context, s *v1alpha1.Sandbox) (lifecycle.Obstacle, error) {
+	if !lifecycle.EditsInPlace(s) {
+		return lifecycle.Obstacle{}, nil
+	}
+	projects, err := r.Projects(ctx, s.Namespace)
+	return projects.ObstacleTo(s), err
 }
 
 // awaitVariables keeps a new pod from running commands without the variables of its claim, if that has any.

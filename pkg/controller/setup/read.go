@@ -135,3 +135,12 @@ func (c Clusters) PodEvents(ctx context.Context, namespace string, pod client.Ma
 func Refused(err error) bool {
 	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 }
+
+// Projects lists the SandboxProjects of a namespace. It reads live, because a rule holds from the moment it is stored.
+func (c Clusters) Projects(ctx context.Context, namespace string) (lifecycle.Projects, error) {
+	var projects v1alpha1.SandboxProjectList
+	if err := c.Own.Live.List(ctx, &projects, client.InNamespace(namespace)); err != nil {
+		return nil, fmt.Errorf("listing the SandboxProjects of namespace %s: %w", namespace, err)
+	}
+	return projects.Items, nil
+}

@@ -1,10 +1,12 @@
 package workspace
 
 import (
+	"strconv"
 	"time"
 
 	"k8s.io/component-base/metrics"
 	"k8s.io/component-base/metrics/legacyregistry"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
@@ -31,7 +33,10 @@ var (
 		"Directories of sandboxes, sessions and promotions that no object owns, as each namespace's last removal found them. They are never removed.", nil, nil, metrics.ALPHA, "")
 	overdueDesc = metrics.NewDesc("sandbox_omnia_workspace_overdue",
 		"What has waited for more than five minutes, by command: remove (directories) and promote (ProjectVersions).", []string{"command"}, nil, metrics.ALPHA, "")
-	gauges = setup.NewGauges(unownedDesc, overdueDesc)
+	proposalsDesc = metrics.NewDesc("sandbox_omnia_proposals_pending",
+		"Proposals that wait for a decision, by namespace, by project, and by whether they are about to expire.",
+		[]string{"project_namespace", "project", "expiring"}, nil, metrics.ALPHA, "")
+	gauges = setup.NewGauges(unownedDesc, overdueDesc, proposalsDesc)
 )
 
 func init() {
@@ -68,14 +73,18 @@ func (p *pass) count() {
 	}
 	p.unremoved.Store(unremoved)
 	p.unpromoted.Store(unpromoted)
+	p.countProposals()
 }
 
 // collect sums the figures of all namespaces.
 func (r *Reconciler) collect(set setup.SetGauge) {
 	var unowned, unremoved, unpromoted int64
-	for _, remembered := range r.memories.Range {
+	for namespace, remembered := range r.memories.Range {
 		of := remembered.(*memory)
 		unowned, unremoved, unpromoted = unowned+of.unowned.Load(), unremoved+of.unremoved.Load(), unpromoted+of.unpromoted.Load()
+		for group, count := range ptr.Deref(of.proposals.Load(), nil) {
+			set(proposalsDesc, float64(count), namespace.(string), group.project, strconv.FormatBool(group.expiring))
+		}
 	}
 	set(unownedDesc, float64(unowned))
 	set(overdueDesc, float64(unremoved), task.CommandRemove)

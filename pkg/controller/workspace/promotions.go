@@ -38,18 +38,26 @@ func (p promotions) next(ctx context.Context) (*hostobjects.WorkspaceJob, error)
 			p.requeueIn(setup.Soon)
 			return nil, p.setProgress(ctx, version, progress)
 		}
-		promote := lifecycle.PromotionTask(version, p.Workspaces.Limits)
-		promote.FinishOnly = promote.FinishOnly || p.attempts[attemptKey{p.command(), version.UID}].deaths.Len() >= maxDeaths
-		if version.Spec.Diff {
-			promote.DiffFor = handover.Fingerprint(p.Keys().Oldest().DiffCertificate(string(version.UID)))
-		}
 		// A version that an earlier leader has ended as Failed must not be promoted after all, because the cache lags behind.
+		// Nor may a new rule be missed.
 		live := &v1alpha1.ProjectVersion{}
-		if err := errors.Join(p.Confirm(ctx), client.IgnoreNotFound(p.Own.Live.Get(ctx, client.ObjectKeyFromObject(version), live))); err != nil {
+		confirmErr := p.Confirm(ctx)
+		projects, err := p.Projects(ctx, p.namespace)
+		getErr := client.IgnoreNotFound(p.Own.Live.Get(ctx, client.ObjectKeyFromObject(version), live))
+		if err := errors.Join(confirmErr, err, getErr); err != nil {
 			return nil, fmt.Errorf("confirming that ProjectVersion %s/%s is still to run: %w", p.namespace, version.Name, err)
 		}
 		if live.UID != version.UID || live.Status.Phase.Ended() {
 			continue
+		}
+		p.files.Projects = projects
+		// A refused version gets a pod too, because an earlier pod may have begun to change the project.
+		_, refused := p.files.Refused(version)
+		promote := p.files.PromotionTask(version, p.Workspaces.Limits)
+		promote.FinishOnly = promote.FinishOnly || refused ||
+			p.attempts[attemptKey{p.command(), version.UID}].deaths.Len() >= maxDeaths
+		if version.Spec.Diff || lifecycle.IsTransfer(version.Spec.Cause) {
+			promote.DiffFor = handover.Fingerprint(p.Keys().Oldest().DiffCertificate(string(version.UID)))
 		}
 		return &hostobjects.WorkspaceJob{Command: p.command(), Task: promote, For: []types.UID{version.UID}}, nil
 	}
@@ -114,14 +122,18 @@ func (p promotions) ended(ctx context.Context, pod *corev1.Pod, answer *task.Ans
 	})
 }
 
-// finish ends a version. The claim is written first, so that it is up to date for whoever sees the version end.
+// finish ends a version. The claim and the proposal that it closes are written first, so that they are up to date for
+// whoever sees the version end.
 func (p *pass) finish(ctx context.Context, before *v1alpha1.ProjectVersion, answer task.Answer, changes []task.Change) error {
 	version := before.DeepCopy()
-	lifecycle.SetAnswer(version, answer, changes, p.files.Now)
+	p.files.SetAnswer(version, answer, changes)
 	if version.Spec.Preview {
 		return p.patch(ctx, before, version)
 	}
 	if err := p.noteOnClaim(ctx, version); err != nil {
+		return err
+	}
+	if err := p.closeProposal(ctx, version, answer); err != nil {
 		return err
 	}
 	if err := p.patch(ctx, before, version); err != nil {
@@ -134,10 +146,13 @@ func (p *pass) finish(ctx context.Context, before *v1alpha1.ProjectVersion, answ
 	}
 	metrics.Promotions.WithLabelValues(string(version.Spec.Cause), result).Inc()
 	klog.FromContext(ctx).Info("A promotion has ended", "projectVersion", klog.KObj(version), "phase", status.Phase, "reason", status.Reason)
+	if status.Proposal != nil {
+		p.announce(version)
+	}
 	switch {
 	case result != string(v1alpha1.PromotionCompleted):
 		p.warn(setup.Ref(version), status.Reason, status.Message)
-	case status.Conflicts > 0:
+	case status.Conflicts > 0 && status.ProposedIn == "":
 		p.warn(setup.Ref(version), v1alpha1.ReasonConflicts, status.Message)
 	}
 	return nil

@@ -1,6 +1,6 @@
-// Package workspace has the files of each namespace's workspace volume promoted (promotions.go), removed (removal.go) and checked for links
-// (links.go). It starts short-lived pods for that and reads their answers (pods.go). pkg/lifecycle decides what is due. The package refuses to mount a
-// volume or to open a file: agents name those.
+// Package workspace has the files of each namespace's workspace volume promoted (promotions.go, proposals.go), removed
+// (removal.go) and checked for links (links.go). It starts short-lived pods for that and reads their answers (pods.go).
+// pkg/lifecycle decides what is due. The package never mounts a volume or opens a file, because agents name those.
 //
 // Every task may be run twice, so a new leader needs nothing but the objects. What is kept in memory only says when to try again.
 package workspace
@@ -57,6 +57,7 @@ type memory struct {
 	yieldsUntil time.Time
 	// These are for the metrics.
 	unowned, unremoved, unpromoted atomic.Int64
+	proposals                      atomic.Pointer[map[proposalGroup]int]
 }
 
 // pass is the state of one reconcile. The objects of files belong to the cache, and must not be changed.
@@ -89,7 +90,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		p.forgetAttempts()
 		errs = append(errs, p.tend(ctx, promotions{p}), p.tend(ctx, removal{p}), p.tend(ctx, links{p}))
 	}
-	errs = append(errs, p.deleteOutdated(ctx))
+	errs = append(errs, p.ageProposals(ctx), p.deleteOutdated(ctx))
 	if slices.ContainsFunc(errs, apierrors.IsConflict) {
 		p.requeueIn(setup.Soon)
 	}
@@ -106,16 +107,27 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 // gather reads the namespace's objects, and its volume if that can hold files.
 func (p *pass) gather(ctx context.Context) error {
 	sandboxes, records, versions := &v1alpha1.SandboxList{}, &v1alpha1.WorkspaceDirectoryList{}, &v1alpha1.ProjectVersionList{}
-	for _, list := range []client.ObjectList{sandboxes, records, versions} {
+	projects := &v1alpha1.SandboxProjectList{}
+	for _, list := range []client.ObjectList{sandboxes, records, versions, projects} {
 		if err := p.Own.List(ctx, list, client.InNamespace(p.namespace), client.UnsafeDisableDeepCopy); err != nil {
 			return fmt.Errorf("listing %T in namespace %s: %w", list, p.namespace, err)
 		}
 	}
 	p.files = lifecycle.Files{
-		Sandboxes: setup.Pointers(sandboxes.Items), Records: setup.Pointers(records.Items), Versions: setup.Pointers(versions.Items), Now: p.Clock.Now(),
+		Sandboxes: setup.Pointers(sandboxes.Items), Records: setup.Pointers(records.Items),
+		Versions: setup.Pointers(versions.Items), Projects: projects.Items, Now: p.Clock.Now(),
+	}
+	// A push may be the first to use the volume, which some provisioners bind only for a pod.
+	pushing := slices.ContainsFunc(p.files.NextPromotions(), func(v *v1alpha1.ProjectVersion) bool {
+		return v.Spec.Cause == v1alpha1.CausePush
+	})
+	if pushing {
+		if _, err := volumes.Ensure(ctx, p.Clusters, p.namespace); err != nil {
+			return err
+		}
 	}
 	holdsFiles := func(volume *corev1.PersistentVolumeClaim) bool {
-		return volume != nil && volume.DeletionTimestamp == nil && volume.Spec.VolumeName != ""
+		return volume != nil && volume.DeletionTimestamp == nil && (volume.Spec.VolumeName != "" || pushing)
 	}
 	facts, err := volumes.Read(ctx, p.Host, p.Workspaces, p.namespace)
 	if err == nil && !holdsFiles(facts.Claim) {
@@ -148,7 +160,8 @@ func (p *pass) withoutVolume(ctx context.Context) error {
 			return nil
 		}
 	}
-	gone := task.Answer{Reason: task.ReasonFilesGone, Message: "the workspace volume was deleted, and the project with it"}
+	gone := task.Answer{Reason: task.ReasonFilesGone,
+		Message: "the workspace volume was deleted, and the project with it, or nothing has been written to it yet"}
 	var errs []error
 	for _, version := range p.files.NextPromotions() {
 		errs = append(errs, p.finish(ctx, version, gone, nil))

@@ -40,7 +40,9 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		return core.Pods(pod.Namespace).GetLogs(pod.Name, hostobjects.WorkspaceLog(pod)).Timeout(logTimeout).MaxRetries(0).DoRaw(ctx)
 	}}
 	host, own := to.Host.Cache, to.Own.Cache
-	if err := errors.Join(addIndex(ctx, to), setup.Fill(ctx, own, &v1alpha1.WorkspaceDirectory{}, &v1alpha1.ProjectVersion{})); err != nil {
+	err = errors.Join(addIndex(ctx, to),
+		setup.Fill(ctx, own, &v1alpha1.WorkspaceDirectory{}, &v1alpha1.ProjectVersion{}, &v1alpha1.SandboxProject{}))
+	if err != nil {
 		return err
 	}
 	err = builder.ControllerManagedBy(to.Manager).Named("workspace").WithOptions(to.Options(workers)).
@@ -49,6 +51,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		})).
 		WatchesRawSource(watch(own, func(record *v1alpha1.WorkspaceDirectory) bool { return lifecycle.OnlyFilesLeft(record) })).
 		WatchesRawSource(watch(own, func(*v1alpha1.ProjectVersion) bool { return true })).
+		WatchesRawSource(watch(own, func(*v1alpha1.SandboxProject) bool { return true })).
 		WatchesRawSource(watch(host, func(pod *corev1.Pod) bool { return hostobjects.IsWorkspacePod(pod) })).
 		WatchesRawSource(watch(host, func(volume *corev1.PersistentVolumeClaim) bool {
 			return volume.Name == lifecycle.VolumeName(volume.Namespace)

@@ -105,7 +105,7 @@ func (w *world) execute(container corev1.Container) (task.Answer, task.Details) 
 	w.Helper()
 	require.Equal(w, "--volume="+container.VolumeMounts[0].MountPath, container.Args[1])
 	expanded := strings.ReplaceAll(container.Args[2], "$$", "$") // as the kubelet does
-	return files.Run(w.Context(), container.Args[0], w.volume, []byte(strings.TrimPrefix(expanded, "--task=")))
+	return files.Run(w.Context(), container.Args[0], w.volume, []byte(strings.TrimPrefix(expanded, "--task=")), nil)
 }
 
 // healthy is a node that starts a pod in one step, and runs it to its end in the next.

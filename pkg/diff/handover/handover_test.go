@@ -22,7 +22,7 @@ func TestOffer_OnlyTheRecipientGetsTheDiff_AndOnlyFromTheSender(t *testing.T) {
 		Offer(t.Context(), listener, pod, Fingerprint(keys.Seal{1}.DiffCertificate("uid")), &diff.Diff{Digest: "9f"})
 	}()
 	fetch := func(version, sender string) (string, error) {
-		stream, err := Fetch(t.Context(), listener.Addr().String(), keys.Seal{1}.DiffCertificate(version), sender)
+		stream, err := Dial(t.Context(), listener.Addr().String(), keys.Seal{1}.DiffCertificate(version), sender)
 		if err != nil {
 			return "", err
 		}

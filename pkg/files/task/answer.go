@@ -16,6 +16,7 @@ const (
 	ReasonTooLarge          = "TooLarge"
 	ReasonConflicts         = "Conflicts"
 	ReasonPlanChanged       = "PlanChanged"
+	ReasonInvalidPaths      = "InvalidPaths"
 	// ReasonProjectNotWritable says that a link is on the project's path, or that one of its directories may not be written.
 	ReasonProjectNotWritable = "ProjectNotWritable"
 	// ReasonProjectNotFound says that the project existed when the work was copied or last promoted, and no longer does.
@@ -65,9 +66,19 @@ type Answer struct {
 	Bytes     int64  `json:"bytes,omitempty"`
 	// Retriable is how many of the skipped paths a retry could promote: those that kept changing, or could not be read.
 	Retriable int32 `json:"retriable,omitempty"`
+	// LeftOut is how many of the skipped paths an approval has declined, and Merged how many changed files were merged.
+	LeftOut int32 `json:"leftOut,omitempty"`
+	Merged  int32 `json:"merged,omitempty"`
+	Ignored int32 `json:"ignored,omitempty"`
+
+	// ProposedIn is the ID of the proposal that holds the changes: the task's own, or Earlier if that has the same.
+	ProposedIn string `json:"proposedIn,omitempty"`
+	// Supersedes is Earlier, if this promotion or proposal has taken its place.
+	Supersedes string `json:"supersedes,omitempty"`
 }
 
-// Details is what has no room in an Answer. It is the first line of the container's log, as JSON of less than MaxDetails bytes.
+// Details is what has no room in an Answer. It begins the container's log, as JSON of less than MaxDetails bytes.
+// A push or a pull logs its key first, and the rest in a second line.
 type Details struct {
 	// Changes are those of a promotion, conflicts and skipped paths first.
 	Changes []Change `json:"changes,omitempty"`
@@ -87,7 +98,10 @@ type Offer struct {
 
 // DetailsIn decodes the beginning of a container's log.
 func DetailsIn(log []byte) (details Details, err error) {
-	err = json.NewDecoder(bytes.NewReader(log)).Decode(&details)
+	lines := json.NewDecoder(bytes.NewReader(log))
+	if err = lines.Decode(&details); err == nil && details.DiffKey != "" {
+		_ = lines.Decode(&details) // There is no second line while the pod runs, or after a diff.
+	}
 	return details, err
 }
 
@@ -106,3 +120,6 @@ const (
 	ActionSkipped  = "Skipped"
 	ActionConflict = "Conflict"
 )
+
+// NoteLeftOut is the note of a skipped path that an approval does not select.
+const NoteLeftOut = "it is left out of the approval"

@@ -1,0 +1,78 @@
+package folder
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
+)
+
+// Push is the upload of what has changed in a folder since its last exchange.
+type Push struct {
+	*Folder
+	// Changes has an entry for each added, changed or removed path.
+	Changes []transfer.Entry
+	skipped map[string]bool
+}
+
+// NewPush finds the changes.
+func (f *Folder) NewPush(ctx context.Context) (*Push, error) {
+	local, err := f.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	push := &Push{Folder: f, skipped: map[string]bool{}}
+	for _, at := range union(local, f.base) {
+		if file := local[at]; file != f.base[at] {
+			push.Changes = append(push.Changes,
+				transfer.Entry{Path: at, File: file, Base: f.base[at], HasContent: file.Sum != ""})
+		}
+	}
+	return push, f.prepareState() // A folder that cannot record the push must not begin it.
+}
+
+func union(a, b map[string]transfer.File) []string {
+	paths := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// Send writes the changes.
+func (p *Push) Send(to io.Writer) error {
+	stream := transfer.NewWriter(to)
+	for _, entry := range p.Changes {
+		if err := stream.Begin(entry); err != nil {
+			return err
+		}
+		if entry.HasContent {
+			if sent, err := p.copyTo(stream, entry.Path, entry.File.Size); err != nil {
+				return err
+			} else if sent != entry.File.Size {
+				return fmt.Errorf("%q changed while it was sent: try again", entry.Path)
+			}
+		}
+		p.count(entry.File.Size)
+	}
+	return stream.End()
+}
+
+// Receive reads which paths the project does not take.
+func (p *Push) Receive(from io.Reader) error {
+	return transfer.Read(from, func(entry transfer.Entry, _ io.Reader) error {
+		p.skipped[entry.Path] = true
+		return nil
+	})
+}
+
+// Record notes that the project has the changes. Call it once the push has completed.
+func (p *Push) Record() error {
+	for _, entry := range p.Changes {
+		if !isBelow(entry.Path, p.skipped) {
+			p.setBase(entry.Path, entry.File)
+		}
+	}
+	return p.saveState()
+}
