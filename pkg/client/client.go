@@ -47,11 +47,12 @@ type Client struct {
 	// These are asked only when they are needed, because a program's own fake clientset may lack them.
 	snapshots sandboxv1alpha1.SandboxSnapshotsGetter
 	builds    sandboxv1alpha1.SandboxBuildsGetter
+	projects  sandboxv1alpha1.SandboxProjectsGetter
 	// rest makes the calls that the generated methods cannot: with a header, or without retries. A fake clientset has none.
 	rest      *rest.RESTClient
 	namespace string
 
-	// Deadline is how long Acquire, Snapshot, Sync, Undo and Retry wait in all.
+	// Deadline is how long Acquire, Snapshot, and each request for a promotion wait in all.
 	Deadline time.Duration
 	// DialTimeout is how long Acquire waits for a bound sandbox to accept a connection. If it is 0, Acquire opens none.
 	DialTimeout time.Duration
@@ -68,7 +69,7 @@ func New(clientset sandboxv1alpha1.SandboxV1alpha1Interface, namespace string) *
 	return &Client{
 		claims: clientset.SandboxClaims(namespace), versions: clientset.ProjectVersions(namespace), rest: restClient, namespace: namespace,
 		Deadline: DefaultDeadline, DialTimeout: DefaultDialTimeout, Dialer: &net.Dialer{Timeout: dialAttemptTimeout}, Clock: clock.RealClock{},
-		snapshots: clientset, builds: clientset, callSlack: callSlack,
+		snapshots: clientset, builds: clientset, projects: clientset, callSlack: callSlack,
 	}
 }
 

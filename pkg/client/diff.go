@@ -25,6 +25,14 @@ func WithDiff(into *diff.Diff) SyncOption {
 	}
 }
 
+// WithPatch is WithDiff, and also asks for the diff's Patch.
+func WithPatch(into *diff.Diff) SyncOption {
+	return func(p *promotion) {
+		WithDiff(into)(p)
+		p.spec.Patch = true
+	}
+}
+
 // awaitsDiff reports whether a diff is wanted, has not arrived, and still can.
 func (p *promotion) awaitsDiff() bool {
 	return p.diff != nil && p.diff.Digest == "" && !apierrors.IsForbidden(p.diffErr) && !apierrors.IsNotFound(p.diffErr)

@@ -58,18 +58,20 @@ func (c *Client) Retry(ctx context.Context, version string, how v1alpha1.Promoti
 	return c.promote(ctx, promotion{resource: "projectversions", name: version, action: "retry", generated: c.versions.Retry}, how, opts)
 }
 
-// promotion is one call of Sync, Undo or Retry.
+// promotion is one request for a ProjectVersion.
 type promotion struct {
 	resource, name, action string
 	generated              func(context.Context, string, *v1alpha1.SandboxSync, metav1.CreateOptions) (*v1alpha1.SandboxSync, error)
 	repeatable             bool // it does no harm to begin it twice
 	progress               func(v1alpha1.SandboxSyncStatus)
 	diff                   *diff.Diff // where WithDiff stores the diff
+	exchange               *Exchange  // of a push or a pull, until it has been carried out
 
 	spec         v1alpha1.SandboxSyncSpec
 	status       v1alpha1.SandboxSyncStatus
 	mayHaveBegun bool
 	diffErr      error // why there is no diff yet
+	exchangeErr  error
 }
 
 func (c *Client) promote(ctx context.Context, p promotion, how v1alpha1.PromotionOptions, opts []SyncOption) (v1alpha1.SandboxSyncStatus, error) {
@@ -86,8 +88,11 @@ func (c *Client) promote(ctx context.Context, p promotion, how v1alpha1.Promotio
 		err = &OutcomeUnknownError{Namespace: c.namespace, Version: s.Version, Err: err}
 	case err == nil && s.Phase != v1alpha1.PromotionCompleted:
 		err = &PromotionError{Version: s.Version, Phase: s.Phase, Reason: s.Reason, Message: s.Message}
+		if s.Reason == v1alpha1.ReasonAbandoned && p.exchangeErr != nil { // The pod only saw the connection break.
+			err = errors.Join(p.exchangeErr, err)
+		}
 	case err == nil:
-		err = p.checkDiff()
+		err = cmp.Or(p.exchangeErr, p.checkDiff())
 	}
 	return p.status, err
 }
@@ -116,6 +121,12 @@ func (c *Client) follow(ctx context.Context, p *promotion) error {
 			}
 			if p.awaitsDiff() {
 				c.fetchDiff(ctx, p, deadline.Sub(c.Clock.Now()))
+			}
+			if p.exchange != nil {
+				if err := c.carryOut(ctx, p); err != nil {
+					return err
+				}
+				deadline = c.Clock.Now().Add(c.timeout(ctx)) // The transfer is limited by the server.
 			}
 			last = fmt.Errorf("it is %s (%s): %s", p.status.Phase, p.status.Reason, p.status.Message)
 			delay, retry = callBackoff, retryPolicy{}

@@ -39,6 +39,9 @@ const omniaHint = `This cluster has Omnia, so init leaves out the ToolRegistry a
   sandboxes:
     - name: shell
       classRef: {kind: SandboxClass, name: {{.Name}}-shell}
+{{- if .Project}}
+      targetPath: {{.ProjectPath}}
+{{- end}}
 
 and to the spec of the AgentRuntime that refers to it:
 
@@ -73,6 +76,7 @@ const registrationTime = 5 * time.Second
 // initOptions are the flags of init, and the data of its template.
 type initOptions struct {
 	Name, Image, Workdir string
+	Project              string
 	CPU, Memory, Disk    string
 	Root, E2B, HasOmnia  bool
 	FullRoot, Snapshots  bool
@@ -91,8 +95,14 @@ type initOptions struct {
 // MaxConcurrent returns the runtime's limit, against which free sandboxes count too.
 func (o initOptions) MaxConcurrent() int { return sandboxesInUse + o.Pool }
 
-// HasWorkspace reports whether the class has a workspace, for a pause to keep. Full root and snapshots rule one out.
-func (o initOptions) HasWorkspace() bool { return o.E2B && !o.FullRoot && !o.Snapshots }
+// HasWorkspace reports whether the class has a workspace, for a project or for a pause to keep. Full root and
+// snapshots rule one out.
+func (o initOptions) HasWorkspace() bool {
+	return o.Project != "" || o.E2B && !o.FullRoot && !o.Snapshots
+}
+
+// ProjectPath returns the project's directory on the workspace volume.
+func (o initOptions) ProjectPath() string { return "projects/" + o.Project }
 
 // RequestedMemory returns the memory that a sandbox with full root requests. Larger sandboxes keep this proportion.
 func (o initOptions) RequestedMemory() string {
@@ -119,6 +129,7 @@ func (p *plugin) initCommand() *cobra.Command {
 			"  kubectl sandbox init --root --workdir /testbed --allow packages.example.com --apply\n" +
 			"  kubectl sandbox init evals --full-root --images 'registry.example.com/tasks/*' --apply\n" +
 			"  kubectl sandbox init machines --full-root --snapshots --apply\n" +
+			"  kubectl sandbox init --project shop --apply\n" +
 			"  kubectl sandbox init >sandbox.yaml",
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -137,6 +148,10 @@ func (p *plugin) initCommand() *cobra.Command {
 		"namespace, so that system packages, su and sudo work. An administrator must allow this for the namespace")
 	cmd.Flags().BoolVar(&o.Snapshots, "snapshots", false, "Let callers take snapshots of sandboxes, fork them, "+
 		"suspend them with all their files, and start new ones from a snapshot. Such a class has no workspace")
+	cmd.Flags().StringVar(&o.Project, "project", "",
+		"Start each sandbox with a copy of the project of this `NAME` in /work. "+
+			"Its changes reach the project only when somebody approves them, .gitignore applies, "+
+			"and text files are merged")
 	o.Allowed.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
 		"the user is named user, and a pause keeps its home directory /home/user. "+
@@ -161,6 +176,9 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	}
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
+	}
+	if err := o.checkProject(flags); err != nil {
+		return err
 	}
 	if o.FullRoot && o.Root {
 		return errors.New("--root and --full-root cannot be combined: --root has no capabilities, and --full-root has " +
@@ -193,6 +211,31 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	return err
 }
 
+func (o *initOptions) checkProject(flags *pflag.FlagSet) error {
+	if !flags.Changed("project") {
+		return nil
+	}
+	if problems := validation.IsDNS1123Label(o.Project); len(problems) > 0 {
+		return fmt.Errorf("--project is %q: %s", o.Project, problems[0])
+	}
+	for _, other := range []struct {
+		given     bool
+		flag, why string
+	}{
+		{o.FullRoot, "full-root", "a class with full root has no workspace"},
+		{o.Snapshots, "snapshots", "a class with snapshots has no workspace"},
+		{o.E2B, "e2b", "its workspace is the user's home directory"},
+		{o.Pool > 0, "pool", "a sandbox copies the project when it starts"},
+		{o.Workdir != "", "workdir", "commands start in the copy of the project"},
+	} {
+		if other.given {
+			return fmt.Errorf("--project and --%s cannot be combined, because %s: give one of them", other.flag,
+				other.why)
+		}
+	}
+	return nil
+}
+
 func checkImage(image string) error {
 	if _, err := reference.ParseNormalizedNamed(image); err != nil {
 		return fmt.Errorf("--image is %q: %w: write a name such as python:3.13-slim", image, err)
@@ -216,7 +259,8 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 		}
 		fmt.Fprintf(p.ErrOut, "Warning: %s. %s\n", missing, doctor.AddOmniaFields)
 	}
-	if o.FullRoot || o.Snapshots { // also without --apply, because the output may be piped to kubectl
+	// Also without --apply, because the output may be piped to kubectl.
+	if o.FullRoot || o.Snapshots || o.Project != "" {
 		if err := p.checkNoConversion(cmd.Context(), &o); err != nil {
 			return err
 		}
@@ -252,8 +296,8 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 	return p.kubectl(cmd, &objects, "apply", "--server-side", "--field-manager=kubectl-sandbox", "--filename=-")
 }
 
-// checkNoConversion refuses to give full root or snapshots to an existing class, whose users rely on its restrictions
-// and its files.
+// checkNoConversion refuses to give full root, snapshots or a workspace to an existing class, whose users rely on its
+// restrictions and its files.
 func (p *plugin) checkNoConversion(ctx context.Context, o *initOptions) error {
 	const refusal = "SandboxClass %s exists without %s, and init does not convert a class: " +
 		"choose another --name, or delete that class first"
@@ -264,6 +308,8 @@ func (p *plugin) checkNoConversion(ctx context.Context, o *initOptions) error {
 		return fmt.Errorf(refusal, class.Name, "full root")
 	case err == nil && o.Snapshots && !class.Spec.Snapshots:
 		return fmt.Errorf(refusal, class.Name, "snapshots")
+	case err == nil && o.Project != "" && (class.Spec.Filesystem == nil || class.Spec.Filesystem.Workspace == nil):
+		return fmt.Errorf(refusal, class.Name, "a workspace")
 	case o.apply && client.IgnoreNotFound(err) != nil: // printing needs no cluster
 		return fmt.Errorf("looking for an existing class: %w", err)
 	}

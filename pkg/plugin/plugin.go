@@ -76,6 +76,7 @@ func (p *plugin) main(ctx context.Context, args []string) int {
 	p.flags.AddFlags(root.PersistentFlags())
 	root.AddCommand(p.initCommand(), p.allowCommand(), p.runCommand(), p.lsCommand(), p.whyCommand(), p.uiCommand(), p.shellCommand(), p.logsCommand(),
 		p.cpCommand(), p.portForwardCommand(), p.retryCommand(), p.releaseCommand(), p.syncCommand(), p.undoCommand(), p.retryVersionCommand(),
+		p.projectCommand(), p.reviewCommand(), p.approveCommand(), p.rejectCommand(),
 		p.snapshotCommand(), p.snapshotsCommand(), p.forkCommand(), p.buildCommand(),
 		p.suspendCommand(), p.urlCommand(), p.keyCommand(), p.mcpCommand(), p.enrolCommand(), p.doctorCommand(), p.versionCommand())
 	shortenHelp(root)

@@ -28,6 +28,8 @@ var flagAdvice = map[string]string{
 	v1alpha1.ReasonTooLarge:    "Leave large directories out with --exclude.",
 }
 
+const keepBothUsage = "If a file was changed on both sides, keep the project's version and save the other next to it"
+
 // promoteFunc is the client's Sync, Undo or Retry.
 type promoteFunc func(*sandboxclient.Client, context.Context, string, v1alpha1.PromotionOptions, ...sandboxclient.SyncOption) (v1alpha1.SandboxSyncStatus, error)
 
@@ -60,7 +62,7 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 	cmd.Flags().BoolVar(&how.Preview, "preview", false, "Only list what would change")
 	cmd.Flags().BoolVar(&withDiff, "diff", false, "With --preview, also print the changed lines")
 	cmd.Flags().StringVar(&how.Expect, "expect", "", "Change nothing unless the changes are still those of the preview with this `DIGEST`")
-	cmd.Flags().BoolVar(&keepBoth, "keep-both", false, "If a file was changed on both sides, keep the project's version and save the other next to it")
+	cmd.Flags().BoolVar(&keepBoth, "keep-both", false, keepBothUsage)
 	cmd.Flags().StringArrayVar(&how.Exclude, "exclude", nil, "Leave out this `PATH`, or this name at any depth; may be repeated")
 	timeoutFlag(cmd, &timeout)
 	cmd.Long = cmd.Short + ".\n\nEach line is a path: A added, M changed, D removed, U changed on both sides, ! skipped."
@@ -76,9 +78,7 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 			how.Conflicts = v1alpha1.ConflictsKeepBoth
 		}
 		progress := p.newProgress()
-		options := []sandboxclient.SyncOption{sandboxclient.AtMostOnce(), sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
-			progress.show(fmt.Sprintf("%s: %s", s.Phase, printable(cmp.Or(s.Message, s.Version))))
-		})}
+		options := []sandboxclient.SyncOption{sandboxclient.AtMostOnce(), showProgress(progress)}
 		var changes diff.Diff
 		if withDiff {
 			options = append(options, sandboxclient.WithDiff(&changes))
@@ -102,6 +102,12 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 		return err
 	})
 	return cmd
+}
+
+func showProgress(progress *progress) sandboxclient.SyncOption {
+	return sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
+		progress.show(fmt.Sprintf("%s: %s", s.Phase, printable(cmp.Or(s.Message, s.Version))))
+	})
 }
 
 // printChanges prints nothing but one line for each path to stdout.
@@ -149,19 +155,31 @@ func (p *plugin) printDiff(changes *diff.Diff) {
 
 // printOutcome says what a Completed promotion did, and returns an error for any other.
 func (p *plugin) printOutcome(s v1alpha1.SandboxSyncStatus, preview bool) error {
-	figures := fmt.Sprintf("%d added, %d changed, %d removed, %d skipped, %d in conflict", s.Added, s.Changed, s.Removed, s.Skipped, s.Conflicts)
+	figures := figuresOf(&s.ProjectVersionStatus)
 	switch {
 	case s.Phase != v1alpha1.PromotionCompleted:
 		return fmt.Errorf("version %s is %s (%s): %s\n%s", s.Version, s.Phase, s.Reason, printable(s.Message),
 			strings.TrimSpace("The project is unchanged. "+flagAdvice[s.Reason]))
 	case !preview && s.Added+s.Changed+s.Removed+s.Conflicts == 0:
 		fmt.Fprintln(p.ErrOut, "Completed: no file had to be changed.")
+	case s.ProposedIn != "":
+		fmt.Fprintf(p.ErrOut, "Proposed: %s. The project requires approval, and is unchanged.\n"+
+			"To review it: kubectl sandbox review %s -n %s\n", figures, s.ProposedIn, p.namespace)
 	case preview:
 		fmt.Fprintf(p.ErrOut, "Preview: %s.\nTo make exactly these changes, replace --preview with --expect %s\n", figures, printable(s.Digest))
 	default:
 		fmt.Fprintf(p.ErrOut, "Completed: %s.\nTo undo it: kubectl sandbox undo %s -n %s\n", figures, s.Version, p.namespace)
 	}
 	return nil
+}
+
+func figuresOf(s *v1alpha1.ProjectVersionStatus) string {
+	figures := fmt.Sprintf("%d added, %d changed, %d removed, %d skipped, %d in conflict", s.Added, s.Changed,
+		s.Removed, s.Skipped, s.Conflicts)
+	if s.Ignored > 0 {
+		figures += fmt.Sprintf(", %d ignored", s.Ignored)
+	}
+	return figures
 }
 
 // printable quotes a text with a character that could control the terminal, forge a line, or reverse the writing direction.

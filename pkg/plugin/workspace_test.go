@@ -37,9 +37,24 @@ func (v versions) Retry(_ context.Context, name string, body *v1alpha1.SandboxSy
 	return v.world.promote("retry", name, body)
 }
 
+func (v versions) Approve(_ context.Context, name string, body *v1alpha1.SandboxSync,
+	_ metav1.CreateOptions) (*v1alpha1.SandboxSync, error) {
+	return v.world.promote("approve", name, body)
+}
+
+func (v versions) Reject(_ context.Context, name string, body *v1alpha1.SandboxSync,
+	_ metav1.CreateOptions) (*v1alpha1.SandboxSync, error) {
+	return v.world.promote("reject", name, body)
+}
+
 func (w *world) promote(action, name string, body *v1alpha1.SandboxSync) (*v1alpha1.SandboxSync, error) {
 	body.Status = v1alpha1.SandboxSyncStatus{Version: "shop-2", ProjectVersionStatus: w.promoted}
-	return body, w.call(action, name, fmt.Sprint(body.Spec.PromotionOptions))
+	how := body.Spec.PromotionOptions
+	sent := fmt.Sprintf("{%t %s %s %v}", how.Preview, how.Expect, how.Conflicts, how.Exclude)
+	if len(how.Paths) > 0 || how.Reason != "" {
+		sent += fmt.Sprint(how.Paths, how.Reason)
+	}
+	return body, w.call(action, name, sent)
 }
 
 func TestWorkspaceCommands(t *testing.T) {
@@ -71,6 +86,18 @@ func TestWorkspaceCommands(t *testing.T) {
 		"undo pver/v":                   {asIs, 1, "", "without its kind"},
 
 		"undo v --expect 9f --keep-both --exclude a,b --exclude c": {asIs, 0, "undo v {false 9f KeepBoth [a,b c]}", "Completed"},
+
+		"sync gated":                      {func(w *world) { w.promoted.ProposedIn = "shop-1" }, 0, "sync gated" + plain, `(?s)is unchanged.*review shop-1 -n agents\n$`},
+		"approve p --expect 9f ./a src/":  {asIs, 0, "approve p {false 9f  []}[a src]", "Completed"},
+		"approve p":                       {asIs, 1, "", "--expect is missing"},
+		"reject p --reason no":            {asIs, 0, "reject p" + plain + "[]no", "Rejected proposal p"},
+		"reject p":                        {asIs, 1, "", "--reason is missing"},
+		"review":                          {asIs, 0, "", "No proposals are waiting"},
+		"review --patch":                  {asIs, 1, "", "name it, or its project"},
+		"review typo":                     {asIs, 1, "", `no proposal or project "typo"`},
+		"project push . typo":             {asIs, 1, "", `no SandboxProject "typo"`},
+		"init --project Shop":             {asIs, 1, "", `--project is "Shop"`},
+		"init --project shop --full-root": {asIs, 1, "", "--project and --full-root cannot be combined"},
 		"sync interrupted": {func(w *world) {
 			w.promoted.Phase, w.answers["sync"] = "Running", func() error { w.interrupt(); return nil }
 		}, 130, "sync interrupted" + plain, `^Running: shop-2\n.*kubectl get pver shop-2 -n agents`},

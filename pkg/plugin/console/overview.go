@@ -19,6 +19,10 @@ import (
 const maxStuck = 10
 
 type overviewPage struct {
+	// Proposals are the first of ProposalCount that wait.
+	Proposals     []versionRow
+	ProposalCount int
+
 	Stuck       []stuckEntry
 	StuckClaims int
 	Runtimes    []*runtimeUse
@@ -26,7 +30,7 @@ type overviewPage struct {
 	// Sessions counts the agent sessions by state.
 	Sessions map[string]int
 
-	ClaimsProblem, RuntimesProblem, PoolsProblem, SessionsProblem string
+	ProposalsProblem, ClaimsProblem, RuntimesProblem, PoolsProblem, SessionsProblem string
 }
 
 type stuckEntry struct {
@@ -65,6 +69,7 @@ func (c *Console) overview(r *http.Request) (view, error) {
 	pools, page.PoolsProblem = c.pools.all(ctx)
 	sessions, page.SessionsProblem = c.sessions.all(ctx)
 
+	page.Proposals, page.ProposalCount, page.ProposalsProblem = c.waitingProposals(ctx)
 	page.addClaims(claims, now)
 	page.addSessions(sessions, now)
 	page.addPools(pools)

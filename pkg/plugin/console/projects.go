@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/http"
 	"slices"
@@ -57,7 +58,7 @@ func (c *Console) projects(r *http.Request) (view, error) {
 	for _, version := range versions {
 		if !version.Spec.Preview && version.DeletionTimestamp == nil {
 			p := projectAt(version.Namespace, version.Spec.Project)
-			p.Versions = append(p.Versions, c.versionRow(r, version))
+			p.Versions = append(p.Versions, c.versionRow(ctx, version))
 		}
 	}
 	page := &projectsPage{ClaimsProblem: claimsProblem, VersionsProblem: versionsProblem}
@@ -67,13 +68,19 @@ func (c *Console) projects(r *http.Request) (view, error) {
 	return view{Template: "projects", Title: "Projects", Section: "/projects", Data: page}, nil
 }
 
-func (c *Console) versionRow(r *http.Request, version *v1alpha1.ProjectVersion) versionRow {
+func (c *Console) versionRow(ctx context.Context, version *v1alpha1.ProjectVersion) versionRow {
 	shown, path := versionRow{ProjectVersion: version}, pathOf("projects", version)
+	if lifecycle.IsPending(version) {
+		shown.Buttons = append(shown.Buttons, c.offer(ctx,
+			button{Label: "Review…", Path: path + "/review", Busy: busyComparing}, version, mayReview))
+	}
 	if lifecycle.Undoable(version) {
-		shown.Buttons = append(shown.Buttons, c.offer(r.Context(), button{Label: "Undo…", Path: path + "/undo", Busy: busyComparing}, version, mayUndo))
+		shown.Buttons = append(shown.Buttons, c.offer(ctx,
+			button{Label: "Undo…", Path: path + "/undo", Busy: busyComparing}, version, mayUndo))
 	}
 	if lifecycle.Retriable(version) {
-		shown.Buttons = append(shown.Buttons, c.offer(r.Context(), button{Label: "Retry…", Path: path + "/retry", Busy: busyComparing}, version, mayRetry))
+		shown.Buttons = append(shown.Buttons, c.offer(ctx,
+			button{Label: "Retry…", Path: path + "/retry", Busy: busyComparing}, version, mayRetry))
 	}
 	return shown
 }

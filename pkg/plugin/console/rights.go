@@ -27,6 +27,9 @@ var (
 	maySync    = right{"create", "sandboxclaims/sync"}
 	mayUndo    = right{"create", "projectversions/undo"}
 	mayRetry   = right{"create", "projectversions/retry"}
+	mayReview  = right{"create", "projectversions/review"}
+	mayApprove = right{"create", "projectversions/approve"}
+	mayReject  = right{"create", "projectversions/reject"}
 	mayPatch   = right{"patch", "agentsessions"}
 	mayRevoke  = right{"create", "agentrevocations"}
 )
