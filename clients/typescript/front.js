@@ -11,7 +11,7 @@ const maxMessageBytes = 32 << 20;
 // The gateway gives these reasons before it has passed a request on. A new token may cure them.
 const staleToken = ["Unauthorized", "Suspended", "SandboxEnded"];
 // The routes of these actions end with the runtime.
-const runtimeActions = ["search", "snapshots", "delete-snapshot"];
+const runtimeActions = ["search", "snapshots", "delete-snapshot", "outcome"];
 // How long a call that has broken off waits to learn whether its sandbox has restarted.
 const lossCheckMs = 30_000;
 // After refusing a larger request, the gateway may reset the connection before its answer has been read.

@@ -44,6 +44,21 @@ export { CodeContexts } from "./code.js";
  * @property {Date} [expiresAt] Using the snapshot postpones it. It is missing if the snapshot is kept.
  */
 /**
+ * @typedef {object} Proposal Changes that need a person's approval. The counts are of files.
+ * @property {string} id It stays the same when a later proposal of the sandbox takes this one's place.
+ * @property {string} name What a reviewer sees.
+ * @property {"Pending" | "Approved" | "PartlyApproved" | "Rejected" | "Superseded" | "Expired"} state Superseded means
+ *   that the sandbox has taken its changes back, or that the project no longer requires approval.
+ * @property {number} added
+ * @property {number} changed
+ * @property {number} removed
+ * @property {number} conflicts
+ * @property {Date} expiresAt
+ * @property {string} [decidedBy]
+ * @property {string} [reason] The reviewer's note.
+ * @property {string[]} leftOut The paths that a partial approval has declined.
+ */
+/**
  * @typedef {object} SnapshotOptions
  * @property {boolean} [keep] Keeps the snapshot until it is deleted. Otherwise it expires if it is not used.
  * @property {number} [timeout] How many seconds to wait for the snapshot. The default is 900.
@@ -183,6 +198,20 @@ export class Sandbox {
         client?: import("./client.js").Client;
         namespace?: string;
     }): Promise<boolean>;
+    /**
+     * Returns a proposal, or the one that has taken its place, once it is no longer Pending. It works after the sandbox
+     * has ended, and does not keep it alive. After timeout seconds it throws NotReady.
+     * @param {string} runtime @param {string | Proposal} proposal A string is an ID or a name.
+     * @param {{client?: import("./client.js").Client, namespace?: string, timeout?: number,
+     *   signal?: AbortSignal}} [options]
+     * @returns {Promise<Proposal>}
+     */
+    static waitForDecision(runtime: string, proposal: string | Proposal, options?: {
+        client?: import("./client.js").Client;
+        namespace?: string;
+        timeout?: number;
+        signal?: AbortSignal;
+    }): Promise<Proposal>;
     /** @private @param {Front} front @param {string} session @param {string} mcpUrl */
     private constructor();
     /** @readonly */
@@ -204,6 +233,18 @@ export class Sandbox {
      * @returns {Promise<Snapshot>}
      */
     snapshot(name?: string, options?: SnapshotOptions): Promise<Snapshot>;
+    /**
+     * Submits the sandbox's changes to a project that requires approval, and returns undefined if nothing has changed.
+     * Changes that were rejected or left out are proposed again only if the file has changed since, or with
+     * includeDeclined. The end of a sandbox proposes its changes too.
+     * @param {{includeDeclined?: boolean, timeout?: number, signal?: AbortSignal}} [options]
+     * @returns {Promise<Proposal | undefined>}
+     */
+    propose(options?: {
+        includeDeclined?: boolean;
+        timeout?: number;
+        signal?: AbortSignal;
+    }): Promise<Proposal | undefined>;
     /**
      * Returns new sandboxes with this one's files and settings, each in a random session of its own. If one fails, it
      * ends the others and throws the error.
@@ -497,6 +538,38 @@ export type Snapshot = {
      * Using the snapshot postpones it. It is missing if the snapshot is kept.
      */
     expiresAt?: Date | undefined;
+};
+/**
+ * Changes that need a person's approval. The counts are of files.
+ */
+export type Proposal = {
+    /**
+     * It stays the same when a later proposal of the sandbox takes this one's place.
+     */
+    id: string;
+    /**
+     * What a reviewer sees.
+     */
+    name: string;
+    /**
+     * Superseded means
+     * that the sandbox has taken its changes back, or that the project no longer requires approval.
+     */
+    state: "Pending" | "Approved" | "PartlyApproved" | "Rejected" | "Superseded" | "Expired";
+    added: number;
+    changed: number;
+    removed: number;
+    conflicts: number;
+    expiresAt: Date;
+    decidedBy?: string | undefined;
+    /**
+     * The reviewer's note.
+     */
+    reason?: string | undefined;
+    /**
+     * The paths that a partial approval has declined.
+     */
+    leftOut: string[];
 };
 export type SnapshotOptions = {
     /**

@@ -14,6 +14,7 @@ import * as gateway from "./gateway.js";
 import { checked, tolerated, warnOnce, wrongOption } from "./options.js";
 import * as processes from "./process.js";
 import { run } from "./run.js";
+import * as proposals from "./proposals.js";
 import * as snapshots from "./snapshots.js";
 import * as transfer from "./transfer.js";
 import { transportOf } from "./transport.js";
@@ -83,6 +84,22 @@ const snapshotSeconds = 900;
  * @property {string} image
  * @property {Date} createdAt
  * @property {Date} [expiresAt] Using the snapshot postpones it. It is missing if the snapshot is kept.
+ */
+
+/**
+ * @typedef {object} Proposal Changes that need a person's approval. The counts are of files.
+ * @property {string} id It stays the same when a later proposal of the sandbox takes this one's place.
+ * @property {string} name What a reviewer sees.
+ * @property {"Pending" | "Approved" | "PartlyApproved" | "Rejected" | "Superseded" | "Expired"} state Superseded means
+ *   that the sandbox has taken its changes back, or that the project no longer requires approval.
+ * @property {number} added
+ * @property {number} changed
+ * @property {number} removed
+ * @property {number} conflicts
+ * @property {Date} expiresAt
+ * @property {string} [decidedBy]
+ * @property {string} [reason] The reviewer's note.
+ * @property {string[]} leftOut The paths that a partial approval has declined.
  */
 
 /**
@@ -317,6 +334,30 @@ export class Sandbox {
     if (typeof keep !== "boolean") throw wrongOption("keep", keep, "true or false");
     checkProgress(onProgress);
     return new snapshots.Take(this.#front, { timeout, onProgress, signal }).run({ name, keep });
+  }
+
+  /**
+   * Submits the sandbox's changes to a project that requires approval, and returns undefined if nothing has changed.
+   * Changes that were rejected or left out are proposed again only if the file has changed since, or with
+   * includeDeclined. The end of a sandbox proposes its changes too.
+   * @param {{includeDeclined?: boolean, timeout?: number, signal?: AbortSignal}} [options]
+   * @returns {Promise<Proposal | undefined>}
+   */
+  async propose(options = {}) {
+    return proposals.propose(this.#front, checked(options, "includeDeclined timeout signal"));
+  }
+
+  /**
+   * Returns a proposal, or the one that has taken its place, once it is no longer Pending. It works after the sandbox
+   * has ended, and does not keep it alive. After timeout seconds it throws NotReady.
+   * @param {string} runtime @param {string | Proposal} proposal A string is an ID or a name.
+   * @param {{client?: import("./client.js").Client, namespace?: string, timeout?: number,
+   *   signal?: AbortSignal}} [options]
+   * @returns {Promise<Proposal>}
+   */
+  static async waitForDecision(runtime, proposal, options = {}) {
+    const { client, namespace, ...waiting } = checked(options, "client namespace timeout signal");
+    return proposals.waitForDecision(frontOf(runtime, "any", { client, namespace }), proposal, waiting);
   }
 
   /**

@@ -1,4 +1,4 @@
-// What snapshots and forks send, and what they leave behind when they fail, against a scripted server.
+// What snapshots, forks and proposals send, and what they leave behind when they fail, against a scripted server.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
@@ -208,4 +208,34 @@ test("a hundred forks cause no warning, and are returned even if the snapshot ca
   script({ "delete-snapshot": [refusal(403, "Forbidden")] });
   assert.equal((await source.fork(100)).length, 100);
   assert.deepEqual([paths("end"), warned.mock.callCount()], [[], 0]);
+});
+
+const running = ok({ version: "shop-2", phase: "Running", message: "running" });
+const proposal = (version, state, fields) => {
+  const status = { series: "shop-1", state, expiresAt: createdAt, ...fields };
+  return ok({ version, phase: "Completed", changed: 2, proposal: status });
+};
+
+test("propose follows its version until that has ended", async () => {
+  script({ propose: [refusal(503, "NotReady"), running], outcome: [running, proposal("shop-2", "Pending")] });
+  const { id, name, state, changed } = await source.propose({ includeDeclined: true });
+  assert.deepEqual([id, name, state, changed], ["shop-1", "shop-2", "Pending", 2]);
+  assert.deepEqual(bodies("propose"), Array(2).fill({ includeDeclined: true }));
+  assert.deepEqual(paths("outcome"), ["agent", "agent"]);
+
+  script({ propose: [running], outcome: [ok({ phase: "Completed" })] });
+  assert.equal(await source.propose(), undefined);
+  script({ propose: [running], outcome: [ok({ phase: "Failed", reason: "VolumeFull", message: "no space" })] });
+  await assert.rejects(source.propose(), { reason: "VolumeFull" });
+});
+
+test("the wait for a decision outlasts a successor and an outage", async () => {
+  const decided = proposal("shop-2", "PartlyApproved", { decidedBy: "ann", reason: "no notes", leftOut: ["notes"] });
+  script({ outcome: [proposal("shop-1", "Pending"), refusal(503, "NotReady"), running, decided] });
+  const { state, decidedBy, reason, leftOut } = await Sandbox.waitForDecision("agent", "shop-1", { client });
+  assert.deepEqual([state, decidedBy, reason, leftOut], ["PartlyApproved", "ann", "no notes", ["notes"]]);
+
+  script({ outcome: Array(20).fill(proposal("shop-1", "Pending")) });
+  await assert.rejects(Sandbox.waitForDecision("agent", "shop-1", { client, timeout: 0.3 }), { reason: "NotReady" });
+  await assert.rejects(Sandbox.waitForDecision("agent", undefined, { client }), /proposal is undefined/);
 });

@@ -29,7 +29,7 @@ export class Wait {
   #signal;
   #status = "the gateway has not answered";
 
-  /** @param {"sandbox" | "snapshot"} subject @param {Options} options */
+  /** @param {"sandbox" | "snapshot" | "proposal" | "decision"} subject @param {Options} options */
   constructor(subject, { timeout, onProgress, signal }) {
     this.#subject = subject;
     this.#timeout = Number(timeout ?? 180);

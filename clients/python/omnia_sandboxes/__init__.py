@@ -13,6 +13,7 @@ from ._handles import CodeContexts, CommandHandle, Pty, Watch
 from ._info import SandboxInfo
 from ._metrics import Metrics
 from ._process import AsyncCommandHandle
+from ._proposals import Proposal
 from ._results import FileEvent, ProcessInfo
 from ._sandbox import CommandResult, Commands, Disruption, Entry, Files, Sandbox
 from ._snapshots import Snapshot
@@ -22,5 +23,5 @@ __all__ = [
     "Sandbox", "SandboxError", "ToolError",
     "AsyncCommandHandle", "AsyncSandbox", "CodeContexts", "CommandHandle", "Execution", "ExecutionError", "FileEvent", "ProcessInfo", "Pty",
     "Result", "SandboxInfo", "Watch", "Client", "Metrics", "ImageNotFound", "Lost",
-    "Snapshot", "SnapshotFailed", "SnapshotNotFound", "BuildFailed", "Template",
+    "Snapshot", "SnapshotFailed", "SnapshotNotFound", "BuildFailed", "Template", "Proposal",
 ]

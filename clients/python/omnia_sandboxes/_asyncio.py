@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import builtins
+import math
 import os
 import uuid
 from collections.abc import Callable, Mapping
@@ -11,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _code, _gateway, _info, _mcp, _settings, _snapshots
+from . import _code, _gateway, _info, _mcp, _proposals, _settings, _snapshots
 from ._acquire import Acquisition, discard, end_all
 from ._blocking import clean_up
 from ._build import BUILD_SECONDS, Build, Template
@@ -26,6 +27,7 @@ from ._http import after
 from ._info import SandboxInfo
 from ._metrics import Metrics, metrics_of
 from ._output import OnText
+from ._proposals import PROPOSE_SECONDS, Proposal
 from ._results import Disruption, parse_time
 from ._snapshots import SNAPSHOT_SECONDS, Snapshot, Take
 from ._wait import check_progress
@@ -192,6 +194,18 @@ class AsyncSandbox:
             raise wrong_option("keep", keep, "True or False")
         check_progress(on_progress)
         return await Take(self._front, timeout, on_progress).run({"name": name, "keep": keep})
+
+    async def propose(self, *, include_declined: bool = False, timeout: float = PROPOSE_SECONDS) -> Proposal | None:
+        """Submits the sandbox's changes for approval. See Sandbox.propose."""
+        return await _proposals.propose(self._front, include_declined, timeout)
+
+    @classmethod
+    async def wait_for_decision(
+        cls, runtime: str, proposal: str | Proposal, namespace: str | None = None, *, timeout: float = math.inf,
+        client: Client | None = None,
+    ) -> Proposal:
+        """Returns a proposal once it is no longer Pending. See Sandbox.wait_for_decision."""
+        return await _proposals.wait_for_decision(_runtime_front(runtime, namespace, client), proposal, timeout)
 
     async def fork(
         self: Self, count: int = 1, *, timeout: float = 180, keep_for: float | None = None,

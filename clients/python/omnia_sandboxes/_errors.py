@@ -64,7 +64,7 @@ _REASONS = {
     Ended: ("SandboxEnded", "SandboxFailed"),
     Forbidden: (
         "Forbidden", "Unauthorized", "DelegationRefused", "MountNotGranted", "MountNotPermitted", "SandboxesDisabled",
-        "SettingNotPermitted", "FullRootNotAllowed",
+        "SettingNotPermitted", "FullRootNotAllowed", "ProjectProtected",
     ),
     ImageNotFound: ("ImageNotFound",),
     SnapshotNotFound: ("SnapshotNotFound",),

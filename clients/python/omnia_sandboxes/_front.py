@@ -28,7 +28,7 @@ SMALL_BODY_BYTES = 128 << 10
 # The gateway gives these reasons before it has passed a request on. A new token may cure them.
 STALE_TOKEN = ("Unauthorized", "Suspended", "SandboxEnded")
 # The routes of these actions end with the runtime.
-RUNTIME_ACTIONS = ("search", "snapshots", "delete-snapshot", "build", "build-progress", "find-upload")
+RUNTIME_ACTIONS = ("search", "snapshots", "delete-snapshot", "build", "build-progress", "find-upload", "outcome")
 
 
 async def retry(action: Callable[[], Awaitable[T]], deadline: float = math.inf) -> T:

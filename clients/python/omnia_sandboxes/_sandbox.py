@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import math
 import os
 from collections.abc import Callable, Coroutine, Generator, Mapping, Sequence
 from typing import IO, Any, Literal, overload
@@ -21,6 +22,7 @@ from ._info import SandboxInfo
 from ._metrics import Metrics
 from ._output import KEPT_BYTES, OnText
 from ._process import AsyncCommandHandle
+from ._proposals import PROPOSE_SECONDS, Proposal
 from ._results import CommandResult as CommandResult
 from ._results import Disruption as Disruption
 from ._results import Entry as Entry
@@ -151,6 +153,25 @@ class Sandbox:
         on_progress hears how much is stored. The class must have snapshots.
         """
         return wait(self._async.snapshot(name, keep, timeout=timeout, on_progress=on_progress))
+
+    def propose(self, *, include_declined: bool = False, timeout: float = PROPOSE_SECONDS) -> Proposal | None:
+        """Submits the sandbox's changes to a project that requires approval. It returns None if nothing has changed.
+
+        Changes that were rejected or left out are proposed again only if the file has changed since, or with
+        include_declined. The end of a sandbox proposes its changes too.
+        """
+        return wait(self._async.propose(include_declined=include_declined, timeout=timeout))
+
+    @classmethod
+    def wait_for_decision(
+        cls, runtime: str, proposal: str | Proposal, namespace: str | None = None, *, timeout: float = math.inf,
+        client: Client | None = None,
+    ) -> Proposal:
+        """Returns a proposal, or the one that has taken its place, once it is no longer Pending.
+
+        It works after the sandbox has ended, and does not keep it alive. After timeout seconds it raises NotReady.
+        """
+        return wait(AsyncSandbox.wait_for_decision(runtime, proposal, namespace, timeout=timeout, client=client))
 
     def fork(
         self, count: int = 1, *, timeout: float = 180, keep_for: float | None = None, end_after: float | None = None,

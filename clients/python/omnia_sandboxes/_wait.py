@@ -27,7 +27,7 @@ def check_progress(on_progress: OnText | None) -> None:
 
 
 class Wait:
-    """The deadline and the progress of one caller's wait. The subject is "sandbox" or "snapshot"."""
+    """The deadline and the progress of one caller's wait. The subject is what it waits for, such as "sandbox"."""
 
     def __init__(self, subject: str, timeout: float, on_progress: OnText | None) -> None:
         self.deadline = after(timeout)

@@ -1,5 +1,5 @@
 // Package native serves /api, at which our packages create, find, change and end sandboxes, and manage
-// their snapshots and builds.
+// their snapshots, builds and proposals.
 package native
 
 import (
@@ -30,6 +30,7 @@ var actions = map[string]action{
 	"end":      onSandbox(end),
 	"metrics":  onSandbox(metrics),
 	"snapshot": onSandbox(snapshot),
+	"propose":  onSandbox(propose),
 }
 
 // Register adds the routes to a mux. Acquires have a limit of their own, maxAcquires. Otherwise those of a batch could
@@ -66,6 +67,7 @@ func Register(mux *http.ServeMux, g *core.Gateway, callers *edge.Callers, maxAcq
 	handle("POST /api/build/{namespace}/{runtime}", callers, onRuntime(startBuild))
 	handle("POST /api/build-progress/{namespace}/{runtime}", callers, onRuntime(buildProgress))
 	handle("POST /api/find-upload/{namespace}/{runtime}", callers, onRuntime(findUpload))
+	handle("POST /api/outcome/{namespace}/{runtime}", callers, onRuntime(outcome))
 }
 
 // onSandbox reads the route and the request of an action.
