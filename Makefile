@@ -188,6 +188,10 @@ test-inspect-batch: test-cluster ## Run 200 samples of Inspect AI while a gatewa
 test-harbor: test-cluster ## Run Harbor's trials on sandboxes, and follow the page "Run evaluations"
 	$(SUITE) ./test/install -run='^TestEvaluations_Harbor$$'
 
+.PHONY: test-approval
+test-approval: test-cluster ## Test proposals, merges, push and pull in real pods, and try to get around an approval
+	$(SUITE) -parallel=4 ./test/install -run='^TestApproval$$'
+
 .PHONY: test-manual
 test-manual: test-cluster ## Follow the pages of the manual
 	$(SUITE) ./test/install -run='^TestManual_'
@@ -206,7 +210,7 @@ test-ha: test-cluster ## Roll three replicas out and back, and stop their leader
 
 .PHONY: test-install
 test-install: test-cluster ## Run the tests of test/install that have no target of their own, and test the monitoring
-	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|FullRoot|Snapshots|Templates|SnapshotFaults|SuspensionFaults|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
+	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|Approval|FullRoot|Snapshots|Templates|SnapshotFaults|SuspensionFaults|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
 
 .PHONY: test-upgrade
 test-upgrade: $(addprefix test-upgrade-format-,1 2 3) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)
@@ -240,7 +244,7 @@ fuzz: ## Send random bodies to what decodes and validates them, each kind for FU
 	for target in $(FUZZ_TARGETS); do go test ./apis/sandbox/validation -run='^$$' -fuzz="^$$target\$$" -fuzztime=$(or $(FUZZ_TIME),10m) || exit 1; done
 
 .PHONY: test-files
-test-files: ## Kill copies, promotions and undos between system calls, and count what was lost (KILLS=5000; SEED=n to replay)
+test-files: ## Kill copies, promotions, proposals, merges and undos between system calls, and count what was lost (KILLS=5000; SEED=n to replay)
 	go test -count=1 -timeout 60m -v ./pkg/files -run='^TestKills' -kills=$(or $(KILLS),5000) -seed=$(or $(SEED),0)
 
 .PHONY: chaos

@@ -39,6 +39,7 @@ jobs:
           - test-inspect-batch
           - test-install
           - test-isolation
+          - test-approval
           - test-manual
           - test-nodes
           - test-release

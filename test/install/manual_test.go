@@ -81,7 +81,14 @@ func TestManual_OnARelease(t *testing.T) {
 	const withRelease = `ln -s "$OLDPWD/v0.0.1" dist`
 	t.Run("pages", func(t *testing.T) {
 		t.Run("quickstart.md", func(t *testing.T) { p.in(t).follows("quickstart.md", withRelease) })
-		for _, page := range []string{"review-work.md", "workspaces.md", "agent-sessions.md"} {
+		t.Run("review-work.md", func(t *testing.T) {
+			t.Parallel()
+			const printed = "$(kubectl get projectversions --field-selector status.proposal.state=Pending -o " +
+				"jsonpath={..%s})"
+			p.in(t).follows("review-work.md", withRelease,
+				"PROPOSAL", fmt.Sprintf(printed, "metadata.name"), "DIGEST", fmt.Sprintf(printed, "digest"))
+		})
+		for _, page := range []string{"workspaces.md", "agent-sessions.md"} {
 			t.Run(page, func(t *testing.T) {
 				t.Parallel()
 				p.in(t).follows(page, withRelease)

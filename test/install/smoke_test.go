@@ -21,6 +21,7 @@ func TestSmoke(t *testing.T) {
 		"there are no privileges":      coder.isUnprivileged,
 		"a Connection":                 coder.usesAConnection,
 		"a promotion and its undo":     coder.promotesAndUndoes,
+		"a proposal":                   coder.approvesAndPulls,
 		"an agent session":             coder.runsASession,
 		"a fork":                       coder.forksASandbox,
 		"E2B's SDK":                    coder.usesOlderE2B,

@@ -93,7 +93,8 @@ func faultsOf(k told, where []string, answers []answer) (faults []string) {
 }
 
 // haveHistory lets a server do something of each kind that it counts: a sandbox that is acquired, touched and released, a
-// call that does not wait, a refusal, a claim that fails, a proxy request to it, a pool that cannot be filled, and an agent session.
+// call that does not wait, a refusal, a claim that fails, a proxy request to it, a pool that cannot be filled, an agent
+// session, and a project that requires approval.
 func haveHistory(t *testing.T, c *framework.Cluster) {
 	t.Helper()
 	namespace := c.Namespace(t)
@@ -101,9 +102,16 @@ func haveHistory(t *testing.T, c *framework.Cluster) {
 	c.CreateClasses(t, class)
 	claims := c.Agent(t, namespace, runtimeName, class.Cluster().Name).SandboxV1alpha1().SandboxClaims(namespace)
 
+	_, err := c.VolumeOf(t.Context(), framework.MakeWorkspace(namespace))
+	require.NoError(t, err)
+	c.Create(t, &v1alpha1.SandboxProject{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "shop"},
+		Spec:       v1alpha1.SandboxProjectSpec{Path: "projects/shop", RequireApproval: true},
+	})
+
 	hasty := framework.MakeAcquire(runtimeName, "hasty", handle)
 	hasty.Spec.WaitSeconds = ptr.To[int32](0)
-	_, err := claims.Acquire(t.Context(), v1alpha1.AnyClaim, hasty, metav1.CreateOptions{})
+	_, err = claims.Acquire(t.Context(), v1alpha1.AnyClaim, hasty, metav1.CreateOptions{})
 	require.NoError(t, err)
 	_, err = claims.Acquire(t.Context(), v1alpha1.AnyClaim, framework.MakeAcquire(runtimeName, "s", "no-such/default"), metav1.CreateOptions{})
 	require.Error(t, err)

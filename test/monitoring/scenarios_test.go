@@ -59,6 +59,7 @@ const (
 	content    = "workspace-agents-content"
 	promotions = "sandbox_omnia_promotions_total"
 	overdue    = "sandbox_omnia_workspace_overdue"
+	proposals  = "sandbox_omnia_proposals_pending"
 	unowned    = "sandbox_omnia_workspace_unowned_directories"
 	acquires   = "sandbox_omnia_acquire_duration_seconds"
 	ended      = "sandbox_omnia_claims_ended_total"
@@ -194,6 +195,12 @@ var scenarios = map[string]scenario{
 			promotions + `{` + server + `, cause="Idle", phase="Failed"} 0x50 1x70`, // more than an hour ago
 			growing(promotions, server+`, cause="Asked", phase="Refused"`, 9),
 		},
+	},
+	"SandboxProposalsExpiring": {
+		fires: []string{steady(proposals, server+`, project_namespace="a", project="projects/shop", expiring="true"`,
+			1)},
+		quiet: []string{steady(proposals, server+`, project_namespace="a", project="projects/shop", expiring="false"`,
+			9)},
 	},
 	"SandboxPromotionsOverdue": {
 		fires: []string{steady(overdue, server+`, command="promote"`, 1)},

@@ -21,7 +21,7 @@ func (p *Person) Reads(expression string) string {
 func (p *Person) Focuses(label string) {
 	p.t.Helper()
 	p.Awaits(fmt.Sprintf(`(control => (control?.focus(), document.readyState === "complete" && document.activeElement === control))(
-		[...document.querySelectorAll("a, button, summary, input")].filter(e => e.checkVisibility() && !e.matches("details[open] > summary")).find(
+		[...document.querySelectorAll("a, button, summary, input, textarea")].filter(e => e.checkVisibility() && !e.matches("details[open] > summary")).find(
 			e => (e.ariaLabel || e.labels?.[0]?.innerText || e.innerText).trim().startsWith(%q)))`, label))
 }
 
