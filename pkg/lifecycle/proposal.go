@@ -38,7 +38,8 @@ func Standing(version *v1alpha1.ProjectVersion) string {
 	case proposal == nil:
 		return version.Name + " is not a proposal: kubectl sandbox review lists them"
 	case proposal.State == v1alpha1.ProposalSuperseded:
-		return fmt.Sprintf("proposal %s was superseded by %s: review that one", version.Name, proposal.ClosedBy)
+		return fmt.Sprintf("proposal %s was superseded by %s: kubectl sandbox review lists those that wait",
+			version.Name, proposal.ClosedBy)
 	case proposal.DecidedBy != "":
 		return fmt.Sprintf("proposal %s is already %s, by %s", version.Name, proposal.State, proposal.DecidedBy)
 	case proposal.State == v1alpha1.ProposalExpired:

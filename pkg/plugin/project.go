@@ -38,8 +38,8 @@ func (p *plugin) projectCommand() *cobra.Command {
 	push := &cobra.Command{
 		Use: "push DIR NAME", Short: "Upload what has changed in a folder to a project", Args: arguments(2, 2),
 		Long: "Upload what has changed in a folder since its last push or pull. " +
-			"It leaves out .git and what git ignores, and " +
-			"changes nothing if the project has changed one of the same files.",
+			"It leaves out .git and what git ignores, " +
+			"and changes nothing if the project has changed one of the same files.",
 		Example: "  kubectl sandbox project push . shop",
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
 			return p.push(cmd.Context(), args[0], args[1], o)
@@ -51,11 +51,9 @@ func (p *plugin) projectCommand() *cobra.Command {
 	pull := &cobra.Command{
 		Use: "pull NAME DIR", Short: "Download what has changed in a project to a folder", Args: arguments(2, 2),
 		Long: "Download what has changed in a project since the folder's last push or pull. " +
-			"It changes nothing if you have " +
-			"changed one of the same files.",
+			"It changes nothing if you have changed one of the same files.",
 		Example: "  kubectl sandbox project pull shop .", ValidArgsFunction: p.complete(p.projectNames),
-		RunE: p.connected(func(cmd *cobra.Command,
-			args []string) error {
+		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
 			return p.pull(cmd.Context(), args[0], args[1], o)
 		}),
 	}
@@ -121,8 +119,8 @@ func (p *plugin) push(ctx context.Context, directory, name string, o transferOpt
 	}
 	progress.show(fmt.Sprintf("Changed files: %d", len(push.Changes)))
 	status, err := p.helper(o.timeout).Push(ctx, name, v1alpha1.PromotionOptions{Conflicts: o.policy()},
-		sandboxclient.Exchange{Send: push.Send,
-			Receive: push.Receive}, sandboxclient.WithUID(project.UID), showProgress(progress))
+		sandboxclient.Exchange{Send: push.Send, Receive: push.Receive},
+		sandboxclient.WithUID(project.UID), showProgress(progress))
 	progress.show("")
 	if status.Reason == v1alpha1.ReasonConflicts {
 		for _, change := range status.Changes {

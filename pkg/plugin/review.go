@@ -32,10 +32,9 @@ func (p *plugin) reviewCommand() *cobra.Command {
 	var o reviewOptions
 	cmd := &cobra.Command{
 		Use: "review [PROPOSAL | PROJECT] [PATH...]", Short: "List the proposals that wait for approval, or show one",
-		Long: "List the proposals that wait for approval, or show what one would change now. For a project, " +
-			"show the proposal " +
-			"that has waited longest.\n\nEach path is marked A added, M changed, D removed, U changed on both sides, " +
-			"or ! skipped.",
+		Long: "List the proposals that wait for approval, or show what one would change now. " +
+			"For a project, show the proposal that has waited longest.\n\n" +
+			"Each path is marked A added, M changed, D removed, U changed on both sides, or ! skipped.",
 		Example: "  kubectl sandbox review\n  kubectl sandbox review shop --wait\n" +
 			"  kubectl sandbox review shop --patch | git apply",
 		ValidArgsFunction: p.complete(p.proposalNames),
@@ -66,8 +65,8 @@ func cleanPaths(paths []string) (cleaned []string) {
 
 // pendingProposals returns the proposals that wait, oldest first. With a directory, it returns only those that overlap
 // it.
-func (p *plugin) pendingProposals(ctx context.Context, directory string, o reviewOptions) ([]v1alpha1.ProjectVersion,
-	error) {
+func (p *plugin) pendingProposals(ctx context.Context, directory string,
+	o reviewOptions) ([]v1alpha1.ProjectVersion, error) {
 	progress, began := p.newProgress(), p.clock.Now()
 	defer progress.show("")
 	for {
@@ -112,8 +111,8 @@ func (p *plugin) listProposals(ctx context.Context, o reviewOptions) error {
 	for i := range pending {
 		spec, s := &pending[i].Spec, &pending[i].Status
 		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%s\n", pending[i].Name, printable(spec.Project),
-			spec.AgentRuntime,
-			s.Added, s.Changed, s.Removed, s.Conflicts, duration.HumanDuration(p.clock.Since(s.EndedAt.Time)),
+			spec.AgentRuntime, s.Added, s.Changed, s.Removed, s.Conflicts,
+			duration.HumanDuration(p.clock.Since(s.EndedAt.Time)),
 			duration.HumanDuration(max(s.Proposal.ExpiresAt.Sub(p.clock.Now()), 0)))
 	}
 	return table.Flush()
@@ -168,8 +167,11 @@ func (p *plugin) review(ctx context.Context, proposal string, how v1alpha1.Promo
 		}
 	}
 	fmt.Fprintf(p.ErrOut, "Proposal %s: %s.\n", proposal, figuresOf(&status.ProjectVersionStatus))
+	if status.Conflicts > 0 && o.patch {
+		fmt.Fprintln(p.ErrOut, "The patch does not include the files in conflict.")
+	}
 	if status.Conflicts > 0 {
-		fmt.Fprintln(p.ErrOut, "A patch lacks the files in conflict. To approve, leave them out or add --keep-both.")
+		fmt.Fprintln(p.ErrOut, "When you approve, leave out the files in conflict or add --keep-both.")
 	}
 	selection := ""
 	if len(how.Paths)+len(how.Exclude) > 0 {
@@ -191,8 +193,7 @@ func (p *plugin) approveCommand() *cobra.Command {
 		Use:   "approve PROPOSAL --expect DIGEST [PATH...]",
 		Short: "Apply a proposal, or some of its files, to the project",
 		Long: "Apply a proposal to the project. If you name or exclude paths, the other changes are declined. " +
-			"If the result " +
-			"is no longer the one that you reviewed, nothing is changed, and the new result is shown.",
+			"If the result is no longer the one that you reviewed, nothing is changed, and the new result is shown.",
 		Args: arguments(1, math.MaxInt), ValidArgsFunction: p.complete(p.proposalNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
 			if how.Expect == "" {
@@ -224,8 +225,8 @@ func (p *plugin) approve(ctx context.Context, proposal string, how v1alpha1.Prom
 	case status.Reason == v1alpha1.ReasonPlanChanged:
 		shown := p.review(ctx, proposal, v1alpha1.PromotionOptions{Paths: how.Paths, Exclude: how.Exclude},
 			reviewOptions{timeout: timeout})
-		return errors.Join(errors.New("nothing was approved, because the result differs from the review with that "+
-			"digest"), shown)
+		return errors.Join(
+			errors.New("nothing was approved, because the result differs from the review with that digest"), shown)
 	case !status.Phase.Ended():
 		return err
 	}

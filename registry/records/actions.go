@@ -64,8 +64,7 @@ func (v *Versions) actionOn(subresource string,
 		if err := v1alpha1.Convert_sandbox_ProjectVersion_To_v1alpha1_ProjectVersion(hub, version, nil); err != nil {
 			return Source{}, fmt.Errorf("converting a ProjectVersion: %w", err)
 		}
-		return Source{UID: hub.UID, Describe: func() (v1alpha1.ProjectVersionSpec,
-			error) {
+		return Source{UID: hub.UID, Describe: func() (v1alpha1.ProjectVersionSpec, error) {
 			return describe(version)
 		}}, nil
 	})

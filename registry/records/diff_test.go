@@ -28,8 +28,8 @@ func (*failure) Object(int, runtime.Object) {}
 func (f *failure) Error(err error) { f.err = err }
 
 func mayCreate(subresource string) authorizer.Authorizer {
-	return authorizer.AuthorizerFunc(func(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string,
-		error) {
+	return authorizer.AuthorizerFunc(func(_ context.Context,
+		a authorizer.Attributes) (authorizer.Decision, string, error) {
 		if a.GetVerb() == "create" && a.GetSubresource() == subresource {
 			return authorizer.DecisionAllow, "", nil
 		}

@@ -178,8 +178,8 @@ func (v *Versions) All(ctx context.Context) ([]v1alpha1.ProjectVersion, error) {
 
 // listIfRoom lists the namespace's versions, unless it may have no further one like this. Proposals have a limit of
 // their own. Their reviews and decisions are counted apart, so that no agent can crowd them out.
-func (v *Versions) listIfRoom(ctx context.Context, next *v1alpha1.ProjectVersionSpec) ([]v1alpha1.ProjectVersion,
-	error) {
+func (v *Versions) listIfRoom(ctx context.Context,
+	next *v1alpha1.ProjectVersionSpec) ([]v1alpha1.ProjectVersion, error) {
 	all, err := v.All(ctx)
 	if err != nil {
 		return nil, err

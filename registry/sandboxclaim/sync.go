@@ -64,8 +64,8 @@ func (s syncing) mayActFor(ctx context.Context, runtime string) error {
 }
 
 // projectsFor reads the projects that can affect a new claim. It refuses the claim if too many proposals are waiting.
-func (w Workspaces) projectsFor(ctx context.Context, claim string, asked lifecycle.Request) (lifecycle.Projects,
-	error) {
+func (w Workspaces) projectsFor(ctx context.Context, claim string,
+	asked lifecycle.Request) (lifecycle.Projects, error) {
 	if !asked.NeedsProjects() {
 		return nil, nil
 	}
