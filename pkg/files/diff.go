@@ -171,20 +171,15 @@ func (d *differ) content(ctx context.Context, tree *cursor, at string, planned s
 	if n.Kind != planned.Kind || n.Size != planned.Size {
 		return "", errChanging
 	}
-	var content strings.Builder
-	if n.Kind == kindLink {
-		content.WriteString(n.target + "\n")
-	} else {
-		err = d.reader.read(ctx, &n, func(chunk []byte, _ int64) error {
-			content.Write(chunk)
-			return nil
-		})
+	content := []byte(n.target + "\n")
+	if n.Kind != kindLink {
+		content, err = d.reader.content(ctx, &n)
 	}
 	// The project's side of a conflict may have no checksum. No promotion replaces it.
 	if err == nil && n.Sum != planned.Sum && (planned.Sum != "" || !n.sameVersion(planned)) {
 		return "", errChanging
 	}
-	return content.String(), err
+	return string(content), err
 }
 
 // remarks returns what a reviewer cannot see in the step's lines.

@@ -113,8 +113,7 @@ func TestDecision_WhatIsDeclined_ComesBackOnlyIfItChangesOrIsAskedFor(t *testing
 		"left out by paths": func(r result) task.Promote { return approval(r, "good") },
 		"left out by a prefix": func(r result) task.Promote {
 			t := approval(r)
-			t.Exclude = []string{"/bad", "d",
-				"gone"}
+			t.Exclude = []string{"/bad", "d", "gone"}
 			return t
 		},
 		"rejected": func(r result) task.Promote { return task.Promote{Proposal: r.Answer.ProposedIn, Reject: true} },

@@ -70,7 +70,7 @@ func (t *texts) add(content []byte) (int64, error) {
 
 // addFile saves a file's content, unless that no longer has the node's checksum.
 func (t *texts) addFile(ctx context.Context, r *reader, n *node) (int64, error) {
-	if t == nil || n.Kind != kindFile || n.Size > merge.MaxSize {
+	if t == nil || !mayMerge(n.state) {
 		return 0, nil
 	}
 	content, err := r.content(ctx, n)

@@ -82,8 +82,8 @@ func (p Projects) applyTo(workspace *v1alpha1.SandboxWorkspace) (refusal string)
 	default:
 		return fmt.Sprintf("SandboxProject %s requires approval for changes to %s, "+
 			"so %s cannot be mounted for writing: "+
-			"work on a copy by targetPath, or give the role ReadOnly access in the "+
-			"class", guard.Name, guard.Spec.Path, workspace.Path)
+			"work on a copy by targetPath, or give the role ReadOnly access in the class",
+			guard.Name, guard.Spec.Path, workspace.Path)
 	}
 	return ""
 }

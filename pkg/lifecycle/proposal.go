@@ -59,12 +59,14 @@ func (f Files) version(uid types.UID) *v1alpha1.ProjectVersion {
 func (f Files) Refused(version *v1alpha1.ProjectVersion) (Progress, bool) {
 	spec := &version.Spec
 	if IsOfProposal(spec) {
-		why := fmt.Sprintf("proposal %s was deleted", spec.Of.Name)
-		if proposal := f.version(spec.Of.UID); proposal != nil {
+		var why string
+		switch proposal := f.version(spec.Of.UID); {
+		case proposal == nil:
+			why = fmt.Sprintf("proposal %s was deleted", spec.Of.Name)
+		case IsPending(proposal):
+			return Progress{}, false
+		default:
 			why = Standing(proposal)
-			if IsPending(proposal) {
-				return Progress{}, false
-			}
 		}
 		return Progress{v1alpha1.PromotionRefused, v1alpha1.ReasonProposalClosed, why}, true
 	}

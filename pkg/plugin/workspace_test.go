@@ -87,7 +87,8 @@ func TestWorkspaceCommands(t *testing.T) {
 
 		"undo v --expect 9f --keep-both --exclude a,b --exclude c": {asIs, 0, "undo v {false 9f KeepBoth [a,b c]}", "Completed"},
 
-		"sync gated":                      {func(w *world) { w.promoted.ProposedIn = "shop-1" }, 0, "sync gated" + plain, `(?s)is unchanged.*review shop-1 -n agents\n$`},
+		"sync gated": {func(w *world) { w.promoted.ProposedIn = "shop-1" }, 0, "sync gated" + plain,
+			`(?s)is unchanged.*review shop-1 -n agents\n$`},
 		"approve p --expect 9f ./a src/":  {asIs, 0, "approve p {false 9f  []}[a src]", "Completed"},
 		"approve p":                       {asIs, 1, "", "--expect is missing"},
 		"reject p --reason no":            {asIs, 0, "reject p" + plain + "[]no", "Rejected proposal p"},

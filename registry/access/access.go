@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/endpoints/request"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
 type byServerKey struct{}
@@ -19,6 +21,14 @@ type byServerKey struct{}
 // ByServer marks a request as the server's own. A user name would not be enough, because it can be impersonated.
 func ByServer(ctx context.Context) context.Context {
 	return context.WithValue(ctx, byServerKey{}, true)
+}
+
+// ForResource returns the context for using one of our resources during a request for another, in the same namespace.
+func ForResource(ctx context.Context, resource schema.GroupResource) context.Context {
+	return request.WithRequestInfo(ctx, &request.RequestInfo{
+		IsResourceRequest: true, APIGroup: resource.Group, APIVersion: v1alpha1.SchemeGroupVersion.Version,
+		Resource: resource.Resource, Namespace: request.NamespaceValue(ctx),
+	})
 }
 
 // IsByServer says whether ByServer marked the request.

@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 
@@ -18,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
 // maxProjects is how many SandboxProjects a namespace may have. Each promotion reads all of them.
@@ -67,19 +66,14 @@ func (p *Projects) beginCreate(ctx context.Context, obj runtime.Object,
 	_ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
 	others, err := p.All(ctx)
 	if len(others) >= maxProjects {
-		err = apierrors.NewForbidden(p.DefaultQualifiedResource, metaOf(obj).Name, fmt.Errorf(
-			"a namespace may have at most %d SandboxProjects: delete those that are not needed", maxProjects))
+		err = tooMany(p.Store, obj, maxProjects, "SandboxProjects")
 	}
 	return func(context.Context, bool) {}, err
 }
 
 // All returns the projects of the namespace of ctx, including any that were stored just before the call.
 func (p *Projects) All(ctx context.Context) (lifecycle.Projects, error) {
-	ctx = request.WithRequestInfo(ctx, &request.RequestInfo{
-		IsResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: v1alpha1.SchemeGroupVersion.Version,
-		Resource: projects.plural, Namespace: request.NamespaceValue(ctx),
-	})
-	list, err := p.List(ctx, &internalversion.ListOptions{})
+	list, err := p.List(access.ForResource(ctx, p.DefaultQualifiedResource), &internalversion.ListOptions{})
 	if err != nil {
 		return nil, err
 	}

@@ -57,10 +57,15 @@ func (s *Storage) beginCreateAgent(ctx context.Context, obj runtime.Object, _ *m
 		return nil, err
 	}
 	if len(others.(*sandbox.AgentList).Items) >= maxAgents {
-		return nil, apierrors.NewForbidden(s.Agents.DefaultQualifiedResource, metaOf(obj).Name, fmt.Errorf(
-			"a namespace may have at most %d Agents: delete those that are not needed", maxAgents))
+		return nil, tooMany(s.Agents, obj, maxAgents, "Agents")
 	}
 	return func(context.Context, bool) {}, s.requireUse(ctx, obj.(*sandbox.Agent))
+}
+
+// tooMany refuses a new object of a kind whose limit the namespace has reached.
+func tooMany(store *genericregistry.Store, obj runtime.Object, limit int, kinds string) error {
+	return apierrors.NewForbidden(store.DefaultQualifiedResource, metaOf(obj).Name,
+		fmt.Errorf("a namespace may have at most %d %s: delete those that are not needed", limit, kinds))
 }
 
 // beginUpdateAgent asks at each change of the spec, because whoever changes the image gets the scopes.

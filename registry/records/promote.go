@@ -197,8 +197,8 @@ func (v *Versions) listIfRoom(ctx context.Context,
 	}
 	if inLine >= maxInLine || counted >= maxVersions {
 		return nil, refuse(v1alpha1.StatusReasonMaxPromotions, "", "the namespace has %d ProjectVersions (at most %d), of which %d are waiting (at most %d): "+
-			"try again later; kubectl get pver says what they wait for, "+
-			"and which can be deleted", counted, maxVersions, inLine, maxInLine)
+			"try again later; kubectl get pver says what they wait for, and which can be deleted",
+			counted, maxVersions, inLine, maxInLine)
 	}
 	return all, nil
 }

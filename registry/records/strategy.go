@@ -1,7 +1,7 @@
-// Package records is the registry of the kinds that only the server writes. Two record what lies on a workspace volume: WorkspaceDirectories (directory.go)
-// and ProjectVersions (version.go), with the actions that start a promotion (promote.go, actions.go, proposals.go,
-// transfer.go). ConnectionSessions (session.go) record who has signed
-// in, SandboxSnapshots (snapshot.go) what the snapshot store holds, and SandboxBuilds (build.go) what is to become one.
+// Package records is the registry of the kinds that only the server writes. Two record what lies on a workspace volume:
+// WorkspaceDirectories (directory.go) and ProjectVersions (version.go), with the actions that start a promotion
+// (promote.go, actions.go, proposals.go, transfer.go). ConnectionSessions (session.go) record who has signed in,
+// SandboxSnapshots (snapshot.go) what the snapshot store holds, and SandboxBuilds (build.go) what is to become one.
 // The package refuses to touch a file, which controller/workspace has done, and to open a session.
 package records
 
@@ -16,14 +16,12 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/storage/names"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
@@ -65,10 +63,7 @@ func (r *REST) ShortNames() []string { return []string{r.shortName} }
 
 // own gives the context for the server's own use of this resource, during a request for another.
 func (r *REST) own(ctx context.Context) context.Context {
-	return request.WithRequestInfo(access.ByServer(ctx), &request.RequestInfo{
-		IsResourceRequest: true, APIGroup: sandbox.GroupName, APIVersion: v1alpha1.SchemeGroupVersion.Version,
-		Resource: r.DefaultQualifiedResource.Resource, Namespace: request.NamespaceValue(ctx),
-	})
+	return access.ForResource(access.ByServer(ctx), r.DefaultQualifiedResource)
 }
 
 // Remove deletes a record for the server, unless it has gone already.

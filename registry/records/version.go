@@ -37,8 +37,8 @@ var versionKind = kind[*sandbox.ProjectVersion]{
 	columns: []metav1.TableColumnDefinition{
 		printing.NameColumn,
 		{Name: "Project", Type: "string", Description: "The project's directory."},
-		{Name: "Cause", Type: "string", Description: "What triggered it; Preview if it only reports what would " +
-			"change."},
+		{Name: "Cause", Type: "string",
+			Description: "What triggered it; Preview if it only reports what would change."},
 		{Name: "Phase", Type: "string", Description: "Waiting, Running, Completed, Refused or Failed."},
 		{Name: "Reason", Type: "string", Description: "What it waits for, or how it ended; for a proposal, its state."},
 		{Name: "Added", Type: "integer", Description: "How many files are new."},

@@ -35,7 +35,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
@@ -61,8 +60,7 @@ func TestMain(m *testing.M) { os.Exit(etcdtest.Main(m, &server)) }
 
 // world is a registry on a real etcd, with Omnia's objects and the permissions that a test sets.
 type world struct {
-	projects lifecycle.Projects
-	t        *testing.T
+	t *testing.T
 	*Storage
 	boxes *sandboxes.Storage
 	// storeSince is when the store was accepted in place of another.

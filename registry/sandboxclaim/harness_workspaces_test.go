@@ -40,7 +40,7 @@ func (w *world) newWorkspaces(client *txn.Client) Workspaces {
 	require.NoError(w.t, err)
 	w.t.Cleanup(directories.Destroy)
 	versions, err := records.NewVersions(w.etcd.Scheme, w.etcd, w.clock, records.Surroundings{
-		Projects: func(context.Context) (lifecycle.Projects, error) { return w.projects, nil },
+		Projects: func(context.Context) (lifecycle.Projects, error) { return nil, nil },
 	})
 	require.NoError(w.t, err)
 	w.t.Cleanup(versions.Destroy)

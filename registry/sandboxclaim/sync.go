@@ -49,9 +49,8 @@ func (s syncing) proposal(ctx context.Context, name string, uid types.UID) (reco
 		projects, err := s.workspaces.Versions.Projects(ctx)
 		if err == nil && projects.RulesFor(spec.Project).Guard == nil {
 			err = refusal.New(v1alpha1.StatusReasonApprovalNotRequired, name,
-				"changes to %s need no approval, and are "+
-					"promoted when the sandbox ends: create a SandboxProject with requireApproval for that "+
-					"path", spec.Project)
+				"changes to %s need no approval, and are promoted when the sandbox ends: "+
+					"create a SandboxProject with requireApproval for that path", spec.Project)
 		}
 		return spec, err
 	}

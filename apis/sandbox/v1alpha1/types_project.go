@@ -59,6 +59,3 @@ type SandboxProjectSpec struct {
 	// +optional
 	MaxProposals *int32 `json:"maxProposals,omitempty"`
 }
-
-// SandboxProjectKind is the kind of a SandboxProject.
-const SandboxProjectKind = "SandboxProject"

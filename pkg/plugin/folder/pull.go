@@ -142,8 +142,8 @@ func (p *Pull) checkRemovals(changes []task.Change) error {
 	}
 	if removed > 1 && removed > len(p.base)/2 {
 		return fmt.Errorf("nothing was pulled, because that would remove %d of %d files: "+
-			"add --force if the project has "+
-			"removed them, or delete %s and push again if it has lost them", removed, len(p.base), stateDirectory)
+			"add --force if the project has removed them, or delete %s and push again if it has lost them",
+			removed, len(p.base), stateDirectory)
 	}
 	return nil
 }
@@ -264,8 +264,8 @@ func (p *Pull) apply(change *task.Change, policy v1alpha1.ConflictPolicy) error 
 		change.Note = "your change was overwritten"
 	case change.Action == task.ActionAdded:
 		if info, err := p.root.Lstat(at); err == nil && !info.IsDir() {
-			return fmt.Errorf("%q is in the way: on this file system, the project's names must differ by more than "+
-				"case", at)
+			return fmt.Errorf("%q is in the way: "+
+				"on this file system, the project's names must differ by more than case", at)
 		}
 	}
 	if !p.isRemoved(at) {
