@@ -30,8 +30,8 @@ func (l Load) PerSecond() float64 {
 	return float64(len(l.Times)) / l.Took.Seconds()
 }
 
-// Closed has as many callers as said call again as soon as they are answered, for so long after a warm-up. It ends with the
-// first call that fails.
+// Closed has as many callers as said call again as soon as they are answered, for so long after a warm-up. It counts
+// the calls that end in that time, whenever they began. It ends with the first call that fails.
 func Closed(ctx context.Context, callers int, warmUp, measured time.Duration, do func(ctx context.Context, caller int) error) (Load, error) {
 	began := time.Now()
 	counted, end := began.Add(warmUp), began.Add(warmUp+measured)
@@ -45,7 +45,7 @@ func Closed(ctx context.Context, callers int, warmUp, measured time.Duration, do
 			if err := do(ctx, caller); err != nil {
 				return err
 			}
-			if now := time.Now(); !at.Before(counted) && now.Before(end) {
+			if now := time.Now(); !now.Before(counted) && now.Before(end) {
 				each[caller] = append(each[caller], now.Sub(at))
 			}
 		}

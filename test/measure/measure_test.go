@@ -81,6 +81,18 @@ func TestClosed_CallersCallAgain(t *testing.T) {
 	})
 }
 
+func TestClosed_SlowCallsHaveTheirTrueRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		load, err := Closed(t.Context(), 1, 5*time.Second, 12*time.Second, func(context.Context, int) error {
+			time.Sleep(4 * time.Second)
+			return nil
+		})
+		if err != nil || load.PerSecond() != 0.25 {
+			t.Errorf("got %v a second and %v, want 0.25", load.PerSecond(), err)
+		}
+	})
+}
+
 func TestClosed_EndsWithTheFirstFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refused := errors.New("refused")

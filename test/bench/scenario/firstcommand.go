@@ -78,7 +78,9 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 	}
 	bare, ours, theirs := times[0], times[1], times[2]
 	section.Rows = append(beside("no pool", ours, theBareStart, bare, targets{p50: report.AtMost(2.5)}),
-		beside("no pool, beside "+thePeer, ours, thePeer, theirs, targets{})...)
+		beside("no pool, beside "+thePeer, ours, thePeer, theirs, targets{p50: report.AtMost(1)})...)
+	section.Rows = append(section.Rows, beside("with a Connection, beside none", times[5], "no Connection", ours,
+		targets{p50: report.AtMost(1.15)})...)
 	for i, path := range paths[3:] {
 		section.Rows = append(section.Rows, beside(path.Name, times[i+3], theBareStart, bare, targets{})...)
 	}
@@ -135,9 +137,14 @@ func (n installed) firstCommand(runtime, sandbox string) func(context.Context, i
 				return 0, err
 			}
 		}
-		session, began := numbered(runtime+"-"+sandbox, turn), time.Now()
-		err = runTrue(ctx, caller, n.url(runtime, session, sandbox))
-		return time.Since(began), errors.Join(err, n.forget(ctx, session))
+		session := numbered(runtime+"-"+sandbox, turn)
+		first := func() error { return runTrue(ctx, caller, n.url(runtime, session, sandbox)) }
+		if turn < coldWarmUp {
+			err = first()
+		} else {
+			took, err = n.profiles.timed("a first command in "+runtime+"/"+sandbox, first)
+		}
+		return took, errors.Join(err, n.forget(ctx, session))
 	}
 }
 
@@ -161,9 +168,7 @@ func (n installed) wake(ctx context.Context, _ int) (time.Duration, error) {
 func (n installed) barePod(prefix string, withToken bool) func(context.Context, int) (time.Duration, error) {
 	return func(ctx context.Context, turn int) (time.Duration, error) {
 		name := numbered(prefix, turn)
-		pod := framework.AgentPod(n.bareNamespace, name, "", map[string]string{bareLabel: name}, "sleep", "infinity")
-		pod.Spec.Containers[0].Image = framework.DebianImage
-		pod.Spec.SecurityContext.RunAsUser = new(v1alpha1.DefaultUID)
+		pod := n.plainPod(name)
 		pod.Spec.AutomountServiceAccountToken = &withToken
 		began := time.Now()
 		if err := n.Client.Create(ctx, pod); err != nil {
@@ -174,10 +179,20 @@ func (n installed) barePod(prefix string, withToken bool) func(context.Context, 
 	}
 }
 
+// plainPod returns a pod of the Debian image that only sleeps, and has no volume.
+func (n installed) plainPod(name string) *corev1.Pod {
+	pod := framework.AgentPod(n.bareNamespace, name, "", map[string]string{bareLabel: name}, "sleep", "infinity")
+	pod.Spec.Containers[0].Image = framework.DebianImage
+	pod.Spec.SecurityContext.RunAsUser = new(v1alpha1.DefaultUID)
+	pod.Spec.AutomountServiceAccountToken = new(false)
+	return pod
+}
+
 // peerWithTools is the peer with a template of init's class.
 type peerWithTools struct {
 	*peerField
-	port string // of the tool server
+	port     string // of the tool server
+	profiles profiles
 }
 
 // startPeer gives the peer the fastest pod that has the tool server: it has no init container, and no entry in /etc/passwd.
@@ -206,22 +221,29 @@ func (n installed) startPeer(ctx context.Context) (_ peerWithTools, stop func() 
 		return peerWithTools{}, nil, errors.Join(err, stop())
 	}
 	port, _ := class.Spec.ToolPort()
-	return peerWithTools{p, fmt.Sprint(port.Port)}, stop, nil
+	return peerWithTools{p, fmt.Sprint(port.Port), n.profiles}, stop, nil
 }
 
 // firstCommand measures from the peer's SandboxClaim until its pod has answered a command.
 func (p peerWithTools) firstCommand(ctx context.Context, turn int) (time.Duration, error) {
-	claims, name, began := p.claims(), numbered(peerName, turn), time.Now()
-	if err := claims.make(ctx, name); err != nil {
+	name := numbered(peerName, turn)
+	took, err := p.profiles.timed("a first command in "+thePeer, func() error { return p.claimAndRun(ctx, name) })
+	if err != nil {
 		return 0, err
+	}
+	return took, p.claims().remove(ctx, name)
+}
+
+func (p peerWithTools) claimAndRun(ctx context.Context, name string) error {
+	if err := p.claims().make(ctx, name); err != nil {
+		return err
 	}
 	addresses, _, _ := unstructured.NestedStringSlice(p.timelines.now(peerKey(peerClaim, name)).peer, "status", "sandbox", "podIPs")
 	if len(addresses) == 0 {
-		return 0, errors.New("the peer's claim is Ready, and names no pod IP")
+		return errors.New("the peer's claim is Ready, and names no pod IP")
 	}
 	caller := framework.ToolCaller{Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
-	err := runTrue(ctx, caller, "http://"+net.JoinHostPort(addresses[0], p.port)+"/mcp")
-	return time.Since(began), errors.Join(err, claims.remove(ctx, name))
+	return runTrue(ctx, caller, "http://"+net.JoinHostPort(addresses[0], p.port)+"/mcp")
 }
 
 // warmStarts measures the first command of a conversation that gets a free sandbox.
@@ -244,9 +266,12 @@ func (n installed) warmStarts(ctx context.Context) (_ report.Section, err error)
 		}}
 	}
 	acquire := func(ctx context.Context, turn int) (time.Duration, error) {
-		session, began := numbered("acquire", turn), time.Now()
-		_, err := n.acquire(ctx, n.agent, session, initSandbox)
-		return time.Since(began), errors.Join(err, n.forget(ctx, session))
+		session := numbered("acquire", turn)
+		took, err := n.profiles.timed("a warm acquire", func() error {
+			_, err := n.acquire(ctx, n.agent, session, initSandbox)
+			return err
+		})
+		return took, errors.Join(err, n.forget(ctx, session))
 	}
 	const what, floor = "from a pool", "a warm acquire"
 	times, err := measure.InTurns(ctx, poolWarmUp, n.turns(poolTurns),
@@ -254,7 +279,7 @@ func (n installed) warmStarts(ctx context.Context) (_ report.Section, err error)
 	if err != nil {
 		return section, err
 	}
-	section.Rows = append(beside(what, times[0], floor, times[1], targets{p50: report.AtMost(3)}),
+	section.Rows = append(beside(what, times[0], floor, times[1], targets{p50: report.AtMost(2)}),
 		beside(what+", beside "+thePeer, times[0], thePeer, times[2], targets{})...)
 	return section, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -17,9 +18,10 @@ import (
 
 const (
 	commandTurns, commandWarmUp = 2000, 50
-	conversations, loadRounds   = 200, 2
+	conversations, loadRounds   = 200, 3
 	// quietAfterPods is how long the real node's network plugin may still work on new pods.
 	quietAfterPods = 20 * time.Second
+	idleProfile    = 20 * time.Second
 
 	theDirectCall = "sent straight to the pod"
 )
@@ -110,20 +112,34 @@ func (n installed) atOnce(ctx context.Context, from framework.Network) ([]report
 	}
 	var through, floor measure.Load
 	for range n.turns(loadRounds) {
-		ours, err := measure.Closed(ctx, conversations, 10*time.Second, 15*time.Second, func(ctx context.Context, i int) error { return commands[i](ctx) })
-		if err != nil {
+		if err := n.round(ctx, "a call through the gateway", commands[:], &through); err != nil {
 			return nil, err
 		}
-		straight, err := measure.Closed(ctx, conversations, 10*time.Second, 15*time.Second, func(ctx context.Context, i int) error { return direct[i](ctx) })
-		if err != nil {
+		if err := n.round(ctx, "a call "+theDirectCall, direct[:], &floor); err != nil {
 			return nil, err
 		}
-		through.Add(ours)
-		floor.Add(straight)
+	}
+	if err := n.profiles.during("a second of 200 idle sandboxes", func() (int, error) {
+		return int(idleProfile.Seconds()), pause(ctx, idleProfile)
+	}); err != nil {
+		return nil, err
 	}
 	const what = "200 conversations without pause"
 	return append(beside(what, through.Times, theDirectCall, floor.Times, targets{}),
-		perSecond(what, through.PerSecond(), theDirectCall, floor.PerSecond(), report.AtLeast(0.5))), nil
+		perSecond(what, through.PerSecond(), theDirectCall, floor.PerSecond(), report.AtLeast(0.6))), nil
+}
+
+// round has each conversation repeat its call for a while, and adds the calls after the warm-up to a load.
+func (n installed) round(ctx context.Context, what string, calls []func(context.Context) error, to *measure.Load) error {
+	return n.profiles.during(what, func() (int, error) {
+		var made atomic.Int64
+		load, err := measure.Closed(ctx, len(calls), 10*time.Second, 15*time.Second, func(ctx context.Context, i int) error {
+			made.Add(1)
+			return calls[i](ctx)
+		})
+		to.Add(load)
+		return int(made.Load()), err
+	})
 }
 
 // makeRoom lets the runtime and the node hold a sandbox for each conversation.

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -20,11 +21,15 @@ import (
 // initSandbox is the name of the sandbox that kubectl sandbox init declares.
 const initSandbox = "shell"
 
+// partTimeout ends a part of the short form in which a sandbox never gets ready.
+const partTimeout = time.Hour
+
 // installed is a field on the default installation, which kubectl sandbox init has filled.
 type installed struct {
 	*field
 	plugin, gateway string
 	caller          framework.ToolCaller
+	profiles        profiles
 }
 
 // part is a measurement in a field of its own, whose runtime init has written with these further flags.
@@ -90,7 +95,7 @@ func (n installed) playParts(ctx context.Context, b *Bench, parts []part) (out [
 
 // within plays a part in a new field.
 func (n installed) within(ctx context.Context, b *Bench, part part) (_ report.Section, err error) {
-	ctx, cancel := context.WithTimeout(ctx, b.long(peerTimeout))
+	ctx, cancel := context.WithTimeout(ctx, b.long(partTimeout))
 	defer cancel()
 	n.field, err = b.openFieldWith(ctx, func(f *field) error {
 		n.field = f
@@ -103,7 +108,10 @@ func (n installed) within(ctx context.Context, b *Bench, part part) (_ report.Se
 	if n.caller, err = n.callerOf(ctx, n.runtime); err != nil {
 		return report.Section{}, err
 	}
-	return part.play(n, ctx)
+	n.profiles = profiles{}
+	section, err := part.play(n, ctx)
+	section.Rows = append(section.Rows, n.profiles.rows()...)
+	return section, err
 }
 
 // init runs kubectl sandbox init for a runtime.
