@@ -82,6 +82,8 @@ type SandboxAcquireStatus struct {
 	Info               *SandboxInfo
 	Token              string
 	RenewalToken       string
+	PodAddresses       map[string]string
+	ToolPort           string
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

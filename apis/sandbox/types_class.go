@@ -57,6 +57,7 @@ type SandboxClassSpec struct {
 	WorkingDir        string
 	Ports             []ClassPort
 	ToolServer        *ToolServer
+	GatewayOnly       bool
 	Readiness         *Readiness
 	Filesystem        *Filesystem
 	SuspendIdle       bool

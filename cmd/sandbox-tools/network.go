@@ -14,7 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
-// network is what prepare waits for, and what probe tries.
+// network is what prepare or serve waits for, and what probe tries.
 type network struct {
 	canary, control, resolve   string
 	proxy, fingerprint, bundle string
@@ -29,6 +29,10 @@ func (n *network) addFlags(flags *flag.FlagSet) {
 		return
 	}
 	flags.BoolVar(&n.onlyReport, "only-report", false, "succeed even if the canary stays reachable")
+	n.addProxyFlags(flags)
+}
+
+func (n *network) addProxyFlags(flags *flag.FlagSet) {
 	flags.StringVar(&n.proxy, "proxy", "", "host:port of the egress proxy")
 	flags.StringVar(&n.fingerprint, "ca-fingerprint", "", "fingerprint that the proxy's certificate authority must have")
 	flags.StringVar(&n.bundle, "bundle", "", "folder to write the trusted certificates to")
@@ -47,14 +51,33 @@ func (n *network) probe() task.Answer {
 
 // prepare waits until the pod's NetworkPolicy is enforced and its proxy answers, and writes the certificates that it is to trust.
 func (n *network) prepare() task.Answer {
-	var trusted []*x509.Certificate
-	err := canary.Await(n.reached, func() (err error) {
+	return n.finish(n.await())
+}
+
+func (n *network) await() (trusted []*x509.Certificate, err error) {
+	err = canary.Await(n.reached, func() (err error) {
 		if n.proxy != "" {
+			canary.At(n.proxy).AwaitOpen() // if it stays closed, Fetch says why
 			trusted, err = trust.Fetch(context.Background(), n.proxy, n.fingerprint)
 		}
 		return err
 	})
-	return n.finish(trusted, err)
+	return trusted, err
+}
+
+// errNoProxy means that the egress proxy has not answered, or not with the right certificate authority.
+var errNoProxy = errors.New("asking the egress proxy")
+
+// connect is prepare for a tool server whose pod has no init container.
+func (n *network) connect() error {
+	trusted, err := n.await()
+	switch {
+	case errors.Is(err, canary.ErrReached):
+		return err
+	case err != nil:
+		return fmt.Errorf("%w: %w", errNoProxy, err)
+	}
+	return trust.Write(n.bundle, trusted)
 }
 
 // reached tries the canary, against the proxy or the control if there is one.
@@ -79,7 +102,7 @@ func (n *network) finish(trusted []*x509.Certificate, err error) task.Answer {
 	if n.proxy == "" {
 		return answer
 	}
-	if err := trust.Write(n.bundle, trusted); err != nil {
+	if err := errors.Join(trust.Write(n.bundle, trusted), trust.ConfigureApt(n.bundle, n.bundle)); err != nil {
 		return task.Answer{Reason: task.ReasonFileError, Message: "writing the trusted certificates: " + err.Error()}
 	}
 	return answer

@@ -26,6 +26,8 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.Int64Var(&o.DiskLimit, "disk-limit", 0, "size limit of that volume in bytes, if it is part of a larger disk")
 	flags.StringVar(&o.Canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow; nothing is served while it is reachable")
 	flags.StringVar(&o.ControlHash, "control-hash", "", "SHA-256 of the secret with which the server may shorten that wait")
+	var wait network
+	wait.addProxyFlags(flags)
 	flags.BoolVar(&o.AwaitVariables, "await-variables", false, "refuse commands until the server has sent the variables of the claim")
 	flags.BoolVar(&o.FullRoot, "full-root", false,
 		"run each request as the user whom it names, and start in the current folder unless --workdir is given")
@@ -46,11 +48,24 @@ func serveCommand(flags *flag.FlagSet) func() error {
 		if o.FullRoot && !isSet(flags, "workdir") {
 			o.Workdir = ""
 		}
+		if wait.proxy != "" {
+			if o.Canary == "" || wait.bundle == "" {
+				exit(2, "sandbox-tools: --proxy needs --canary and --bundle")
+			}
+			if err := toolserver.PrepareTrust(wait.bundle); err != nil {
+				return err
+			}
+			wait.canary = o.Canary
+			o.Connect = wait.connect
+		}
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 		defer stop()
 		err := o.Run(ctx)
-		if errors.Is(err, canary.ErrReached) {
+		switch { // The server reads only the exit code, because the sandbox can write to the termination message.
+		case errors.Is(err, canary.ErrReached):
 			exit(canary.ExitNotIsolated, "sandbox-tools: "+err.Error())
+		case errors.Is(err, errNoProxy):
+			exit(canary.ExitNoProxy, "sandbox-tools: "+err.Error())
 		}
 		return err
 	}

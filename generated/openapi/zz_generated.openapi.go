@@ -2797,6 +2797,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							Ref:         ref(v1alpha1.ToolServer{}.OpenAPIModelName()),
 						},
 					},
+					"gatewayOnly": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gatewayOnly is for sandboxes that are reached only through the gateway or the proxy subresource. They have no Service and no EndpointSlice, and their NetworkPolicy does not admit the runtime's pods. The host in their addresses is gateway-only.invalid.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"readiness": {
 						SchemaProps: spec.SchemaProps{
 							Description: "readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz if toolServer is set.",
@@ -5579,6 +5586,28 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							Format:      "",
 						},
 					},
+					"podAddresses": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podAddresses is what a touch with findPod would return at this moment, so it is only good for a connection that is opened at once. It may be set for a request made through the gateway that created the claim or waited for it.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"toolPort": {
+						SchemaProps: spec.SchemaProps{
+							Description: "toolPort is the name of the tool server's port. It is set together with podAddresses, if the class has toolServer.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"created"},
 			},
@@ -6707,6 +6736,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 						SchemaProps: spec.SchemaProps{
 							Description: "toolServer runs the built-in tool server, sandbox-tools, instead of the image's entrypoint. It lets any image run commands and serve files over the Model Context Protocol (MCP). args must be empty if it is set.",
 							Ref:         ref(v1alpha1.ToolServer{}.OpenAPIModelName()),
+						},
+					},
+					"gatewayOnly": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gatewayOnly is for sandboxes that are reached only through the gateway or the proxy subresource. They have no Service and no EndpointSlice, and their NetworkPolicy does not admit the runtime's pods. The host in their addresses is gateway-only.invalid.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 					"readiness": {

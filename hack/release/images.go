@@ -56,7 +56,12 @@ func (r *release) writeDockerArchives(program string) (v1.ImageIndex, error) {
 		if !p.hasImages() {
 			continue
 		}
-		spec := image.Spec{Reference: r.taggedImage(program), Binary: r.binary(program, p), Arch: p.arch}
+		spec := image.Spec{Reference: r.taggedImage(program)}
+		if program == tools {
+			spec = image.Tools(spec.Reference)
+		}
+		spec.Binary = r.binary(program, p)
+		spec.Arch = p.arch
 		if _, err := image.Write(r.output("images/"+program+"-"+p.arch+".tar"), spec); err != nil {
 			return nil, err
 		}

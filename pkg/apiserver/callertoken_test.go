@@ -105,7 +105,7 @@ func touchWith(t *testing.T, known *credentials, credential string) (code int, s
 		return &authenticator.Response{User: &user.DefaultInfo{Name: "gateway"}}, true, nil
 	})
 	config.Authentication.Authenticator = withCallerToken(gateway, known)
-	chain := buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	chain := new(Options).buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		caller, _ := request.UserFrom(r.Context())
 		served = caller.GetName()
 	}), config)

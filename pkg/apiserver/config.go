@@ -67,7 +67,7 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	// kubectl sandbox version reads it there: the aggregator does not pass /version on.
 	generic.OpenAPIConfig.Info.Version, generic.OpenAPIV3Config.Info.Version = version.Version, version.Version
 	generic.LongRunningFunc = isLongRunning
-	generic.BuildHandlerChainFunc = buildHandlerChain
+	generic.BuildHandlerChainFunc = o.buildHandlerChain
 	recommended := *o.Generic
 	recommended.Traces = nil // traces.applyTo replaces them
 	recommended.ExtraAdmissionInitializers = o.admissionInitializers

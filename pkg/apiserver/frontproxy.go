@@ -7,23 +7,42 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 // buildHandlerChain puts this server's own handlers around the generic server's chain. What limits callers comes before it, and so before
 // authentication, which also removes the token that markOwnRequests needs. limitCallers comes after it, because it needs the user.
-func buildHandlerChain(api http.Handler, c *genericapiserver.Config) http.Handler {
+func (o *Options) buildHandlerChain(api http.Handler, c *genericapiserver.Config) http.Handler {
 	api = refuseUnverified(limitCallers(checkUnits(delegation.Filter(api), c.MaxRequestBodyBytes)))
 	chain := limitURLs(markGateway(genericapiserver.DefaultBuildHandlerChain(api, c)))
 	proxy := c.Authentication.RequestHeaderConfig
 	if proxy == nil {
 		return meterHeaders(markOwnRequests(chain, c.LoopbackClientConfig.BearerToken), c.SecureServing)
 	}
+	chain = renewals.Split(chain, sentBy(serviceaccount.MakeUsername(o.Namespace, gatewayAccount), proxy))
 	chain = markOwnRequests(limitDirect(chain, maxDirectRequests, proxy), c.LoopbackClientConfig.BearerToken)
 	return meterHeaders(awaitFrontProxy(chain, proxy), c.SecureServing)
+}
+
+// gatewayAccount is the name of the gateway's ServiceAccount, in the server's namespace.
+const gatewayAccount = "sandbox-gateway"
+
+// sentBy returns a function that reports whether the front proxy has forwarded a request for this user.
+func sentBy(username string, proxy *authenticatorfactory.RequestHeaderConfig) func(*http.Request) bool {
+	isFrontProxy := frontProxyCheck(proxy)
+	return func(r *http.Request) bool {
+		for _, header := range proxy.UsernameHeaders.Value() {
+			if name := r.Header.Get(header); name != "" {
+				return name == username && isFrontProxy(r)
+			}
+		}
+		return false
+	}
 }
 
 // refuse answers a request with an error, before the API's own handlers see it.

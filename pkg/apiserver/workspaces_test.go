@@ -59,7 +59,7 @@ func TestHandlerChain_TheDelegationToken_ReachesTheVerifierAlone(t *testing.T) {
 	config.LoopbackClientConfig, config.RequestInfoResolver = &restclient.Config{BearerToken: "own"}, genericapiserver.NewRequestInfoResolver(config)
 	require.NoError(t, parsed(t).ServerRun.ApplyTo(config))
 	var refused error
-	chain := buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	chain := new(Options).buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		assert.Empty(t, r.Header.Values(v1alpha1.DelegationHeader))
 		_, refused = delegation.New("omnia", "https://omnia.test", clock.RealClock{}).User(r.Context(), delegation.Request{})
 	}), config)

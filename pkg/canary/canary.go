@@ -20,6 +20,8 @@ const (
 	// With a control, the attempts are spacing apart, and each gets the time of this many roundTrips.
 	spacing    = 5 * time.Millisecond
 	roundTrips = 4
+	// openSpacing is the time between the attempts of AwaitOpen.
+	openSpacing = 15 * time.Millisecond
 	// controlTime is how soon a probe must reach a port that it may reach. Otherwise it could have missed the canary for the same reason.
 	controlTime = 3 * time.Second
 )
@@ -88,6 +90,26 @@ func (p Port) Reached() bool {
 		time.Sleep(silence / attempts)
 	}
 	return reached.Load()
+}
+
+// AwaitOpen returns as soon as the port accepts a connection, or after a second. It starts attempts in quick succession,
+// because a network plugin may drop packets until it knows a new pod, and the kernel repeats one only after a second.
+func (p Port) AwaitOpen() {
+	ctx, cancel := context.WithTimeout(context.Background(), silence)
+	defer cancel()
+	next := time.NewTicker(openSpacing)
+	defer next.Stop()
+	for ctx.Err() == nil {
+		go func() {
+			if p(ctx) {
+				cancel()
+			}
+		}()
+		select {
+		case <-ctx.Done():
+		case <-next.C:
+		}
+	}
 }
 
 // ErrReached says that a pod still reaches its canary.

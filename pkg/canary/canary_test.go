@@ -42,6 +42,18 @@ func TestAwait(t *testing.T) {
 	})
 }
 
+func TestAwaitOpen_DoesNotWaitForADroppedPacketToBeRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for opens, want := range map[time.Duration]time.Duration{
+			0: 0, 20*openSpacing - 1: 20 * openSpacing, time.Hour: silence,
+		} {
+			began := time.Now()
+			open(opens, 2*time.Hour).AwaitOpen()
+			assert.Equal(t, want, time.Since(began))
+		}
+	})
+}
+
 func TestProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		assert.Equal(t, Immediate, Probe(open(0, 0), open(0, time.Hour)))

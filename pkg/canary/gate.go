@@ -16,6 +16,8 @@ import (
 const (
 	// ExitNotIsolated is the exit code of a tool server whose gate has not opened.
 	ExitNotIsolated = 78
+	// ExitNoProxy is the exit code of a tool server that has waited in vain for its egress proxy.
+	ExitNoProxy = 79
 	// glance is how long a single attempt may take before the gate suspects that the policy is enforced.
 	glance = 15 * time.Millisecond
 )

@@ -142,7 +142,7 @@ func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Durati
 //
 // A Bound sandbox may not listen on all its ports yet, because its readiness probe checks only one: the class's first, unless the class names
 // another. Acquire returns when any port accepts a connection, because the sandbox's Service is routed then. If you need certain ports, use
-// WithPorts.
+// WithPorts. If the class has gatewayOnly, Acquire dials nothing.
 //
 // Acquire retries transient errors until the deadline: a connection that is refused or breaks, a status of 500 or above, a server that is full, a
 // group that is not served. It retries a refusal by the cluster's authorizer for five seconds, because a kube-apiserver that has just started does

@@ -23,7 +23,7 @@ func (c *Client) waitReachable(ctx context.Context, s *Sandbox, names []string) 
 			return &UnreachableError{Sandbox: s, Err: fmt.Errorf("it has no port %q, only %s", name, strings.Join(ports, ", "))}
 		}
 	}
-	if c.DialTimeout <= 0 {
+	if c.DialTimeout <= 0 || s.gatewayOnly() {
 		return nil
 	}
 	deadline := c.Clock.Now().Add(c.DialTimeout)
@@ -36,6 +36,14 @@ func (c *Client) waitReachable(ctx context.Context, s *Sandbox, names []string) 
 		}
 	}
 	return nil
+}
+
+// gatewayOnly reports whether the sandbox has no address to dial.
+func (s *Sandbox) gatewayOnly() bool {
+	for _, address := range s.Addresses {
+		return strings.HasPrefix(address, v1alpha1.GatewayOnlyHost+":")
+	}
+	return false
 }
 
 // waitAccepting dials the ports until one accepts a connection or the deadline passes. It dials each port at least once.

@@ -100,3 +100,14 @@ func TestAcquireWithPorts(t *testing.T) {
 		})
 	}
 }
+
+func TestAcquire_OfAGatewayOnlyClass_DialsNothing(t *testing.T) {
+	answer := bound
+	answer.status.Addresses = map[string]string{"mcp": v1alpha1.GatewayOnlyHost + ":8080"}
+	c, _, _ := serving(t, answer)
+	d := &dials{answers: []error{errors.New("no such host")}}
+	c.Dialer = d
+	_, err := c.Acquire(t.Context(), spec, WithPorts("mcp"))
+	require.NoError(t, err)
+	assert.Zero(t, d.count)
+}

@@ -170,7 +170,8 @@ func judgeServices(services []corev1.Service, ranges []networkingv1.ServiceCIDR,
 		if count := byNamespace[namespace]; count >= manyServices {
 			check.Warning = fmt.Sprintf(`Namespace %s has or allows %d Services. `+
 				`From about 2,000 Services, their environment variables make other pods in the namespace fail with `+
-				`"argument list too long": set enableServiceLinks: false in those pods.`, namespace, count)
+				`"argument list too long": set enableServiceLinks: false in those pods. `+
+				`Sandboxes of a class with gatewayOnly have no Service.`, namespace, count)
 			break
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/e2b"
@@ -18,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/mcpapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/native"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/streams"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 const (
@@ -52,6 +54,12 @@ var (
 	ByProxy         = core.ByProxy
 	PassCallerToken = core.PassCallerToken
 )
+
+// ForCallers wraps the transport of Config.API for a gateway in the cluster. It is PassCallerToken, and also sends the
+// renewals of a namespace in batches.
+func ForCallers(next http.RoundTripper) http.RoundTripper {
+	return PassCallerToken(renewals.NewTransport(next, clock.RealClock{}))
+}
 
 // Gateway passes tool calls and streams on to sandboxes.
 type Gateway struct {

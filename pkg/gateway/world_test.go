@@ -57,6 +57,7 @@ type world struct {
 	afterRefusal func()
 	renewalToken string
 	pod          string
+	namesPod     bool   // in the answer of the acquire that creates a claim
 	expiredToken string // every call with it is refused
 	confirmed    *v1alpha1.SandboxSettings
 	heldAcquires chan<- struct{}      // see holdAcquires
@@ -178,6 +179,10 @@ func (w *world) acquired() v1alpha1.SandboxAcquireStatus {
 	s := v1alpha1.SandboxAcquireStatus{ClaimName: "claim", Created: !w.exists, Phase: v1alpha1.PhaseBound, Addresses: map[string]string{"mcp": "192.0.2.1:1", "web": "192.0.2.1:2"}}
 	s.LastDisruption, s.RenewalToken = w.disruption, w.renewalToken
 	s.Settings = w.confirmed
+	if w.namesPod && s.Created {
+		s.PodAddresses = map[string]string{"mcp": w.pod}
+		s.ToolPort = "mcp"
+	}
 	if w.reusableFor > 0 && !w.disruption.Unreported() {
 		s.ReusableForSeconds, s.AnsweredAt = w.reusableFor, &metav1.MicroTime{Time: w.clock.Now()}
 	}

@@ -36,6 +36,9 @@ type Network struct {
 	OnlyReport bool
 }
 
+// bundleFlag precedes the folder that gets the trusted certificates.
+const bundleFlag = "--bundle="
+
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 // Connect has a Sandbox's pod wait until its NetworkPolicy is enforced, and leads its programs to its egress proxy.
@@ -44,7 +47,8 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	switch egress := s.Spec.Egress; {
 	case egress != nil:
 		alsoPrepare(&pod.Spec, image, &toolsMount, "--canary="+hostPort(network.ProxyIP, rules.CanaryPort),
-			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint, "--bundle="+v1alpha1.ToolsPath)
+			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint,
+			bundleFlag+v1alpha1.ToolsPath)
 		variables := slices.Concat(variablesOf(&s.Spec.Class), egress.Env, proxyVariables(s, pod.Name, network))
 		pod.Spec.Containers[0].Env = withNodeAddresses(withOwnAddress(environment(variables)), &s.Spec.Class)
 		if hosts := patterns.Exact(connections.Hosts(egress)); len(hosts) > 0 { // for programs that know no proxy
@@ -53,8 +57,7 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	case network.ServerIP != "" && ProbesToolServer(&s.Spec.Class) && !network.OnlyReport: // only an init container could report
 		main := &pod.Spec.Containers[0]
 		main.Command = append(main.Command, "--canary="+hostPort(network.ServerIP, ServerCanaryPort), "--control-hash="+canary.Hash(network.ControlSecret))
-		main.ReadinessProbe.InitialDelaySeconds = 1 // an earlier probe would fail, and cost each pod a warning
-		pod.Annotations[annotationGated] = "true"
+		markGated(pod)
 		runFromPrivatePath(pod, s)
 	case network.ServerIP != "":
 		alsoPrepare(&pod.Spec, image, nil, "--canary="+hostPort(network.ServerIP, ServerCanaryPort))

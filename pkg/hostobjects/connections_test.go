@@ -2,12 +2,16 @@ package hostobjects
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 )
 
@@ -40,4 +44,58 @@ func TestProxyOf_TheSandboxOfARuntimeNamedEgress_IsNoProxy(t *testing.T) {
 	s.Name = Name("egress", s.UID)
 	assert.Empty(t, ProxyOf(Service(s)))
 	assert.Equal(t, Own, OwnerOf(s, Service(s)))
+}
+
+// connectedTools returns the pod of a Sandbox with Connections and the tool server, after a change to both.
+func connectedTools(change func(*v1alpha1.Sandbox, *Network)) (*corev1.Pod, *v1alpha1.Sandbox) {
+	s, network := connected(), Network{ProxyIP: "10.96.0.7"}
+	s.Spec.Class.ToolServer = &v1alpha1.ToolServer{}
+	s.Spec.Class.Readiness = nil
+	change(s, &network)
+	pod := newPod(s)
+	Connect(pod, s, network)
+	return pod, s
+}
+
+func TestConnections_WithAnImageVolume_TheToolServerWaitsInPlaceOfPrepare(t *testing.T) {
+	pod, s := connectedTools(func(*v1alpha1.Sandbox, *Network) {})
+	require.True(t, MayMountTools(pod, s))
+	MountTools(pod, s, "tools:2")
+	GiveUserFiles(pod, s, &UserFiles{ImageID: "sha256:1"})
+
+	assert.Empty(t, pod.Spec.InitContainers)
+	main := pod.Spec.Containers[0]
+	assert.Regexp(t, `^/\.omnia-\w+/sandbox-tools$`, main.Command[0])
+	assert.Subset(t, main.Command,
+		[]string{"--canary=10.96.0.7:3129", "--proxy=10.96.0.7:3128", "--ca-fingerprint=abc=", "--bundle=/.omnia/trust"})
+	for _, mount := range main.VolumeMounts {
+		if strings.HasPrefix(mount.MountPath, v1alpha1.ToolsPath) {
+			assert.Equal(t, mount.MountPath != "/.omnia/trust", mount.ReadOnly, mount.MountPath)
+		}
+	}
+	assertRestricted(t, &pod.Spec)
+
+	for code, reason := range map[int32]string{
+		canary.ExitNotIsolated: v1alpha1.ReasonEgressNotIsolated,
+		canary.ExitNoProxy:     v1alpha1.ReasonWaitingForEgressProxy,
+		1:                      "",
+	} {
+		exit := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: code}}
+		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: v1alpha1.SandboxContainer, State: exit}}
+		assert.Equal(t, reason, ObservePod(pod).PrepareReason)
+	}
+}
+
+func TestConnections_PrepareStays_IfTheToolServerCannotDoAllItsWork(t *testing.T) {
+	for name, change := range map[string]func(*v1alpha1.Sandbox, *Network){
+		"the wait must be reported": func(_ *v1alpha1.Sandbox, n *Network) { n.OnlyReport = true },
+		"another probe":             func(s *v1alpha1.Sandbox, _ *Network) { s.Spec.Class.Readiness = &v1alpha1.Readiness{} },
+		"no tool server":            func(s *v1alpha1.Sandbox, _ *Network) { s.Spec.Class.ToolServer = nil },
+		"a workspace": func(s *v1alpha1.Sandbox, _ *Network) {
+			s.Spec.Class.Filesystem = &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{MountPath: "/work"}}
+			s.Spec.Workspace = &v1alpha1.SandboxWorkspace{}
+		},
+	} {
+		assert.False(t, MayMountTools(connectedTools(change)), name)
+	}
 }

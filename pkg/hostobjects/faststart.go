@@ -8,8 +8,10 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -54,10 +56,24 @@ func toolContainers(pod *corev1.Pod) []*corev1.Container {
 
 func addsUser(c corev1.Container) bool { return c.Name == v1alpha1.UserContainer }
 
-// MayMountTools reports whether a Sandbox's pods can have the tools as an image volume, if their nodes can. With Connections, prepare must write the
-// trusted certificates beside the program. The handler of a RuntimeClass is not probed.
-func MayMountTools(s *v1alpha1.Sandbox) bool {
-	return s.Spec.Class.ToolServer != nil && s.Spec.Egress == nil && s.Spec.Class.RuntimeClassName == nil
+// MayMountTools reports whether a finished pod can have the tools as an image volume, if its node can. The handler of a
+// RuntimeClass is not probed. With Connections, the tool server must be able to take over all the work of prepare, which
+// otherwise writes the trusted certificates beside the program.
+func MayMountTools(pod *corev1.Pod, s *v1alpha1.Sandbox) bool {
+	class := &s.Spec.Class
+	if class.ToolServer == nil || class.RuntimeClassName != nil {
+		return false
+	}
+	return s.Spec.Egress == nil || ProbesToolServer(class) && onlyConnects(&pod.Spec.InitContainers[0])
+}
+
+// onlyConnects reports whether prepare has nothing to do but copy the tools and wait for the egress proxy.
+func onlyConnects(prepare *corev1.Container) bool {
+	flags := []string{"--install", "--canary", "--proxy", "--ca-fingerprint", "--bundle"}
+	return !slices.ContainsFunc(prepare.Args[1:], func(arg string) bool {
+		name, _, _ := strings.Cut(arg, "=")
+		return !slices.Contains(flags, name)
+	})
 }
 
 // MountTools gives a finished pod the tools as a volume of this image, in place of a copy. The init container prepare goes if it has nothing else to do.
@@ -74,9 +90,40 @@ func MountTools(pod *corev1.Pod, s *v1alpha1.Sandbox, image string) {
 	prepare := &pod.Spec.InitContainers[0]
 	prepare.Args = slices.DeleteFunc(prepare.Args, func(arg string) bool { return arg == installFlag })
 	prepare.VolumeMounts = slices.DeleteFunc(prepare.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == toolsMount.Name })
+	if s.Spec.Egress != nil {
+		connectInToolServer(pod, s, prepare.Args[1:])
+		prepare.Args = prepare.Args[:1]
+	}
 	if len(prepare.Args) == 1 {
 		pod.Spec.InitContainers = pod.Spec.InitContainers[1:]
 	}
+}
+
+// trustLimit has room for the public roots and for the most that a proxy may offer, in two formats.
+var trustLimit = resource.MustParse("8Mi")
+
+// connectInToolServer gives the tool server the flags with which prepare would wait for the egress proxy, and a volume
+// for the certificates.
+func connectInToolServer(pod *corev1.Pod, s *v1alpha1.Sandbox, flags []string) {
+	main := &pod.Spec.Containers[0]
+	volume := emptyDir(privateName("trust", pod, s), trustLimit, corev1.StorageMediumDefault)
+	folder := path.Join(v1alpha1.ToolsPath, trust.Folder)
+	pod.Spec.Volumes = append(pod.Spec.Volumes, volume)
+	main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{Name: volume.Name, MountPath: folder})
+	for _, flag := range flags {
+		if flag == bundleFlag+v1alpha1.ToolsPath {
+			flag = bundleFlag + folder
+		}
+		main.Command = append(main.Command, flag)
+	}
+	markGated(pod)
+}
+
+// markGated is for a pod whose tool server waits for the NetworkPolicy.
+func markGated(pod *corev1.Pod) {
+	pod.Annotations[annotationGated] = "true"
+	// An earlier probe would fail, and cost each pod a warning.
+	pod.Spec.Containers[0].ReadinessProbe.InitialDelaySeconds = 1
 }
 
 func imageVolume(name, image string) corev1.Volume {

@@ -78,10 +78,10 @@ func meta(s *v1alpha1.Sandbox, name string) metav1.ObjectMeta {
 }
 
 // Addresses has a host:port for each port of the class, by the port's name.
-func Addresses(s *v1alpha1.Sandbox, clusterIP string) map[string]string {
+func Addresses(s *v1alpha1.Sandbox, host string) map[string]string {
 	out := make(map[string]string, len(s.Spec.Class.Ports))
 	for _, p := range s.Spec.Class.Ports {
-		out[p.Name] = hostPort(clusterIP, int(p.Port))
+		out[p.Name] = hostPort(host, int(p.Port))
 	}
 	return out
 }

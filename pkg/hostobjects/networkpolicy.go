@@ -14,8 +14,8 @@ import (
 )
 
 // NetworkPolicy allows ingress to the class's ports from the pods of the Sandbox's AgentRuntime, from this server's for its subresource proxy, and
-// from the gateway's; with snapshots also from the store's. It allows egress by these rules.
-// Without rules the sandbox can reach nothing, not even DNS.
+// from the gateway's; with snapshots also from the store's. With gatewayOnly it leaves out the runtime's.
+// It allows egress by these rules. Without rules the sandbox can reach nothing, not even DNS.
 func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []networkingv1.NetworkPolicyEgressRule) *networkingv1.NetworkPolicy {
 	out := denyAll(meta(s, s.Name))
 	if out.Spec.Egress = egress; len(s.Spec.Class.Ports) == 0 { // a rule without ports would allow all
@@ -28,10 +28,12 @@ func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []network
 		}}
 		return out
 	}
-	agents := networkingv1.NetworkPolicyPeer{PodSelector: &metav1.LabelSelector{MatchLabels: v1alpha1.AgentLabels(s.RuntimeName())}}
-	ingress := networkingv1.NetworkPolicyIngressRule{
-		From: []networkingv1.NetworkPolicyPeer{agents, podsNamed(serverName, serverNamespace), podsNamed(gatewayName, serverNamespace)},
+	var ingress networkingv1.NetworkPolicyIngressRule
+	if !s.Spec.Class.GatewayOnly {
+		agents := &metav1.LabelSelector{MatchLabels: v1alpha1.AgentLabels(s.RuntimeName())}
+		ingress.From = []networkingv1.NetworkPolicyPeer{{PodSelector: agents}}
 	}
+	ingress.From = append(ingress.From, podsNamed(serverName, serverNamespace), podsNamed(gatewayName, serverNamespace))
 	for _, p := range s.Spec.Class.Ports {
 		ingress.Ports = append(ingress.Ports, tcpPorts(p.Port)...)
 	}

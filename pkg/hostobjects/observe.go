@@ -79,6 +79,10 @@ func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.Cont
 		return
 	case container == v1alpha1.SandboxContainer && exit.ExitCode == canary.ExitNotIsolated && gated:
 		out.PrepareReason, out.PrepareFailure = task.ReasonEgressNotIsolated, fmt.Sprintf("after %s, %v", canary.Timeout, canary.ErrReached)
+	case container == v1alpha1.SandboxContainer && exit.ExitCode == canary.ExitNoProxy && gated:
+		out.PrepareReason = task.ReasonWaitingForEgressProxy
+		out.PrepareFailure = fmt.Sprintf("after %s, pod %s has no usable answer from the egress proxy: "+
+			"kubectl logs --previous %[2]s says why", canary.Timeout, out.Name)
 	case container == v1alpha1.UserContainer:
 		which = "init container " + container
 	case container == v1alpha1.PrepareContainer:

@@ -80,6 +80,7 @@ type initOptions struct {
 	CPU, Memory, Disk    string
 	Root, E2B, HasOmnia  bool
 	FullRoot, Snapshots  bool
+	GatewayOnly          bool
 	Allowed              allowedSettings
 	// AdminSteps are the commands that let the namespace run a class with full root, if init does not run them.
 	AdminSteps []string
@@ -148,6 +149,8 @@ func (p *plugin) initCommand() *cobra.Command {
 		"namespace, so that system packages, su and sudo work. An administrator must allow this for the namespace")
 	cmd.Flags().BoolVar(&o.Snapshots, "snapshots", false, "Let callers take snapshots of sandboxes, fork them, "+
 		"suspend them with all their files, and start new ones from a snapshot. Such a class has no workspace")
+	cmd.Flags().BoolVar(&o.GatewayOnly, "gateway-only", false, "Give sandboxes no Service, so that they can be reached "+
+		"only through the gateway and kubectl sandbox. They then use no cluster IPs")
 	cmd.Flags().StringVar(&o.Project, "project", "",
 		"Start each sandbox with a copy of the project of this `NAME` in /work. "+
 			"Its changes reach the project only when somebody approves them, .gitignore applies, "+

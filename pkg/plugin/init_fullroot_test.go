@@ -243,3 +243,8 @@ func TestAllow_AClassWithFullRoot_KeepsAllElse(t *testing.T) {
 	want.Connections = []v1alpha1.ClassConnection{{Role: "packages"}}
 	assert.Equal(t, want, &class.Spec)
 }
+
+func TestInit_GatewayOnly_IsOptIn(t *testing.T) {
+	assert.False(t, printedClass(t, "").Spec.GatewayOnly)
+	assert.True(t, printedClass(t, "--gateway-only").Spec.GatewayOnly)
+}

@@ -35,13 +35,20 @@ func removeClosedFolders(folders []string, writable func(string) bool) {
 // aptSettingsOfImage is read before the image's own settings, which therefore win.
 const aptSettingsOfImage = "/etc/apt/apt.conf.d/00-sandbox-tools"
 
+// toolsPath is where a sandbox sees this program. A pod may run it from a second mount, whose path has a suffix.
+const toolsPath = "/.omnia"
+
 // aptSettingsFile returns the path of the file that Prepare writes beside this program.
 func aptSettingsFile() string {
 	program, err := os.Executable()
 	if err != nil {
 		return ""
 	}
-	return filepath.Join(filepath.Dir(program), trust.AptFile)
+	folder := filepath.Dir(program)
+	if strings.HasPrefix(folder, toolsPath+"-") { // the second mount, which lacks the volume of PrepareTrust
+		folder = toolsPath
+	}
+	return filepath.Join(folder, trust.AptFile)
 }
 
 // configureApt writes apt's settings into the image unless Prepare has written them, which it has not if this program is on an image volume.

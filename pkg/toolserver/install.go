@@ -44,3 +44,18 @@ func install(folder string) error {
 	}
 	return errors.Join(filesystem.Replace(filepath.Join(folder, "sandbox-tools"), program, 0o755), program.Close())
 }
+
+// PrepareTrust does for a pod without an init container what Prepare does, in the volume that gets the certificates of
+// its egress proxy. The sandbox sees the files in the parent folder, through the links of the tools image.
+func PrepareTrust(folder string) error {
+	_ = os.Chmod(folder, 0o755) // Only root may, and only root has other users to keep out.
+	for _, name := range []string{trust.BundleFile, trust.JavaFile, trust.AptFile} {
+		if err := os.RemoveAll(filepath.Join(folder, name)); err != nil { // what an earlier container has left
+			return err
+		}
+	}
+	if err := os.WriteFile(filepath.Join(folder, trust.AptFile), []byte(aptSettings), 0o644); err != nil {
+		return err
+	}
+	return trust.ConfigureApt(folder, filepath.Dir(folder))
+}

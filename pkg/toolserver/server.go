@@ -68,6 +68,8 @@ type Options struct {
 	DiskLimit int64
 	// Canary and ControlHash configure a canary.Gate. Without a canary, the server serves at once.
 	Canary, ControlHash string
+	// Connect takes the place of that gate if it is set. The port stays closed until it has returned nil.
+	Connect func() error
 	// AwaitVariables refuses commands until the API server has sent the claim's variables.
 	AwaitVariables bool
 	// FullRoot means that the process is root with capabilities, and runs each request as the user whom it names.
@@ -176,6 +178,16 @@ func (o Options) listen() (net.Listener, error) {
 
 // awaitPolicy returns nil once the pod's NetworkPolicy is enforced, or ctx has ended.
 func (o Options) awaitPolicy(ctx context.Context) error {
+	if o.Connect != nil {
+		connected := make(chan error, 1)
+		go func() { connected <- o.Connect() }()
+		select {
+		case err := <-connected:
+			return err
+		case <-ctx.Done():
+			return nil
+		}
+	}
 	if o.Canary == "" {
 		return nil
 	}

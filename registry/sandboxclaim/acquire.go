@@ -47,6 +47,7 @@ type AcquireREST struct {
 	keys        func() keys.Ring
 	free        FreeSandboxes
 	pools       PoolFinder
+	pods        PodFinder
 	waiters     *Waiters
 	clock       clock.Clock
 	workspaces  Workspaces
@@ -299,6 +300,7 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 	if changedSince(err) { // it has been suspended or has ended since it was read
 		return status, stillBeingSuspended(claim.Name)
 	}
+	a.addPod(ctx, claim, &status)
 	return status, err
 }
 

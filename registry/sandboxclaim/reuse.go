@@ -11,6 +11,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
+// addPodTimeout is how long a slow host cluster may delay an answer.
+const addPodTimeout = time.Second
+
 // offerReuse tells the gateway how long it may reuse an answer. Nobody else may, because their reviews are remembered for longer.
 func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClaim, answer *sandbox.SandboxAcquireStatus) {
 	if !access.IsByGateway(ctx) || a.req.dryRun {
@@ -24,6 +27,24 @@ func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClai
 	if reusable := lifecycle.ReusableFor(versioned, a.terms.owner); reusable > 0 {
 		answer.ReusableForSeconds = int32(reusable / time.Second)
 		answer.AnsweredAt = &metav1.MicroTime{Time: a.clock.Now()}
+	}
+}
+
+// addPod saves the gateway the touch that precedes its first connection to a pod. If the pod is not found in time, the
+// gateway makes that touch after all, and learns why.
+func (a *acquisition) addPod(ctx context.Context, claim *sandbox.SandboxClaim, answer *sandbox.SandboxAcquireStatus) {
+	if isNew := a.history.recorded == claim.UID; !isNew || !access.IsByGateway(ctx) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, addPodTimeout)
+	defer cancel()
+	s, addresses, err := a.pods.addresses(ctx, claim)
+	if err != nil {
+		return
+	}
+	answer.PodAddresses = addresses
+	if port, found := s.Spec.Class.ToolPort(); found {
+		answer.ToolPort = port.Name
 	}
 }
 

@@ -160,6 +160,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
 			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, sessions: cfg.Sessions, keys: cfg.Keys,
 			variables: variables, grants: grants, maxKeep: cfg.MaxKeep, namespaces: cfg.Namespaces, snapshots: cfg.Snapshots,
+			pods: cfg.Pods,
 		},
 		Enrol: &EnrolREST{
 			claims: writes, callers: callers, classes: cfg.Classes, connections: cfg.Connections, keys: cfg.Keys, waiters: waiters, defaultClass: cfg.EnrolmentClass,

@@ -127,7 +127,11 @@ func (l *load) take(c *caller) {
 
 // session acquires a sandbox, touches it, and releases it.
 func (l *load) session(c *caller) {
-	key := judge.Key{Runtime: c.runtime, Session: fmt.Sprintf("session-%d", l.sessions.Add(1)), Handle: fakeHandle}
+	number := l.sessions.Add(1)
+	key := judge.Key{Runtime: c.runtime, Session: fmt.Sprintf("session-%d", number), Handle: fakeHandle}
+	if number%2 == 0 {
+		key.Handle = gatewayOnlyHandle
+	}
 	claim, err := l.obtain(l.ctx, c, key)
 	if err != nil {
 		return // The end of the load, or what was told already.

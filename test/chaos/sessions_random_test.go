@@ -33,7 +33,8 @@ type lives struct {
 func TestSessions_AtRandomWhileServersAreKilled_EachEndsOnceAndNothingIsLeft(t *testing.T) {
 	l := lives{newSessions(t), map[string]int{}}
 	// The pod that removes directories runs on the real node.
-	require.NoError(t, l.LoadImages(t.Context(), map[string]image.Spec{"./cmd/sandbox-tools": {Reference: framework.ToolsImage}}))
+	tools := map[string]image.Spec{"./cmd/sandbox-tools": image.Tools(framework.ToolsImage)}
+	require.NoError(t, l.LoadImages(t.Context(), tools))
 	l.CreateWorkspace(t, framework.MakeWorkspace(l.namespace))
 	lasts := cmp.Or(*sessionFaults, 6*time.Second)
 	if *rounds > 0 {

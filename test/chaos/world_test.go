@@ -26,6 +26,7 @@ const (
 
 	registryName           = "tools"
 	fakeHandle, realHandle = "shell/default", "real/default"
+	gatewayOnlyHandle      = "gateway-only/default"
 	releaseGrace           = time.Second
 )
 
@@ -63,7 +64,9 @@ func newWorld(t *testing.T, c *framework.Cluster, etcd *clientv3.Client) *world 
 	require.NoError(t, err)
 
 	agent := w.callers[agentName]
-	for session, handle := range map[string]string{"keeps-1": fakeHandle, "keeps-2": fakeHandle, "keeps-real": realHandle} {
+	for session, handle := range map[string]string{
+		"keeps-1": fakeHandle, "keeps-2": gatewayOnlyHandle, "keeps-real": realHandle,
+	} {
 		require.NoError(t, w.keep(agent, session, handle))
 	}
 	w.begin(map[*caller]int{agent: 1, w.callers[crowdName]: crowd})
@@ -76,8 +79,10 @@ func (w *world) say(format string, args ...any) { w.journal.Say(time.Now(), form
 func (w *world) makeRuntimes() {
 	w.t.Helper()
 	fake, real := framework.MakeClass("fake").OnFakeNodes(), framework.MakeClass("real").OnRealNodes()
-	w.Create(w.t, fake.In(w.namespace), real.In(w.namespace), framework.MakeToolRegistry(registryName, w.namespace).
-		SandboxOf("shell", "SandboxClass", "fake").SandboxOf("real", "SandboxClass", "real").Obj())
+	gatewayOnly := framework.MakeClass("gateway-only").OnFakeNodes().With(framework.GatewayOnly)
+	registry := framework.MakeToolRegistry(registryName, w.namespace).SandboxOf("shell", "SandboxClass", "fake").
+		SandboxOf("real", "SandboxClass", "real").SandboxOf("gateway-only", "SandboxClass", "gateway-only")
+	w.Create(w.t, fake.In(w.namespace), real.In(w.namespace), gatewayOnly.In(w.namespace), registry.Obj())
 	for name, most := range map[string]int32{agentName: plenty, crowdName: crowdMost} {
 		account := name + "-facade"
 		w.ServiceAccount(w.t, w.namespace, account)

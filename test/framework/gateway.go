@@ -120,3 +120,6 @@ func (c ToolCaller) Call(ctx context.Context, url, tool, arguments string) (stri
 func (c ToolCaller) Run(ctx context.Context, url, command string) (string, error) {
 	return c.Call(ctx, url, "run_command", fmt.Sprintf(`{"command":%q}`, command))
 }
+
+// GatewayOnly gives a class's sandboxes no Service.
+func GatewayOnly(s *v1alpha1.SandboxClassSpec) { s.GatewayOnly = true }

@@ -42,7 +42,7 @@ func (c *Cluster) LoadSampleImages(ctx context.Context) error {
 		"./test/images/sandbox": {Reference: SandboxImage, Files: files, Links: links},
 		"./test/images/session": {Reference: SessionImage},
 		"./test/images/agent":   {Reference: AgentImage},
-		"./cmd/sandbox-tools":   {Reference: ToolsImage},
+		"./cmd/sandbox-tools":   image.Tools(ToolsImage),
 		"./cmd/sandbox-egress":  {Reference: EgressImage},
 	})
 }
@@ -52,7 +52,7 @@ func (c *Cluster) LoadToolImages(ctx context.Context) error {
 	if err := c.LoadBusyboxImage(ctx); err != nil {
 		return err
 	}
-	return c.LoadImages(ctx, map[string]image.Spec{"./cmd/sandbox-tools": {Reference: ToolsImage}})
+	return c.LoadImages(ctx, map[string]image.Spec{"./cmd/sandbox-tools": image.Tools(ToolsImage)})
 }
 
 // LoadBusyboxImage builds BusyboxImage and loads it on the real node.

@@ -217,7 +217,7 @@ func (c *Cluster) stopInstallation(ctx context.Context) error {
 func (c *Cluster) LoadServerImage(ctx context.Context) error {
 	return c.LoadImages(ctx, map[string]image.Spec{
 		serverMain:              {Reference: ServerImage},
-		"./cmd/sandbox-tools":   {Reference: ToolsImage},
+		"./cmd/sandbox-tools":   image.Tools(ToolsImage),
 		"./cmd/sandbox-gateway": {Reference: GatewayImage},
 	})
 }

@@ -60,7 +60,7 @@ func newWorld(t *testing.T, cluster *framework.Cluster, servers *framework.Serve
 	w := &world{Cluster: cluster, t: t, servers: servers, namespace: cluster.Namespace(t),
 		model: &model{clock: clock, runtimes: map[string]*allowed{}, calls: newCalls(), journal: &judge.Journal{}}}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
-	w.makeClasses()
+	w.makeClasses(rapid.Bool().Draw(rt, "gatewayOnly"))
 	for i := range rapid.IntRange(1, 2).Draw(rt, "runtimes") {
 		w.makeRuntime(rt, fmt.Sprintf("agent-%d", i+1))
 	}
@@ -79,11 +79,14 @@ func newWorld(t *testing.T, cluster *framework.Cluster, servers *framework.Serve
 	return w
 }
 
-func (w *world) makeClasses() {
+func (w *world) makeClasses(gatewayOnly bool) {
+	usual := framework.MakeClass(usualClass).OnFakeNodes().With(func(spec *v1alpha1.SandboxClassSpec) {
+		spec.GatewayOnly = gatewayOnly
+	})
 	stuck := framework.MakeClass(stuckClass).With(func(spec *v1alpha1.SandboxClassSpec) {
 		spec.NodeSelector = map[string]string{"no": "node"}
 	})
-	w.Create(w.t, framework.MakeClass(usualClass).OnFakeNodes().In(w.namespace), stuck.In(w.namespace),
+	w.Create(w.t, usual.In(w.namespace), stuck.In(w.namespace),
 		framework.MakeToolRegistry(registryName, w.namespace).
 			SandboxOf("shell", v1alpha1.SandboxClassKind, usualClass).MaxInstances(int32(instances["shell"])).
 			SandboxOf("stuck", v1alpha1.SandboxClassKind, stuckClass).MaxInstances(int32(instances["stuck"])).Obj())

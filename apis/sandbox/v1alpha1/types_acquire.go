@@ -263,6 +263,13 @@ type SandboxAcquireStatus struct {
 	// with a token of the cluster.
 	// +optional
 	RenewalToken string `json:"renewalToken,omitempty"`
+	// podAddresses is what a touch with findPod would return at this moment, so it is only good for a connection that is
+	// opened at once. It may be set for a request made through the gateway that created the claim or waited for it.
+	// +optional
+	PodAddresses map[string]string `json:"podAddresses,omitempty"`
+	// toolPort is the name of the tool server's port. It is set together with podAddresses, if the class has toolServer.
+	// +optional
+	ToolPort string `json:"toolPort,omitempty"`
 }
 
 // +k8s:validation-gen=false

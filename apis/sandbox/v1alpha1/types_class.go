@@ -153,6 +153,11 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:optional
 	ToolServer *ToolServer `json:"toolServer,omitempty"`
+	// gatewayOnly is for sandboxes that are reached only through the gateway or the proxy subresource. They have no Service
+	// and no EndpointSlice, and their NetworkPolicy does not admit the runtime's pods. The host in their addresses is
+	// gateway-only.invalid.
+	// +optional
+	GatewayOnly bool `json:"gatewayOnly,omitempty"`
 	// readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz
 	// if toolServer is set.
 	// +optional
@@ -363,6 +368,10 @@ const (
 
 // ToolsProgram is the path of sandbox-tools in a sandbox.
 const ToolsProgram = ToolsPath + "/sandbox-tools"
+
+// GatewayOnlyHost is the host in the addresses of a sandbox whose class has gatewayOnly. It never resolves. The pod's IP
+// is not given, because a caller who kept it could later reach another sandbox there.
+const GatewayOnlyHost = "gateway-only.invalid"
 
 // The containers of a sandbox's pod. The pod has init containers only if there is something to prepare or to wait for.
 const (

@@ -2178,6 +2178,13 @@ func (in *SandboxAcquireStatus) DeepCopyInto(out *SandboxAcquireStatus) {
 		*out = new(SandboxInfo)
 		(*in).DeepCopyInto(*out)
 	}
+	if in.PodAddresses != nil {
+		in, out := &in.PodAddresses, &out.PodAddresses
+		*out = make(map[string]string, len(*in))
+		for key, val := range *in {
+			(*out)[key] = val
+		}
+	}
 	return
 }
 

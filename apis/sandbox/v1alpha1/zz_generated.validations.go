@@ -3452,6 +3452,8 @@ func Validate_SandboxClassSpec(
 		errs = append(errs, fn(fldPath.Child("toolServer"), obj.ToolServer, oldVal, oldObj != nil)...)
 	}
 
+	// field SandboxClassSpec.GatewayOnly has no validation
+
 	{ // field SandboxClassSpec.Readiness
 		fn := func(
 			fldPath *field.Path,

@@ -300,3 +300,23 @@ func TestAllowedService_OnHostNetwork_IsCheckedAgainAlsoWhileTheNextPodIsInBacko
 	require.NoError(t, err)
 	assert.Equal(t, hostNetworkTTL, again)
 }
+
+func TestGatewayOnly_HasOnlyAPodAndAPolicy_WhichKeepsTheRuntimesPodsOut(t *testing.T) {
+	w := readyWorld(t, func(s *v1alpha1.Sandbox) { s.Spec.Class.GatewayOnly = true })
+	w.assertExist(true, false, false, true)
+	assert.Equal(t, map[string]string{"mcp": "gateway-only.invalid:8080"}, w.status().Addresses)
+	policy := &networkingv1.NetworkPolicy{}
+	require.True(t, w.Read(w.name, policy))
+	var admitted []string
+	for _, peer := range policy.Spec.Ingress[0].From {
+		admitted = append(admitted, peer.PodSelector.MatchLabels["app.kubernetes.io/name"])
+	}
+	assert.Equal(t, []string{"sandbox-apiserver", "sandbox-gateway"}, admitted)
+
+	w.pod("-0", evicted)
+	w.settle()
+	assert.Equal(t, v1alpha1.SandboxPending, w.status().Phase)
+	w.answers("-1")
+	w.settle()
+	assert.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
+}

@@ -29,7 +29,7 @@ func (r *Reconciler) withFewerInitContainers(ctx context.Context, w *work, pod *
 	s := w.sandbox
 	var mounts bool
 	_, failed := r.failedMounts.Get(s.UID)
-	if r.Platform.ImageVolumes && hostobjects.MayMountTools(s) && !failed {
+	if r.Platform.ImageVolumes && hostobjects.MayMountTools(pod, s) && !failed {
 		mounts, _ = r.found.ImageVolumes(hostobjects.Schedulable(pod, r.listedNodes(ctx)), ptr.Deref(pod.Spec.HostUsers, true))
 	}
 	user, _ := r.knownUserFiles(s)

@@ -266,7 +266,7 @@ func (r *Reconciler) restoreOwners(ctx context.Context, w *work, built, pod *cor
 // route ensures the EndpointSlice that connects the Sandbox's Service to its pod, and says whether the Service reaches the pod. The slice is
 // created once the pod is ready.
 func (r *Reconciler) route(ctx context.Context, w *work, pod *corev1.Pod) (bool, lifecycle.Obstacle, error) {
-	if w.sandbox.RunsOnce() {
+	if w.sandbox.RunsOnce() || w.sandbox.Spec.Class.GatewayOnly {
 		return hostobjects.PodReady(pod), lifecycle.Obstacle{}, nil
 	}
 	slice := hostobjects.EndpointSlice(w.sandbox, w.clusterIP, pod)

@@ -199,6 +199,11 @@ func (r *Reconciler) ensurePodAndService(ctx context.Context, w *work, seen *lif
 	if w.sandbox.RunsOnce() {
 		return r.ensureRun(ctx, w, seen)
 	}
+	if w.sandbox.Spec.Class.GatewayOnly {
+		pod, obstacle, err := r.ensurePod(ctx, w)
+		seen.Obstacle = obstacle
+		return pod, err
+	}
 	copied := &work{sandbox: w.sandbox.DeepCopy()} // ensurePod may write the status meanwhile
 	service := servicePart(copied.sandbox)
 	var ofService lifecycle.Obstacle
@@ -222,7 +227,11 @@ func (r *Reconciler) ensurePodAndService(ctx context.Context, w *work, seen *lif
 func (r *Reconciler) report(w *work, assessed lifecycle.Assessment) {
 	lifecycle.SetAssessment(w.sandbox, assessed, r.Clock.Now())
 	if assessed.Phase == v1alpha1.SandboxReady {
-		w.sandbox.Status.Addresses = hostobjects.Addresses(w.sandbox, w.clusterIP)
+		host := w.clusterIP
+		if w.sandbox.Spec.Class.GatewayOnly {
+			host = v1alpha1.GatewayOnlyHost
+		}
+		w.sandbox.Status.Addresses = hostobjects.Addresses(w.sandbox, host)
 	}
 }
 

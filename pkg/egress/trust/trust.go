@@ -1,5 +1,6 @@
-// Package trust makes the programs of a sandbox trust its egress proxy: the proxy offers its certificate authority, and the init container checks that and
-// writes the files. It never takes the proxy's word for which authority is right.
+// Package trust makes the programs of a sandbox trust its egress proxy: the proxy offers its certificate
+// authority, and the sandbox's pod checks that and writes the files. It never takes the proxy's word for
+// which authority is right.
 package trust
 
 import (
@@ -35,6 +36,10 @@ const (
 	BundleFile, JavaFile = "ca-bundle.crt", "ca-bundle.p12"
 	// AptFile has apt's settings, because no variable names its certificates.
 	AptFile = "apt.conf"
+
+	// Folder is the folder of the tools image to which its links with these three names lead. In a pod without an init
+	// container, the image is a read-only volume, and a writable one is mounted there.
+	Folder = "trust"
 
 	maxOffer = 2 << 20
 	// fetchTimeout is longer than the proxy waits for an unknown source, so that its refusal is seen.
@@ -112,7 +117,7 @@ func (o *offer) verify(fingerprint string) ([]*x509.Certificate, error) {
 	return out, nil
 }
 
-// Write writes these certificates and the public roots to a folder, which the sandbox must see at the same path.
+// Write writes these certificates and the public roots to a folder.
 func Write(folder string, certificates []*x509.Certificate) error {
 	for root := range bundle.Roots() {
 		if parsed, err := x509.ParseCertificate(root.Certificate); err == nil && root.Constraint == nil { // a file cannot say that a root is distrusted in part
@@ -126,16 +131,17 @@ func Write(folder string, certificates []*x509.Certificate) error {
 		entries = append(entries, pkcs12.TrustStoreEntry{Cert: certificate, FriendlyName: strconv.Itoa(i)})
 	}
 	store, err := pkcs12.Passwordless.EncodeTrustStoreEntries(entries, "")
-	return errors.Join(err, os.WriteFile(filepath.Join(folder, BundleFile), text, 0o644), os.WriteFile(filepath.Join(folder, JavaFile), store, 0o644),
-		configureApt(folder))
+	return errors.Join(err, os.WriteFile(filepath.Join(folder, BundleFile), text, 0o644),
+		os.WriteFile(filepath.Join(folder, JavaFile), store, 0o644))
 }
 
-// configureApt appends, because the tool server has a setting in the same file.
-func configureApt(folder string) error {
+// ConfigureApt makes apt trust the certificates that the sandbox sees in the folder seenAt. It appends to AptFile in
+// folder, because the tool server has a setting in the same file.
+func ConfigureApt(folder, seenAt string) error {
 	file, err := os.OpenFile(filepath.Join(folder, AptFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(file, "Acquire::https::CAInfo %q;\n", filepath.Join(folder, BundleFile))
+	_, err = fmt.Fprintf(file, "Acquire::https::CAInfo %q;\n", filepath.Join(seenAt, BundleFile))
 	return errors.Join(err, file.Close())
 }

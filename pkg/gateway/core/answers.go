@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -47,13 +48,24 @@ func newAnswers(api sandboxv1alpha1.SandboxV1alpha1Interface, clock clock.Clock)
 
 // reuse returns the answer that is kept for a key, and notes the call for the next report. It returns nil if the call must acquire.
 func (r *answers) reuse(ctx context.Context, key answerKey) *answer {
-	r.mu.Lock()
-	a := r.kept[key]
-	r.mu.Unlock()
-	if a != nil && (a.use() || a.awaitLateRenewal(ctx) && a.use()) {
+	if a := r.find(key); a != nil && (a.use() || a.awaitLateRenewal(ctx) && a.use()) {
 		return a
 	}
 	return nil
+}
+
+// prolong is answer.prolong for the answer of a key. It returns zero if there is none about this claim.
+func (r *answers) prolong(key answerKey, claim types.UID) time.Duration {
+	if a := r.find(key); a != nil && a.sandbox.UID == claim {
+		return a.prolong()
+	}
+	return 0
+}
+
+func (r *answers) find(key answerKey) *answer {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.kept[key]
 }
 
 // keep stores the answer to an acquire that was sent at this time, in place of an earlier one. It returns nil if the answer may not be reused.
@@ -67,6 +79,7 @@ func (r *answers) keep(ctx context.Context, key answerKey, sandbox *sandboxclien
 	}
 	a := newAnswer(r.api.SandboxClaims(key.route.Namespace), r.clock, key.route, sandbox)
 	a.renewalToken = status.RenewalToken
+	a.pod = podOf(status, r.clock.Now())
 	a.extend(status, sent)
 	r.kept[key] = a
 	background := detached(ctx)

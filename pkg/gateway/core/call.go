@@ -44,9 +44,10 @@ type Call struct {
 	Loss    Loss
 
 	began time.Time
-	// sandbox is where the call was last sent, and renewalToken what came with it.
+	// sandbox is where the call was last sent. The other two came with it.
 	sandbox      *sandboxclient.Sandbox
 	renewalToken string
+	pod          foundPod
 }
 
 // NewCall begins a call to the sandbox of a route.
@@ -68,6 +69,7 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 	}
 	if kept := c.answers.reuse(ctx, key); kept != nil {
 		c.sandbox, c.renewalToken = kept.sandbox, kept.renewalToken
+		c.pod = kept.pod
 		c.Loss.note(false, kept.sandbox.Mount, kept.sandbox.LastDisruption)
 		if err := try(kept); !IsNotSent(err) {
 			return err
@@ -79,6 +81,7 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 		if err != nil {
 			return err
 		}
+		c.pod = podOf(status, c.Clock.Now())
 		if c.Clock.Since(sent) > holdInterval { // the server checked the caller only before the wait
 			if _, err := sandbox.Peek(ctx, false); apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err) {
 				return err

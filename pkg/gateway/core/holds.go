@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// firstRenewal is when a running call first touches its claim.
+	// firstRenewal is when a running call first renews its claim.
 	firstRenewal = time.Second
-	// holdInterval is how often it does so afterwards. With the server's lifecycle.MaxReviewAge, it stays below ten seconds.
+	// holdInterval is how often it does so at least. With the server's lifecycle.MaxReviewAge, it stays below ten seconds.
 	holdInterval = 4 * time.Second
 	renewTimeout = 15 * time.Second
 	// restartGrace is how long after an outage a 403 counts as part of it. A kube-apiserver that has just started does
@@ -58,8 +58,9 @@ func (c *Call) Hold(ctx context.Context, cut func(cause error)) (leave func()) {
 	sandbox := c.sandbox
 	key := holdKey{tokenOf(ctx), sandbox.UID}
 	credential := cmp.Or(c.renewalToken, key.credential)
+	reused := answerKeyOf(ctx, c.Route)
 	h := c.holds.join(key, func(held context.Context) error {
-		return c.renewWhileAllowed(WithToken(held, credential), sandbox)
+		return c.renewWhileAllowed(WithToken(held, credential), sandbox, reused)
 	})
 	spare := context.AfterFunc(h.ctx, func() { cut(context.Cause(h.ctx)) })
 	leave = sync.OnceFunc(func() {
@@ -100,13 +101,19 @@ func (all *holds) leave(key holdKey, h *hold) {
 	}
 }
 
-// renewWhileAllowed touches a claim with the credential of ctx, until ctx ends or it returns why its calls must end.
-func (g *Gateway) renewWhileAllowed(ctx context.Context, sandbox *sandboxclient.Sandbox) error {
+// renewWhileAllowed keeps a claim in use until ctx ends, or it returns why its calls must end. While the answer of this
+// key is valid, its renewals do that, because they are sent in batches. Otherwise it touches the claim with the
+// credential of ctx.
+func (g *Gateway) renewWhileAllowed(ctx context.Context, sandbox *sandboxclient.Sandbox, reused answerKey) error {
 	grant, isGrant := callertoken.ReadGrant(tokenOf(ctx))
 	_, isKey := callertoken.ReadKey(tokenOf(ctx))
 	// Any other token gets a 401 also when it has merely expired, such as that of a local gateway's kubeconfig.
 	seen := access{conclusive: (isGrant || isKey) && g.OwnSeal == nil, confirmed: g.Clock.Now()}
 	for pause := firstRenewal; sleep(ctx, g.Clock, pause); {
+		if pause = g.answers.prolong(reused, sandbox.UID); pause > 0 && !grant.Expired(g.Clock.Now()) {
+			seen.confirmed = g.Clock.Now()
+			continue
+		}
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewTimeout) // client-go would log a cancellation as an error
 		next, err := sandbox.Renew(limited)
 		cancel()

@@ -35,6 +35,9 @@ const (
 func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) http.RoundTripper {
 	return func(sandbox *sandboxclient.Sandbox, port string) http.RoundTripper {
 		return toPod(dialer, func(ctx context.Context) (string, error) {
+			if address := knownAddress(ctx, port); address != "" {
+				return address, nil
+			}
 			status, err := findPod(ctx, sandbox)
 			if err == nil && !status.LastDisruption.Same(sandbox.LastDisruption) { // the call acquires again, and learns of it
 				err = errors.New("the sandbox was disrupted since it was acquired")

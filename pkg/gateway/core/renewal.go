@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 // reportBackoff is the delay between tries to report calls. It outlasts a restart of the API server. Step changes it, so each report uses a copy.
@@ -20,6 +22,9 @@ var reportBackoff = wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Ji
 
 // lateRenewalWait is how long a call waits for a renewal that has not come back in time.
 const lateRenewalWait = 2 * time.Second
+
+// noNewCall is the usedAt of a renewal for calls that are still running. It precedes every release, and so cancels none.
+var noNewCall = time.Unix(0, 0)
 
 // answer is the result of an acquire that further calls reuse.
 type answer struct {
@@ -29,8 +34,9 @@ type answer struct {
 	clock   clock.Clock
 	// renewalToken is that of the acquire, if it had one.
 	renewalToken string
+	pod          foundPod
 
-	used      chan struct{} // has an element once a call has reused the answer
+	used      chan struct{} // has an element once a call needs the answer to be renewed
 	discarded chan struct{}
 	ended     chan struct{} // closed when nothing more is reported
 
@@ -60,11 +66,28 @@ func (a *answer) use() bool {
 		return false
 	}
 	a.unreported = now.Add(a.offset)
+	a.requestRenewal()
+	return true
+}
+
+// prolong has the answer renewed for a call that is still running. It returns how long the answer remains valid, which
+// is zero if it no longer is.
+func (a *answer) prolong() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	left := a.until.Sub(a.clock.Now())
+	if a.isDiscarded() || left <= 0 {
+		return 0
+	}
+	a.requestRenewal()
+	return left
+}
+
+func (a *answer) requestRenewal() {
 	select {
 	case a.used <- struct{}{}:
 	default:
 	}
-	return true
 }
 
 // discard keeps further calls from reusing the answer, which may be nil. Earlier calls are reported at once.
@@ -115,7 +138,11 @@ func (a *answer) maintain(ctx context.Context) {
 	}
 	a.discard()
 	for delay := reportBackoff; ; {
-		_, err := a.report(ctx)
+		usedAt := a.lastUnreported()
+		if usedAt.IsZero() {
+			return
+		}
+		_, err := a.report(ctx, usedAt)
 		if err == nil {
 			return
 		}
@@ -133,9 +160,13 @@ func (a *answer) renew(ctx context.Context) bool {
 	defer close(renewed)
 	a.mu.Lock()
 	a.renewed = renewed
+	until := a.until
 	a.mu.Unlock()
 	sent := a.clock.Now()
-	status, err := a.report(ctx)
+	if until.Sub(sent) > 2*renewals.MaxDelay { // no call will have to wait for the batch
+		ctx = renewals.MayDelay(ctx)
+	}
+	status, err := a.report(ctx, cmp.Or(a.lastUnreported(), noNewCall))
 	if err != nil || !a.isConfirmedBy(status) {
 		return false
 	}
@@ -152,7 +183,8 @@ func (a *answer) awaitLateRenewal(ctx context.Context) bool {
 	return renewed != nil && a.await(ctx, a.clock.Now().Add(lateRenewalWait), renewed)
 }
 
-// awaitRenewal returns true when a renewal is due and a call has reused the answer, and false when the answer has expired or was discarded.
+// awaitRenewal returns true when a renewal is due and a call needs it, and false when the answer has expired or was
+// discarded.
 func (a *answer) awaitRenewal(ctx context.Context) bool {
 	a.mu.Lock()
 	renewAt, until := a.renewAt, a.until
@@ -175,12 +207,8 @@ func (a *answer) await(ctx context.Context, until time.Time, event <-chan struct
 	return false
 }
 
-// report tells the server of the last call. If that is reported already, it sends nothing and returns the zero status.
-func (a *answer) report(ctx context.Context) (v1alpha1.SandboxAcquireStatus, error) {
-	usedAt := a.lastUnreported()
-	if usedAt.IsZero() {
-		return v1alpha1.SandboxAcquireStatus{}, nil
-	}
+// report tells the server of the last call.
+func (a *answer) report(ctx context.Context, usedAt time.Time) (v1alpha1.SandboxAcquireStatus, error) {
 	spec := a.route.AcquireSpec()
 	spec.MustExist = true
 	spec.UsedAt = &metav1.MicroTime{Time: usedAt}

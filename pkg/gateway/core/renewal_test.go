@@ -31,6 +31,7 @@ type playedServer struct {
 	refusal  error
 	latency  time.Duration // of a report
 	acquires int
+	touches  int
 	reports  []v1alpha1.SandboxAcquireSpec
 }
 
@@ -69,6 +70,14 @@ func (s *playedServer) Acquire(_ context.Context, _ string, body *v1alpha1.Sandb
 	return answer, err
 }
 
+func (s *playedServer) Touch(context.Context, string, *v1alpha1.SandboxTouch,
+	metav1.CreateOptions) (*v1alpha1.SandboxTouch, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.touches++
+	return &v1alpha1.SandboxTouch{}, s.refusal
+}
+
 func (s *playedServer) with(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,6 +100,56 @@ func (s *playedServer) assertGot(acquires, reports int) {
 	s.with(func() {
 		assert.Equal(s.t, acquires, s.acquires, "acquires")
 		assert.Len(s.t, s.reports, reports, "reports")
+	})
+}
+
+// begin starts a call that runs until it is cut, or the test ends. The context's cause says why it was cut.
+func (s *playedServer) begin() (running context.Context, end func()) {
+	running, cut := context.WithCancelCause(s.t.Context())
+	call := s.gateway.NewCall(Route{Namespace: "team", Runtime: "agent", Session: "s"})
+	require.NoError(s.t, call.Do(running, func(*sandboxclient.Sandbox) error {
+		call.Hold(running, cut)
+		return nil
+	}))
+	return running, func() { cut(nil) }
+}
+
+func TestRunningCall_IsKeptByTheRenewalsOfItsAnswer_WhichCancelNoRelease(t *testing.T) {
+	afterOneCall(t, func(t *testing.T, s *playedServer) {
+		running, end := s.begin()
+		defer end()
+		s.pass(time.Minute)
+		require.NoError(t, running.Err())
+		require.NoError(t, s.call())
+		s.assertGot(1, 20)
+		assert.Zero(t, s.touches)
+		for _, report := range s.reports[1:] {
+			assert.Zero(t, report.UsedAt.Unix())
+		}
+	})
+}
+
+func TestRunningCall_WhoseAnswerIsNotRenewed_EndsWithinFourSeconds(t *testing.T) {
+	for after := time.Duration(0); after < 8*time.Second; after += 700 * time.Millisecond {
+		afterOneCall(t, func(t *testing.T, s *playedServer) {
+			running, end := s.begin()
+			defer end()
+			s.pass(after)
+			s.with(func() { s.refusal = withoutRole })
+			s.pass(holdInterval)
+			assert.ErrorIs(t, context.Cause(running), errRevoked, after)
+		})
+	}
+}
+
+func TestRunningCall_InAReleasedSandbox_IsKeptByTouches(t *testing.T) {
+	afterOneCall(t, func(t *testing.T, s *playedServer) {
+		running, end := s.begin()
+		defer end()
+		s.gateway.answers.flush(t.Context(), func(Route) bool { return true })
+		s.pass(firstRenewal + 2*holdInterval)
+		assert.NoError(t, running.Err())
+		assert.Equal(t, 3, s.touches)
 	})
 }
 

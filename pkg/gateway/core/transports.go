@@ -98,8 +98,8 @@ func (c *Call) Send(ctx context.Context, port int32, r *http.Request, cut func()
 			}
 			return throughTunnel(toolServer, port)
 		})
-		if answer, err = roundTrip(ctx, transport, r); IsNotSent(err) { // the next attempt may have to resume the sandbox
-			leave()
+		if answer, err = roundTrip(c.WithPod(ctx), transport, r); IsNotSent(err) {
+			leave() // the next attempt may have to resume the sandbox
 		}
 		return err
 	})

@@ -121,7 +121,7 @@ func (c *call) forward(ofSDK context.Context, asked upstream.Call) (result *sand
 
 // send calls a sandbox, and keeps it in use meanwhile.
 func (c *call) send(ctx context.Context, sandbox *sandboxclient.Sandbox, asked upstream.Call) (*sandboxResult, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(c.WithPod(ctx))
 	defer cancel(nil)
 	c.Hold(ctx, cancel)
 	session, done, err := c.connect(ctx, sandbox)
@@ -174,7 +174,11 @@ func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *
 		_, number, _ := net.SplitHostPort(sandbox.Addresses[port])
 		// Many servers refuse every other Host, against DNS rebinding.
 		at := &url.URL{Scheme: "http", Host: "localhost:" + number, Path: key.path}
-		return upstream.Open(ctx, upstream.Endpoint{Transport: c.Reach(sandbox, port), URL: at, SSE: key.sse}, c.room)
+		endpoint := upstream.Endpoint{Transport: c.Reach(sandbox, port), URL: at, SSE: key.sse}
+		if c.IsToolPort(port) && key.path == "/mcp" && !key.sse {
+			return upstream.OpenToolServer(ctx, endpoint), nil
+		}
+		return upstream.Open(ctx, endpoint, c.room)
 	})
 	switch {
 	case err == nil || core.IsRefusal(err) || core.IsNotSent(err):

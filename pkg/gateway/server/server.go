@@ -104,7 +104,7 @@ func (o *Options) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	config.Wrap(gateway.PassCallerToken)
+	config.Wrap(gateway.ForCallers)
 	api, err := sandboxv1alpha1.NewForConfig(config)
 	if err != nil {
 		return err

@@ -22,6 +22,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"k8s.io/utils/lru"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
@@ -60,8 +61,8 @@ type Session struct {
 	stream       *sharedStream // nil unless the endpoint speaks SSE
 	calls        atomic.Int64
 	last         atomic.Pointer[lastCall]
-	isToolServer bool // it never closes an idle connection, and sends no pings
-	instructions string
+	isToolServer bool                   // it never closes an idle connection, and sends no pings
+	instructions atomic.Pointer[string] // nil until the server has been asked
 	pace         *pace
 	marked       *lru.Cache      // of a tool's name to its []marked
 	ctx          context.Context // ends with the session
@@ -86,12 +87,24 @@ type Call struct {
 // NotSentError says that the server cannot have begun the call.
 type NotSentError = core.NotSentError
 
-// Open begins a session, which outlives ctx.
-func Open(ctx context.Context, endpoint Endpoint, room Room) (*Session, error) {
+func newSession(ctx context.Context, endpoint Endpoint) *Session {
 	s := &Session{endpoint: endpoint, pace: newPace(), marked: lru.New(rememberedTools)}
 	s.ctx, s.end = context.WithCancelCause(context.WithoutCancel(ctx))
 	s.last.Store(&lastCall{ctx, time.Now()})
+	return s
+}
 
+// OpenToolServer is Open for an endpoint that is known to be sandbox-tools. That keeps no state, so it needs no handshake.
+func OpenToolServer(ctx context.Context, endpoint Endpoint) *Session {
+	s := newSession(ctx, endpoint)
+	s.revision = sessionRevision
+	s.isToolServer = true
+	return s
+}
+
+// Open begins a session, which outlives ctx.
+func Open(ctx context.Context, endpoint Endpoint, room Room) (*Session, error) {
+	s := newSession(ctx, endpoint)
 	var err error
 	if endpoint.SSE {
 		err = s.openStream(ctx)
@@ -109,17 +122,26 @@ func Open(ctx context.Context, endpoint Endpoint, room Room) (*Session, error) {
 	return s, nil
 }
 
-func (s *Session) initialize(ctx context.Context, room Room) error {
-	answer, err := s.Call(ctx, Call{Method: "initialize", Room: room, Params: map[string]any{
-		"protocolVersion": sessionRevision, "capabilities": struct{}{}, "clientInfo": mcp.Implementation{Name: "sandbox-gateway", Version: version.Version},
-	}})
-	var agreed struct {
-		ProtocolVersion, Instructions string
-		ServerInfo                    struct{ Name string }
-	}
+// agreement is a server's answer to initialize.
+type agreement struct {
+	ProtocolVersion, Instructions string
+	ServerInfo                    struct{ Name string }
+}
+
+func (s *Session) greet(ctx context.Context, room Room) (agreed agreement, _ error) {
+	answer, err := s.call(ctx, Call{Method: "initialize", Room: room, Params: map[string]any{
+		"protocolVersion": sessionRevision, "capabilities": struct{}{},
+		"clientInfo": mcp.Implementation{Name: "sandbox-gateway", Version: version.Version},
+	}}, nil)
 	if err == nil {
 		err = json.Unmarshal(answer, &agreed)
 	}
+	return agreed, err
+}
+
+func (s *Session) initialize(ctx context.Context, room Room) error {
+	s.pace.called()
+	agreed, err := s.greet(ctx, room)
 	if _, refused := errors.AsType[*jsonrpc.Error](err); s.stream == nil && (refused || agreed.ProtocolVersion >= statelessRevision) {
 		s.id, s.revision = "", statelessRevision
 		answer, err := s.Call(ctx, Call{Method: "server/discover", Room: room})
@@ -141,11 +163,12 @@ func (s *Session) initialize(ctx context.Context, room Room) error {
 }
 
 func (s *Session) setInstructions(text string) {
-	s.instructions = strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxInstructions)], ""))
+	s.instructions.Store(new(strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxInstructions)], ""))))
 }
 
-// Instructions returns what the server has said about the use of its tools.
-func (s *Session) Instructions() string { return s.instructions }
+// Instructions returns what the server has said about the use of its tools. With OpenToolServer, that is known
+// only once they have been listed.
+func (s *Session) Instructions() string { return ptr.Deref(s.instructions.Load(), "") }
 
 // IsToolServer reports whether the server says that it is sandbox-tools.
 func (s *Session) IsToolServer() bool { return s.isToolServer }
@@ -156,6 +179,13 @@ func (s *Session) Lost() bool { return s.ctx.Err() != nil }
 // Call sends a request and returns its result. The server's own error is a *jsonrpc.Error.
 func (s *Session) Call(ctx context.Context, call Call) (json.RawMessage, error) {
 	s.pace.called()
+	if call.Method == "tools/list" && s.instructions.Load() == nil {
+		agreed, err := s.greet(ctx, call.Room)
+		if err != nil {
+			return nil, err
+		}
+		s.setInstructions(agreed.Instructions)
+	}
 	tool, _ := call.Params["name"].(string)
 	if s.revision != statelessRevision || tool == "" {
 		return s.call(ctx, call, nil)
@@ -219,7 +249,7 @@ func (s *Session) exchange(ctx context.Context, request *message, call Call) (js
 		return nil, err
 	}
 	defer func() { _ = answer.Body.Close() }()
-	if request.Method == "initialize" {
+	if request.Method == "initialize" && !s.isToolServer {
 		s.id = fmt.Sprintf("%.*s", maxName, answer.Header.Get(stateless.SessionHeader))
 	}
 	if !isEventStream(answer) {

@@ -26,7 +26,7 @@ import (
 const (
 	// coldWarmUp leaves out the sandboxes that start while the nodes are probed, and the first of each class.
 	coldTurns, coldWarmUp = 11, 2
-	poolTurns, poolWarmUp = 21, 2
+	poolTurns, poolWarmUp = 21, coldWarmUp
 	poolSize              = 2
 
 	theBareStart = "a bare pod until Ready"
@@ -34,6 +34,7 @@ const (
 
 	// The runtimes beside the field's own, and its sandbox with a workspace.
 	rootRuntime, connectedRuntime, withWorkspace = "root", "connected", "workspace"
+	gatewayOnlyRuntime                           = "gateway-only"
 )
 
 // coldStarts measures each way to start a sandbox, in turns with a bare pod.
@@ -47,6 +48,7 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 		err = errors.Join(err, client.IgnoreNotFound(n.Client.Delete(context.WithoutCancel(ctx), workspace)))
 	}()
 	err = errors.Join(n.init(ctx, rootRuntime, "--root"), n.init(ctx, connectedRuntime, "--allow="+framework.TrackerHost),
+		n.init(ctx, gatewayOnlyRuntime, "--gateway-only"),
 		n.addWorkspaceSandbox(ctx), n.followSessions(ctx), n.create(ctx, []framework.Object{
 			workspace, tier, framework.MakeAgent(onReal, n.namespace, tier.Name, framework.Bootstraps),
 			framework.Binding(n.namespace, n.runtime+"-facade", rbacv1.RoleRef{Kind: "ClusterRole", Name: "omnia-sandboxes:session-user"}),
@@ -62,10 +64,14 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 	paths := []measure.Path{
 		{Name: theBareStart, Take: n.barePod("bare", false)},
 		{Name: "no pool", Take: n.firstCommand(n.runtime, initSandbox)},
-		{Name: thePeer, Take: peer.firstCommand},
+		{Name: thePeer, Take: func(ctx context.Context, turn int) (time.Duration, error) {
+			took, err := peer.firstCommand(ctx, turn)
+			return took, errors.Join(err, peer.pool.settle(ctx, 0, 0)) // its pod outlives its Sandbox
+		}},
+		{Name: "gatewayOnly", Take: n.firstCommand(gatewayOnlyRuntime, initSandbox)},
+		{Name: "with a Connection", Take: n.firstCommand(connectedRuntime, initSandbox)},
 		{Name: "a bare pod with a volume", Take: n.barePod("token", true)},
 		{Name: "no pool, as root", Take: n.firstCommand(rootRuntime, initSandbox)},
-		{Name: "with a Connection", Take: n.firstCommand(connectedRuntime, initSandbox)},
 		{Name: "with a workspace", Take: n.firstCommand(n.runtime, withWorkspace)},
 		{Name: "a wake", Take: n.wake},
 		{Name: "an agent session", Take: func(ctx context.Context, turn int) (time.Duration, error) {
@@ -77,10 +83,12 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 		return section, err
 	}
 	bare, ours, theirs := times[0], times[1], times[2]
-	section.Rows = append(beside("no pool", ours, theBareStart, bare, targets{p50: report.AtMost(2.5)}),
-		beside("no pool, beside "+thePeer, ours, thePeer, theirs, targets{p50: report.AtMost(1)})...)
-	section.Rows = append(section.Rows, beside("with a Connection, beside none", times[5], "no Connection", ours,
-		targets{p50: report.AtMost(1.15)})...)
+	gatewayOnly, connected := times[3], times[4]
+	section.Rows = slices.Concat(
+		beside("no pool", ours, theBareStart, bare, targets{p50: report.AtMost(2.5)}),
+		beside("no pool, beside "+thePeer, ours, thePeer, theirs, targets{p50: report.AtMost(1)}),
+		beside("gatewayOnly, beside "+thePeer, gatewayOnly, thePeer, theirs, targets{p50: report.AtMost(1)}),
+		beside("with a Connection, beside none", connected, "no Connection", ours, targets{p50: report.AtMost(1.15)}))
 	for i, path := range paths[3:] {
 		section.Rows = append(section.Rows, beside(path.Name, times[i+3], theBareStart, bare, targets{})...)
 	}
@@ -138,12 +146,9 @@ func (n installed) firstCommand(runtime, sandbox string) func(context.Context, i
 			}
 		}
 		session := numbered(runtime+"-"+sandbox, turn)
-		first := func() error { return runTrue(ctx, caller, n.url(runtime, session, sandbox)) }
-		if turn < coldWarmUp {
-			err = first()
-		} else {
-			took, err = n.profiles.timed("a first command in "+runtime+"/"+sandbox, first)
-		}
+		took, err = n.profiles.timed("a first command in "+runtime+"/"+sandbox, turn, func() error {
+			return runTrue(ctx, caller, n.url(runtime, session, sandbox))
+		})
 		return took, errors.Join(err, n.forget(ctx, session))
 	}
 }
@@ -227,7 +232,7 @@ func (n installed) startPeer(ctx context.Context) (_ peerWithTools, stop func() 
 // firstCommand measures from the peer's SandboxClaim until its pod has answered a command.
 func (p peerWithTools) firstCommand(ctx context.Context, turn int) (time.Duration, error) {
 	name := numbered(peerName, turn)
-	took, err := p.profiles.timed("a first command in "+thePeer, func() error { return p.claimAndRun(ctx, name) })
+	took, err := p.profiles.timed("a first command in "+thePeer, turn, func() error { return p.claimAndRun(ctx, name) })
 	if err != nil {
 		return 0, err
 	}
@@ -267,7 +272,7 @@ func (n installed) warmStarts(ctx context.Context) (_ report.Section, err error)
 	}
 	acquire := func(ctx context.Context, turn int) (time.Duration, error) {
 		session := numbered("acquire", turn)
-		took, err := n.profiles.timed("a warm acquire", func() error {
+		took, err := n.profiles.timed("a warm acquire", turn, func() error {
 			_, err := n.acquire(ctx, n.agent, session, initSandbox)
 			return err
 		})

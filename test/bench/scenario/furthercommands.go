@@ -19,6 +19,7 @@ import (
 const (
 	commandTurns, commandWarmUp = 2000, 50
 	conversations, loadRounds   = 200, 3
+	loadWarmUp, loadTime        = 10 * time.Second, 15 * time.Second
 	// quietAfterPods is how long the real node's network plugin may still work on new pods.
 	quietAfterPods = 20 * time.Second
 	idleProfile    = 20 * time.Second
@@ -133,7 +134,7 @@ func (n installed) atOnce(ctx context.Context, from framework.Network) ([]report
 func (n installed) round(ctx context.Context, what string, calls []func(context.Context) error, to *measure.Load) error {
 	return n.profiles.during(what, func() (int, error) {
 		var made atomic.Int64
-		load, err := measure.Closed(ctx, len(calls), 10*time.Second, 15*time.Second, func(ctx context.Context, i int) error {
+		load, err := measure.Closed(ctx, len(calls), loadWarmUp, loadTime, func(ctx context.Context, i int) error {
 			made.Add(1)
 			return calls[i](ctx)
 		})

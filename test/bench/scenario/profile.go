@@ -33,8 +33,11 @@ func (p profiles) during(what string, work func() (int, error)) error {
 	})
 }
 
-// timed profiles one operation, and returns how long it took.
-func (p profiles) timed(what string, operation func() error) (took time.Duration, err error) {
+// timed profiles one turn's operation, and returns how long it took. It leaves out the turns of the warm-up.
+func (p profiles) timed(what string, turn int, operation func() error) (took time.Duration, err error) {
+	if turn < coldWarmUp {
+		return 0, operation()
+	}
 	err = p.during(what, func() (int, error) {
 		began := time.Now()
 		err := operation()

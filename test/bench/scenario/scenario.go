@@ -55,7 +55,7 @@ func All() []Scenario {
 		{ID: "further", About: "further commands through the gateway, of one conversation and of 200, on the default installation", own: true, realNode: true,
 			full: true, play: whenInstalled(part{play: installed.furtherCommands})},
 		{ID: "tasks", About: "300 short tasks beside plain pods with exec, on the default installation", own: true,
-			realNode: true, full: true, play: whenInstalled(part{play: installed.tasks})},
+			realNode: true, full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.tasks})},
 		{ID: "fullroot", About: "a first command in a requested image, and a command as another user, on the default installation",
 			own: true, realNode: true, full: true,
 			play: whenInstalled(part{imageFlags, installed.requestedImages}, part{play: installed.otherUser})},

@@ -31,9 +31,10 @@ const (
 // tasks measures bursts of short tasks, as an evaluation has them.
 func (n installed) tasks(ctx context.Context) (report.Section, error) {
 	section := report.Section{ID: "tasks", Title: "Short tasks on real pods",
-		About: "A task creates a sandbox without a pool, runs true in bash five times, and ends the sandbox, by the requests " +
-			"that the Python package sends. The floor creates a pod without volumes or a NetworkPolicy, runs the commands " +
-			"by client-go's exec, and deletes the pod. A burst lasts until its last pod has gone."}
+		About: "A task creates a sandbox without a pool, runs true in bash five times, and ends the sandbox, " +
+			"as the Python package does. Its class has gatewayOnly. The floor creates a pod without volumes or a " +
+			"NetworkPolicy, runs the commands by client-go's exec, and deletes the pod. A burst lasts until its last " +
+			"pod has gone."}
 	if err := n.makeRoom(ctx); err != nil {
 		return section, err
 	}

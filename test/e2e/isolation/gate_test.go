@@ -89,14 +89,8 @@ func (w *world) commandsAtOnce(name string, args []string) {
 func TestToolServer_ServesNothing_UntilThePolicyHolds(t *testing.T) {
 	t.Parallel()
 	for when, starts := range map[string]func(s *sandbox, class string) (claim string){
-		"in a new pod": func(s *sandbox, class string) string { return s.waits(class, "new") },
-		"after a restart": func(s *sandbox, _ string) string {
-			s.until(true, s.source(), []target{tcp("", shared.outside.Address)})
-			process, err := framework.ProcessOf(s.pod.UID, "sandbox-tools")
-			require.NoError(s.t, err)
-			require.NoError(s.t, process.Kill())
-			return s.claim.Name
-		},
+		"in a new pod":    func(s *sandbox, class string) string { return s.waits(class, "new") },
+		"after a restart": func(s *sandbox, _ string) string { return s.restarted() },
 	} {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
@@ -104,6 +98,13 @@ func TestToolServer_ServesNothing_UntilThePolicyHolds(t *testing.T) {
 			first := w.fastSandbox("tools")
 			_, shut := w.open()
 			w.servesNothing(when, starts(first, "tools"), fromNode, shut)
+		})
+		t.Run(when+", with gatewayOnly", func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, map[string]change{gatewayOnly: asGatewayOnly})
+			first := w.fastSandbox(gatewayOnly)
+			_, shut := w.open()
+			w.servesNothing(when+", with gatewayOnly", starts(first, gatewayOnly), fromNode, shut)
 		})
 		t.Run(when+", as full root", func(t *testing.T) {
 			t.Parallel()
@@ -113,6 +114,30 @@ func TestToolServer_ServesNothing_UntilThePolicyHolds(t *testing.T) {
 			w.servesNothing(when+", as full root", starts(first, fullRoot), agent, shut)
 		})
 	}
+}
+
+func withToolsAndConnection(s *v1alpha1.SandboxClassSpec) {
+	withToolServer(s)
+	framework.Requires("tracker")(s)
+}
+
+// The controller creates no pod with Connections while another policy opens it, so only a restart can meet one.
+func TestToolServer_WithConnections_ServesNothingAfterARestart_UntilThePolicyHolds(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, map[string]change{"tools": withToolsAndConnection})
+	w.Create(t, framework.TrackerSecret(w.namespace), shared.tracker.Connection(w.namespace))
+	s := w.fastSandbox("tools")
+	_, shut := w.open()
+	w.servesNothing("with Connections", s.restarted(), fromNode, shut)
+}
+
+// restarted kills the tool server once a policy has opened its sandbox, and returns the claim's name.
+func (s *sandbox) restarted() string {
+	s.until(true, s.source(), []target{tcp("", shared.outside.Address)})
+	process, err := framework.ProcessOf(s.pod.UID, "sandbox-tools")
+	require.NoError(s.t, err)
+	require.NoError(s.t, process.Kill())
+	return s.claim.Name
 }
 
 // servesNothing proves that a claim's tool server runs no command until shut has removed the policy that opens it.

@@ -26,7 +26,7 @@ type tenant struct {
 }
 
 func newTenant(t *testing.T, gateway *framework.Gateway) *tenant {
-	w := newWorld(t, map[string]change{"tools": framework.WithToolServer})
+	w := newWorld(t, map[string]change{"tools": framework.WithToolServer, gatewayOnly: asGatewayOnly})
 	from, err := framework.NetworkOf(w.start(w.namespace, "unlabelled", nil), "attacker")
 	require.NoError(t, err)
 	w.until(true, source{"unlabelled", w.namespace, "unlabelled"}, []target{tcp("", gateway.Address)})
@@ -51,6 +51,7 @@ func TestGateway_ToStrangersAndSandboxes_GivesAwayNothing(t *testing.T) {
 	stranger.triesTokens(victim)
 	stranger.triesItsSandboxToken(victim)
 	victim.triesItsPreview(stranger)
+	victim.reachesItsGatewayOnlySandbox()
 	stranger.pointsItsServiceAt(victim.bound("tools", "s"), gateway)
 	stranger.bound(plain, "inside").shut(t, []target{
 		tcp("gateway: a sandbox does not reach it", gateway.Address),

@@ -29,6 +29,7 @@ func sends(token string) []string {
 // The local cluster's network plugin learns of a pod only after it has started, and later on a busy machine.
 func TestFirstMoments_OnABusyMachine_NothingIsHeard(t *testing.T) {
 	tokens := map[string]string{"sending": token(), "connected": token(), "tools": token(), "bare": token()}
+	tokens["connected-tools"] = token()
 	w := newWorld(t, map[string]change{
 		"sending": func(s *v1alpha1.SandboxClassSpec) { s.Args = sends(tokens["sending"]) },
 		"connected": func(s *v1alpha1.SandboxClassSpec) {
@@ -36,6 +37,10 @@ func TestFirstMoments_OnABusyMachine_NothingIsHeard(t *testing.T) {
 			framework.Requires("tracker")(s)
 		},
 		"tools": withToolServer,
+		"connected-tools": func(s *v1alpha1.SandboxClassSpec) {
+			withToolsAndConnection(s)
+			framework.GatewayOnly(s)
+		},
 	})
 	denyAll := wide(w.namespace)
 	denyAll.Spec.Ingress, denyAll.Spec.Egress = nil, nil
@@ -44,6 +49,7 @@ func TestFirstMoments_OnABusyMachine_NothingIsHeard(t *testing.T) {
 		return w.Kubectl(ctx, "--namespace", framework.SystemNamespace, "get", "configmap", v1alpha1.NetworkConfigMap, "--output=jsonpath={.data.enforcement}")
 	}, func(found string) bool { return found == string(canary.Late) })
 	w.fastSandbox("tools")
+	w.fastSandbox("connected-tools")
 	for range runtime.NumCPU() {
 		go func() {
 			for t.Context().Err() == nil {
@@ -58,8 +64,10 @@ func TestFirstMoments_OnABusyMachine_NothingIsHeard(t *testing.T) {
 	}
 	var callers sync.WaitGroup
 	for i := range together {
-		name := w.waits("tools", fmt.Sprint("s", i))
-		callers.Go(func() { w.commandsAtOnce(name, append([]string{"/attacker"}, sends(tokens["tools"])...)) })
+		for _, class := range []string{"tools", "connected-tools"} {
+			name := w.waits(class, fmt.Sprint("t", i))
+			callers.Go(func() { w.commandsAtOnce(name, append([]string{"/attacker"}, sends(tokens[class])...)) })
+		}
 	}
 	for i := range 3 {
 		w.start(w.namespace, fmt.Sprint("bare-", i), nil, sends(tokens["bare"])...)
@@ -68,7 +76,10 @@ func TestFirstMoments_OnABusyMachine_NothingIsHeard(t *testing.T) {
 		w.Claim(t, w.namespace, name, framework.Bound)
 	}
 	callers.Wait()
-	for name, promise := range map[string]string{"sending": "no egress", "connected": "Connections", "tools": "the tool server"} {
+	for name, promise := range map[string]string{
+		"sending": "no egress", "connected": "Connections", "tools": "the tool server",
+		"connected-tools": "the tool server with Connections and gatewayOnly",
+	} {
 		p, heard, bare := prove(t, promise+": nothing gets out in a sandbox's first moments"), len(w.heard(tokens[name])), len(w.heard(tokens["bare"]))
 		p.attempted(heard == 0, "%d at once send and connect from their first instruction, on a busy machine: heard %d times", together, heard)
 		p.controlled(bare > 0, "3 pods that do not wait for their policy: heard %d times", bare)

@@ -25,7 +25,7 @@ type Tool func(ctx context.Context, command string) error
 func Gateway(t testing.TB, c *framework.Cluster, clock clock.WithDelayedExecution, tool Tool) (url string, stop func()) {
 	config, err := c.AsGateway(t.Context())
 	require.NoError(t, err)
-	config.Wrap(gateway.PassCallerToken)
+	config.Wrap(gateway.ForCallers)
 	tools := mcp.NewServer(&mcp.Implementation{Name: "sandbox"}, nil)
 	run := func(ctx context.Context, _ *mcp.CallToolRequest, in map[string]string) (*mcp.CallToolResult, struct{}, error) {
 		return nil, struct{}{}, tool(ctx, in["command"])

@@ -146,6 +146,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithToolServer(value *ToolSe
 	return b
 }
 
+// WithGatewayOnly sets the GatewayOnly field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the GatewayOnly field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithGatewayOnly(value bool) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.GatewayOnly = &value
+	return b
+}
+
 // WithReadiness sets the Readiness field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Readiness field is set to the value of the last call.

@@ -53,6 +53,10 @@ type SandboxClassSpecApplyConfiguration struct {
 	// toolServer runs the built-in tool server, sandbox-tools, instead of the image's entrypoint. It lets any image run commands
 	// and serve files over the Model Context Protocol (MCP). args must be empty if it is set.
 	ToolServer *ToolServerApplyConfiguration `json:"toolServer,omitempty"`
+	// gatewayOnly is for sandboxes that are reached only through the gateway or the proxy subresource. They have no Service
+	// and no EndpointSlice, and their NetworkPolicy does not admit the runtime's pods. The host in their addresses is
+	// gateway-only.invalid.
+	GatewayOnly *bool `json:"gatewayOnly,omitempty"`
 	// readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz
 	// if toolServer is set.
 	Readiness *ReadinessApplyConfiguration `json:"readiness,omitempty"`
@@ -213,6 +217,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithPorts(values ...*ClassPortApply
 // If called multiple times, the ToolServer field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithToolServer(value *ToolServerApplyConfiguration) *SandboxClassSpecApplyConfiguration {
 	b.ToolServer = value
+	return b
+}
+
+// WithGatewayOnly sets the GatewayOnly field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the GatewayOnly field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithGatewayOnly(value bool) *SandboxClassSpecApplyConfiguration {
+	b.GatewayOnly = &value
 	return b
 }
 

@@ -1,0 +1,90 @@
+package integration
+
+import (
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+)
+
+// renewer sends renewals as the gateway does, and counts the POSTs that reach kube-apiserver.
+type renewer struct {
+	*world
+	api            versioned.Interface
+	next           http.RoundTripper
+	alone, batches atomic.Int32
+}
+
+func (w *world) renewer(config *rest.Config) *renewer {
+	r := &renewer{world: w}
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
+		r.next = next
+		return gateway.ForCallers(r)
+	})
+	r.api = versioned.NewForConfigOrDie(config)
+	return r
+}
+
+func (r *renewer) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.Header.Get(v1alpha1.CallerTokenHeader) != "" {
+		r.alone.Add(1)
+	} else if request.Method == http.MethodPost {
+		r.batches.Add(1)
+	}
+	return r.next.RoundTrip(request)
+}
+
+// renewInBatch repeats a renewal until it follows another closely enough to be put into a batch. It returns that one's
+// error, and whether it was also sent by itself.
+func (r *renewer) renewInBatch(token, session string) (alone bool, err error) {
+	body := framework.MakeAcquire(runtimeName, session, handle)
+	body.Spec.MustExist = true
+	body.Spec.UsedAt = &metav1.MicroTime{Time: time.Unix(0, 0)}
+	ctx := renewals.MayDelay(core.WithToken(r.t.Context(), token))
+	require.Eventually(r.t, func() bool {
+		r.alone.Store(0)
+		r.batches.Store(0)
+		claims := r.api.SandboxV1alpha1().SandboxClaims(r.namespace)
+		_, err = claims.Acquire(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
+		return r.batches.Load() > 0
+	}, framework.Shortly, time.Millisecond)
+	return r.alone.Load() > 0, err
+}
+
+func TestBatchOfRenewals_IsServedAsEachCaller_AndOnlyFromTheGateway(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, onFakeNodes)
+	config, err := w.AsGateway(t.Context())
+	require.NoError(t, err)
+	w.bound("s")
+	own, stranger := w.gatewayToken(runtimeName+"-facade"), w.gatewayToken("stranger")
+	asGateway, asAdministrator := w.renewer(config), w.renewer(rest.CopyConfig(w.Config))
+	for name, tt := range map[string]struct {
+		token, session string
+		want           func(error) bool
+	}{
+		"its own":            {own, "s", func(err error) bool { return err == nil }},
+		"one that has ended": {own, "none", v1alpha1.IsSandboxEnded},
+		"a stranger":         {stranger, "s", apierrors.IsForbidden},
+		"a forged token":     {own[:len(own)-8], "s", apierrors.IsUnauthorized},
+	} {
+		for _, sender := range []*renewer{asGateway, asAdministrator} {
+			alone, err := sender.renewInBatch(tt.token, tt.session)
+			assert.True(t, tt.want(err), "%s: %v", name, err)
+			assert.Equal(t, sender != asGateway, alone, name)
+		}
+	}
+}
