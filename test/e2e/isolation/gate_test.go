@@ -131,6 +131,21 @@ func TestToolServer_WithConnections_ServesNothingAfterARestart_UntilThePolicyHol
 	w.servesNothing("with Connections", s.restarted(), fromNode, shut)
 }
 
+func TestToolServer_WithConnections_WritesTheCertificates_BesideAProgramThatStaysReadOnly(t *testing.T) {
+	t.Parallel()
+	require.NoError(t, shared.cluster.LoadToolImages(t.Context()))
+	w := newWorld(t, map[string]change{"tools": func(s *v1alpha1.SandboxClassSpec) {
+		withToolsAndConnection(s)
+		s.Image = framework.BusyboxImage
+	}})
+	w.Create(t, framework.TrackerSecret(w.namespace), shared.tracker.Connection(w.namespace))
+	said, err := w.Shell(t.Context(), w.fastSandbox("tools").pod, "/",
+		`head -n 1 "$SSL_CERT_FILE" && cat "$APT_CONFIG" && test -s /.omnia/ca-bundle.p12 && ! rm -f /.omnia/sandbox-tools`)
+	require.NoError(t, err, said)
+	assert.Contains(t, said, "BEGIN CERTIFICATE")
+	assert.Contains(t, said, `CAInfo "/.omnia/ca-bundle.crt"`)
+}
+
 // restarted kills the tool server once a policy has opened its sandbox, and returns the claim's name.
 func (s *sandbox) restarted() string {
 	s.until(true, s.source(), []target{tcp("", shared.outside.Address)})
