@@ -9,9 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
 const (
@@ -69,18 +67,16 @@ func (r *answers) find(key answerKey) *answer {
 }
 
 // keep stores the answer to an acquire that was sent at this time, in place of an earlier one. It returns nil if the answer may not be reused.
-func (r *answers) keep(ctx context.Context, key answerKey, sandbox *sandboxclient.Sandbox, status v1alpha1.SandboxAcquireStatus, sent time.Time) *answer {
+func (r *answers) keep(ctx context.Context, key answerKey, got acquired, sent time.Time) *answer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	earlier := r.kept[key]
 	earlier.discard()
-	if status.ReusableForSeconds == 0 || earlier == nil && len(r.kept) >= maxAnswers {
+	if got.status.ReusableForSeconds == 0 || earlier == nil && len(r.kept) >= maxAnswers {
 		return nil
 	}
-	a := newAnswer(r.api.SandboxClaims(key.route.Namespace), r.clock, key.route, sandbox)
-	a.renewalToken = status.RenewalToken
-	a.pod = podOf(status, r.clock.Now())
-	a.extend(status, sent)
+	a := newAnswer(r.api.SandboxClaims(key.route.Namespace), r.clock, key.route, got)
+	a.extend(got.status, sent)
 	r.kept[key] = a
 	background := detached(ctx)
 	go func() {

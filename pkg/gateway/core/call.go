@@ -44,10 +44,17 @@ type Call struct {
 	Loss    Loss
 
 	began time.Time
-	// sandbox is where the call was last sent. The other two came with it.
-	sandbox      *sandboxclient.Sandbox
-	renewalToken string
-	pod          foundPod
+	key   answerKey
+	// acquired is where the call was last sent.
+	acquired
+}
+
+// acquired is a sandbox, and what the gateway uses of the answer to its acquire.
+type acquired struct {
+	sandbox *sandboxclient.Sandbox
+	status  v1alpha1.SandboxAcquireStatus
+	// received is when the answer arrived.
+	received time.Time
 }
 
 // NewCall begins a call to the sandbox of a route.
@@ -59,7 +66,7 @@ func (g *Gateway) NewCall(route Route) *Call {
 // returns nil if the sandbox has answered, even with an error of its own.
 func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) error {
 	deadline, delay := c.Clock.Now().Add(c.Wait), connectBackoff
-	key := answerKeyOf(ctx, c.Route)
+	c.key = answerKeyOf(ctx, c.Route)
 	try := func(kept *answer) error {
 		err := send(c.sandbox)
 		if err != nil {
@@ -67,9 +74,8 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 		}
 		return err
 	}
-	if kept := c.answers.reuse(ctx, key); kept != nil {
-		c.sandbox, c.renewalToken = kept.sandbox, kept.renewalToken
-		c.pod = kept.pod
+	if kept := c.answers.reuse(ctx, c.key); kept != nil {
+		c.acquired = kept.acquired
 		c.Loss.note(false, kept.sandbox.Mount, kept.sandbox.LastDisruption)
 		if err := try(kept); !IsNotSent(err) {
 			return err
@@ -77,18 +83,18 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 	}
 	for {
 		sent := c.Clock.Now()
-		sandbox, status, err := c.acquire(ctx, c.Route.AcquireSpec(), deadline.Sub(sent))
+		got, err := c.acquire(ctx, c.Route.AcquireSpec(), deadline.Sub(sent))
 		if err != nil {
 			return err
 		}
-		c.pod = podOf(status, c.Clock.Now())
+		sandbox := got.sandbox
 		if c.Clock.Since(sent) > holdInterval { // the server checked the caller only before the wait
 			if _, err := sandbox.Peek(ctx, false); apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err) {
 				return err
 			}
 		}
-		c.sandbox, c.renewalToken = sandbox, status.RenewalToken
-		if err = try(c.answers.keep(ctx, key, sandbox, status, sent)); !IsNotSent(err) {
+		c.acquired = got
+		if err = try(c.answers.keep(ctx, c.key, got, sent)); !IsNotSent(err) {
 			return err
 		}
 		pause := delay.Step()
@@ -105,9 +111,8 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 	}
 }
 
-// acquire returns the sandbox, and the server's answer.
-func (c *Call) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec,
-	timeout time.Duration) (*sandboxclient.Sandbox, v1alpha1.SandboxAcquireStatus, error) {
+// acquire returns the server's last answer even if it fails.
+func (c *Call) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) (acquired, error) {
 	helper := sandboxclient.New(c.API, c.Route.Namespace)
 	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, c.Clock
 	var status v1alpha1.SandboxAcquireStatus
@@ -135,7 +140,7 @@ func (c *Call) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec,
 	if err == nil {
 		c.Loss.note(sandbox.Created, sandbox.Mount, sandbox.LastDisruption)
 	}
-	return sandbox, status, err
+	return acquired{sandbox, status, c.Clock.Now()}, err
 }
 
 // Record counts and logs a call that has ended. err is nil if the sandbox has answered.

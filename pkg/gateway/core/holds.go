@@ -57,8 +57,8 @@ type hold struct {
 func (c *Call) Hold(ctx context.Context, cut func(cause error)) (leave func()) {
 	sandbox := c.sandbox
 	key := holdKey{tokenOf(ctx), sandbox.UID}
-	credential := cmp.Or(c.renewalToken, key.credential)
-	reused := answerKeyOf(ctx, c.Route)
+	credential := cmp.Or(c.status.RenewalToken, key.credential)
+	reused := c.key
 	h := c.holds.join(key, func(held context.Context) error {
 		return c.renewWhileAllowed(WithToken(held, credential), sandbox, reused)
 	})

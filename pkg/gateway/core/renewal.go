@@ -20,7 +20,7 @@ import (
 // reportBackoff is the delay between tries to report calls. It outlasts a restart of the API server. Step changes it, so each report uses a copy.
 var reportBackoff = wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8}
 
-// lateRenewalWait is how long a call waits for a renewal that has not come back in time.
+// lateRenewalWait is how long a call, new or running, waits for a renewal that has not come back in time.
 const lateRenewalWait = 2 * time.Second
 
 // noNewCall is the usedAt of a renewal for calls that are still running. It precedes every release, and so cancels none.
@@ -28,13 +28,10 @@ var noNewCall = time.Unix(0, 0)
 
 // answer is the result of an acquire that further calls reuse.
 type answer struct {
-	sandbox *sandboxclient.Sandbox
-	route   Route
-	claims  sandboxv1alpha1.SandboxClaimInterface
-	clock   clock.Clock
-	// renewalToken is that of the acquire, if it had one.
-	renewalToken string
-	pod          foundPod
+	acquired
+	route  Route
+	claims sandboxv1alpha1.SandboxClaimInterface
+	clock  clock.Clock
 
 	used      chan struct{} // has an element once a call needs the answer to be renewed
 	discarded chan struct{}
@@ -50,9 +47,9 @@ type answer struct {
 	unreported time.Time
 }
 
-func newAnswer(claims sandboxv1alpha1.SandboxClaimInterface, clock clock.Clock, route Route, sandbox *sandboxclient.Sandbox) *answer {
+func newAnswer(claims sandboxv1alpha1.SandboxClaimInterface, clock clock.Clock, route Route, got acquired) *answer {
 	return &answer{
-		sandbox: sandbox, route: route, claims: claims, clock: clock,
+		acquired: got, route: route, claims: claims, clock: clock,
 		used: make(chan struct{}, 1), discarded: make(chan struct{}), ended: make(chan struct{}),
 	}
 }
@@ -70,16 +67,20 @@ func (a *answer) use() bool {
 	return true
 }
 
-// prolong has the answer renewed for a call that is still running. It returns how long the answer remains valid, which
-// is zero if it no longer is.
+// prolong has the answer renewed for a call that is still running. It returns when to ask again, or zero if the call
+// can no longer count on the answer. One that has expired without being discarded has a renewal under way, and a touch
+// would only add to the load that delays it.
 func (a *answer) prolong() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	left := a.until.Sub(a.clock.Now())
-	if a.isDiscarded() || left <= 0 {
+	if a.isDiscarded() || left <= -lateRenewalWait {
 		return 0
 	}
 	a.requestRenewal()
+	if left <= 0 {
+		return renewals.MaxDelay
+	}
 	return left
 }
 
@@ -133,8 +134,10 @@ func clockOffset(sent, answered, received time.Time) time.Duration {
 // maintain renews the answer for as long as calls reuse it, by one request at a time.
 func (a *answer) maintain(ctx context.Context) {
 	defer close(a.ended)
-	for goesOn := true; goesOn; {
-		goesOn = a.awaitRenewal(ctx) && a.renew(ctx)
+	for {
+		if renewing, due := a.awaitRenewal(ctx); !due || !a.renew(renewing) {
+			break
+		}
 	}
 	a.discard()
 	for delay := reportBackoff; ; {
@@ -160,12 +163,8 @@ func (a *answer) renew(ctx context.Context) bool {
 	defer close(renewed)
 	a.mu.Lock()
 	a.renewed = renewed
-	until := a.until
 	a.mu.Unlock()
 	sent := a.clock.Now()
-	if until.Sub(sent) > 2*renewals.MaxDelay { // no call will have to wait for the batch
-		ctx = renewals.MayDelay(ctx)
-	}
 	status, err := a.report(ctx, cmp.Or(a.lastUnreported(), noNewCall))
 	if err != nil || !a.isConfirmedBy(status) {
 		return false
@@ -183,14 +182,24 @@ func (a *answer) awaitLateRenewal(ctx context.Context) bool {
 	return renewed != nil && a.await(ctx, a.clock.Now().Add(lateRenewalWait), renewed)
 }
 
-// awaitRenewal returns true when a renewal is due and a call needs it, and false when the answer has expired or was
-// discarded.
-func (a *answer) awaitRenewal(ctx context.Context) bool {
+// awaitRenewal returns the context for a renewal, when one is due and a call needs it. It returns false when the answer
+// has expired or was discarded.
+func (a *answer) awaitRenewal(ctx context.Context) (_ context.Context, due bool) {
 	a.mu.Lock()
 	renewAt, until := a.renewAt, a.until
 	a.mu.Unlock()
 	a.await(ctx, renewAt, nil)
-	return !a.isDiscarded() && a.await(ctx, until, a.used)
+	switch {
+	case a.isDiscarded():
+		return ctx, false
+	case len(a.used) > 0: // If this is late, the gateway or the server is overloaded, and needs batches all the more.
+		return renewals.MayDelay(ctx), true
+	case !a.await(ctx, until, a.used):
+		return ctx, false
+	case until.Sub(a.clock.Now()) <= 2*renewals.MaxDelay: // the next call would have to wait for the batch
+		return ctx, true
+	}
+	return renewals.MayDelay(ctx), true
 }
 
 // await waits until a time, until the answer is discarded, or for an event. It reports whether the event came.

@@ -142,6 +142,24 @@ func TestRunningCall_WhoseAnswerIsNotRenewed_EndsWithinFourSeconds(t *testing.T)
 	}
 }
 
+func TestRunningCall_WaitsForLateRenewals_ButNotForOneThatHangs(t *testing.T) {
+	afterOneCall(t, func(t *testing.T, s *playedServer) {
+		s.with(func() { s.latency = 2500 * time.Millisecond })
+		_, end := s.begin()
+		defer end()
+		s.pass(time.Minute)
+		s.assertGot(1, 20)
+		assert.Zero(t, s.touches)
+	})
+	afterOneCall(t, func(t *testing.T, s *playedServer) {
+		s.with(func() { s.latency, s.refusal = renewTimeout, withoutRole })
+		running, end := s.begin()
+		defer end()
+		s.pass(holdInterval + lateRenewalWait)
+		assert.ErrorIs(t, context.Cause(running), errRevoked)
+	})
+}
+
 func TestRunningCall_InAReleasedSandbox_IsKeptByTouches(t *testing.T) {
 	afterOneCall(t, func(t *testing.T, s *playedServer) {
 		running, end := s.begin()

@@ -55,7 +55,8 @@ func (a Runtime) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 	spec.AgentRuntime = a.Route.Runtime
 	c := a.NewCall(a.routeTo(spec.SessionID, spec.Handle))
 	c.Waiting = waiting
-	sandbox, status, err := c.acquire(ctx, spec, wait)
+	got, err := c.acquire(ctx, spec, wait)
+	status := got.status
 	if err != nil || status.Info == nil {
 		return status, err
 	}
@@ -67,7 +68,7 @@ func (a Runtime) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 	// The first request with the token mostly comes here too, and need not ask again.
 	a.trust(status.Token, grant.Namespace, grantVerifiedFor)
 	ofGrant := WithToken(ctx, status.Token)
-	a.answers.keep(ofGrant, answerKeyOf(ofGrant, RouteOfGrant(grant)), sandbox, status, c.began)
+	a.answers.keep(ofGrant, answerKeyOf(ofGrant, RouteOfGrant(grant)), got, c.began)
 	return status, nil
 }
 
