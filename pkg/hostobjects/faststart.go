@@ -123,7 +123,8 @@ func connectInToolServer(pod *corev1.Pod, s *v1alpha1.Sandbox, flags []string) {
 func markGated(pod *corev1.Pod) {
 	pod.Annotations[annotationGated] = "true"
 	// An earlier probe would fail, and cost each pod a warning.
-	pod.Spec.Containers[0].ReadinessProbe.InitialDelaySeconds = 1
+	main := &pod.Spec.Containers[0]
+	cmp.Or(main.StartupProbe, main.ReadinessProbe).InitialDelaySeconds = 1
 }
 
 func imageVolume(name, image string) corev1.Volume {

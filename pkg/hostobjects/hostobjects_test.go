@@ -156,6 +156,26 @@ func TestDefaultReadinessDialsTheFirstPort(t *testing.T) {
 	assert.EqualValues(t, 10, probe.FailureThreshold)
 }
 
+func TestGatewayOnly_ProbesTheToolServerOnlyAtItsStart_UnlessTheClassHasAProbe(t *testing.T) {
+	s := boxOf(plain())
+	s.Spec.Class.GatewayOnly = true
+	assert.Nil(t, newPod(s).Spec.Containers[0].StartupProbe, "without the tool server")
+
+	s.Spec.Class.ToolServer = &v1alpha1.ToolServer{}
+	pod := newPod(s)
+	markGated(pod)
+	main := pod.Spec.Containers[0]
+	assert.Nil(t, main.ReadinessProbe)
+	assert.Equal(t, "/healthz", main.StartupProbe.HTTPGet.Path)
+	assert.EqualValues(t, 1, main.StartupProbe.InitialDelaySeconds)
+	assert.Greater(t, main.StartupProbe.FailureThreshold, int32(1<<30))
+
+	s.Spec.Class.Readiness = &v1alpha1.Readiness{}
+	main = newPod(s).Spec.Containers[0]
+	assert.Nil(t, main.StartupProbe)
+	assert.NotNil(t, main.ReadinessProbe)
+}
+
 func TestPod_LimitsTheDisk(t *testing.T) {
 	size := resource.MustParse
 	disk := func(quantity string) corev1.ResourceList {

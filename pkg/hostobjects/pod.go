@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -60,6 +61,9 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: meta(s, name), Spec: podSpec(&s.Spec.Class)}
 	if s.Spec.Class.ToolServer != nil {
 		runToolServer(&pod.Spec, &s.Spec)
+	}
+	if s.Spec.Class.GatewayOnly && !s.RunsOnce() && ProbesToolServer(&s.Spec.Class) {
+		probeOnlyAtStart(&pod.Spec.Containers[0])
 	}
 	if s.Spec.Class.FullRoot {
 		giveFullRoot(&pod.Spec, &s.Spec.Class)
@@ -230,6 +234,14 @@ func readiness(class *v1alpha1.SandboxClassSpec) *corev1.Probe {
 		handler = corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: r.HTTPGet.Path, Port: port, Scheme: corev1.URISchemeHTTP}}
 	}
 	return everySecond(handler)
+}
+
+// probeOnlyAtStart makes a container's readiness probe its startup probe, which the kubelet stops sending once it has
+// succeeded. Without a Service there is no endpoint that a later failure would have to remove.
+func probeOnlyAtStart(c *corev1.Container) {
+	c.StartupProbe = c.ReadinessProbe
+	c.StartupProbe.FailureThreshold = math.MaxInt32 // The claim's timeout ends a start that fails, and not the kubelet.
+	c.ReadinessProbe = nil
 }
 
 func everySecond(handler corev1.ProbeHandler) *corev1.Probe {

@@ -63,6 +63,9 @@ func TestServersOwnAccount_WritesNothingButSandboxes(t *testing.T) {
 	probedBy := func(probe corev1.ProbeHandler) client.Object {
 		return podWith(func(p *corev1.Pod) { p.Spec.Containers[0].ReadinessProbe = &corev1.Probe{ProbeHandler: probe} })
 	}
+	startedBy := func(probe corev1.ProbeHandler) client.Object {
+		return podWith(func(p *corev1.Pod) { p.Spec.Containers[0].StartupProbe = &corev1.Probe{ProbeHandler: probe} })
+	}
 	privileged := func(p *corev1.Pod) {
 		p.Spec.Containers[0].SecurityContext.Privileged, p.Spec.Containers[0].SecurityContext.AllowPrivilegeEscalation = ptr.To(true), ptr.To(true)
 	}
@@ -98,8 +101,12 @@ func TestServersOwnAccount_WritesNothingButSandboxes(t *testing.T) {
 		"a pod in the node's network":          {podWith(func(p *corev1.Pod) { p.Spec.HostNetwork, p.Spec.SecurityContext.Sysctls = true, nil }), "may not use the network, the processes or the ports of its node"},
 		"a pod whose probe connects to others": {probedBy(corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Host: "10.0.0.1", Port: intstr.FromInt32(80)}}), "may not use the network"},
 		"a pod whose probe asks others":        {probedBy(corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Host: "10.0.0.1", Port: intstr.FromInt32(80)}}), "may not use the network"},
-		"a pod on a node of its choice":        {podWith(func(p *corev1.Pod) { p.Spec.NodeName = pod.Spec.NodeName }), "may not choose its node"},
-		"a pod that sees all processes":        {podWith(func(p *corev1.Pod) { p.Spec.HostPID = true }), "may not use the network, the processes or the ports of its node"},
+		"a pod whose startup probe asks others": {startedBy(corev1.ProbeHandler{
+			HTTPGet: &corev1.HTTPGetAction{Host: "10.0.0.1", Port: intstr.FromInt32(80)}}), "may not use the network"},
+		"a pod whose startup probe connects": {startedBy(corev1.ProbeHandler{
+			TCPSocket: &corev1.TCPSocketAction{Host: "10.0.0.1", Port: intstr.FromInt32(80)}}), "may not use the network"},
+		"a pod on a node of its choice": {podWith(func(p *corev1.Pod) { p.Spec.NodeName = pod.Spec.NodeName }), "may not choose its node"},
+		"a pod that sees all processes": {podWith(func(p *corev1.Pod) { p.Spec.HostPID = true }), "may not use the network, the processes or the ports of its node"},
 		"a pod with a folder of the node": {podWith(func(p *corev1.Pod) {
 			p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: "node", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}})
 		}), "only emptyDir volumes"},

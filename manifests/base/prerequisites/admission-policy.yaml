@@ -101,8 +101,9 @@ spec:
         !variables.runs
         || !variables.spec.?hostNetwork.orValue(false) && !variables.spec.?hostPID.orValue(false) && !variables.spec.?hostIPC.orValue(false)
         && variables.containers.all(c, c.?ports.orValue([]).all(p, p.?hostPort.orValue(0) == 0)
-          && !has(c.lifecycle) && !has(c.livenessProbe) && !has(c.startupProbe)
-          && !c.?readinessProbe.httpGet.host.hasValue() && !c.?readinessProbe.tcpSocket.host.hasValue())
+          && !has(c.lifecycle) && !has(c.livenessProbe)
+          && !c.?readinessProbe.httpGet.host.hasValue() && !c.?readinessProbe.tcpSocket.host.hasValue()
+          && (!has(c.startupProbe) || has(c.startupProbe.httpGet) && !has(c.startupProbe.httpGet.host)))
       message: a sandbox's pod may not use the network, the processes or the ports of its node
       reason: Forbidden
     - expression: >-

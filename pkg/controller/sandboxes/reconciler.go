@@ -228,7 +228,7 @@ func (r *Reconciler) report(w *work, assessed lifecycle.Assessment) {
 	lifecycle.SetAssessment(w.sandbox, assessed, r.Clock.Now())
 	if assessed.Phase == v1alpha1.SandboxReady {
 		host := w.clusterIP
-		if w.sandbox.Spec.Class.GatewayOnly {
+		if w.sandbox.Spec.Class.GatewayOnly && !w.sandbox.RunsOnce() {
 			host = v1alpha1.GatewayOnlyHost
 		}
 		w.sandbox.Status.Addresses = hostobjects.Addresses(w.sandbox, host)
