@@ -30,6 +30,9 @@ type Expiry struct {
 
 func (e Expiry) Due() bool { return e.Delete || e.Failed != nil || e.Suspend != nil }
 
+// WasAskedFor reports whether the claim is to be deleted because of a release or its endAt, and not by a timeout.
+func (e Expiry) WasAskedFor() bool { return e.Cause == ExpiredRelease || e.Cause == ExpiredStopped }
+
 // Instead gives what the status of a claim in this phase should say. If it is due to fail, it does so unless the verdict has another phase:
 // its sandbox may have become ready just now.
 func (e Expiry) Instead(phase v1alpha1.Phase, verdict Verdict) Verdict {

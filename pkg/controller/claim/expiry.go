@@ -44,10 +44,16 @@ func (r *Reconciler) expire(ctx context.Context, cached *v1alpha1.SandboxClaim, 
 	if !expiry.Delete {
 		return reconcile.Result{RequeueAfter: setup.Soonest(after, setup.Soon)}, nil // it was used meanwhile
 	}
+	return r.end(ctx, claim, runtime, expiry)
+}
+
+// end deletes a claim, unless it has changed since it was read.
+func (r *Reconciler) end(ctx context.Context, claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime,
+	expiry lifecycle.Expiry) (reconcile.Result, error) {
 	if wait, err := r.promoteFirst(ctx, claim, runtime, expiry); err != nil || wait > 0 {
 		return reconcile.Result{RequeueAfter: wait}, err
 	}
-	err = r.Own.Delete(ctx, claim, setup.AsRead(claim))
+	err := r.Own.Delete(ctx, claim, setup.AsRead(claim))
 	switch {
 	case apierrors.IsNotFound(err):
 		return reconcile.Result{}, nil

@@ -48,7 +48,11 @@ func TestExpiredClaim_IsDeletedAtItsMoment(t *testing.T) {
 			w.Now.Step(time.Microsecond)
 			did, _, err = w.look()
 			require.NoError(t, err)
-			assert.Equal(t, []string{"read SandboxClaim", "read AgentRuntime", deleteClaim}, did, "it is read again before it is deleted")
+			want := []string{deleteClaim}
+			if tt.after == idle { // the runtime's timeout may have changed
+				want = []string{"read SandboxClaim", "read AgentRuntime", deleteClaim}
+			}
+			assert.Equal(t, want, did)
 			assert.Equal(t, tt.told, w.Told()[0])
 		})
 	}
@@ -82,6 +86,18 @@ func TestExpiredClaim_ThatWasUsedMeanwhile_IsKept(t *testing.T) {
 			assert.Equal(t, v1alpha1.PhaseBound, w.status().Phase)
 		})
 	}
+}
+
+func TestReleasedClaim_WhoseReleaseWasCancelled_IsKept_ThoughTheCacheLagsBehind(t *testing.T) {
+	w := boundWorld(t)
+	w.Lags["SandboxClaim a"] = w.change(func(c *v1alpha1.SandboxClaim) { c.Status.ReleaseAt = at(0) })
+	w.change(func(c *v1alpha1.SandboxClaim) { c.Status.ReleaseAt = nil })
+	did, after, err := w.look()
+	require.NoError(t, err)
+	assert.Equal(t, []string{deleteClaim}, did)
+	assert.Equal(t, setup.Soon, after)
+	assert.Empty(t, w.Told())
+	assert.Equal(t, v1alpha1.PhaseBound, w.status().Phase)
 }
 
 func TestClaim_NeverReady_QuotesTheProbe(t *testing.T) {

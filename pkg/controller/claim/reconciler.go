@@ -78,6 +78,9 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
 	expiry, _ := r.due(claim, s, runtime)
+	if expiry.WasAskedFor() && claim.Spec.TargetPath == "" { // It depends on the claim alone, which the delete checks.
+		return r.end(ctx, claim, runtime, expiry)
+	}
 	if expiry.Delete {
 		return r.expire(ctx, claim, s)
 	}
