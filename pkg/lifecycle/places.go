@@ -20,9 +20,10 @@ import (
 // maxConcurrent places, free or bound, from its creation until its pod is gone, and none while it is at rest. Places does not change the objects.
 type Places struct {
 	Runtime   *omniav1alpha1.AgentRuntime // nil if there is none
-	Claims    []*v1alpha1.SandboxClaim    // all claims of the runtime
-	Sandboxes []*v1alpha1.Sandbox         // all Sandboxes of the runtime, also those that are being deleted
-	Classes   Classes                     // at least those of the Unbound claims
+	Claims    []*v1alpha1.SandboxClaim    // all claims of the runtime that are not in Settled
+	Sandboxes []*v1alpha1.Sandbox         // the same for its Sandboxes, including those that are being deleted
+	Settled   []Settled
+	Classes   Classes // at least those of the Unbound claims
 	Pools     []Pool
 	Now       time.Time
 	// StoreSince is when the store was accepted in place of another, such as a later state of itself. A Sandbox that is older and free may have been
@@ -129,7 +130,7 @@ func Admitted(claim *v1alpha1.SandboxClaim) bool { return claim.Status.SandboxNa
 func (p Places) Decide() Decision {
 	all := len(p.Sandboxes)
 	p.Sandboxes = slices.DeleteFunc(slices.Clone(p.Sandboxes), func(s *v1alpha1.Sandbox) bool { return OnlyFilesLeft(s) })
-	room := int(p.Runtime.MaxConcurrent()) - max(len(p.Sandboxes), all-maxUnremoved)
+	room := int(p.Runtime.MaxConcurrent()) - len(p.Settled) - max(len(p.Sandboxes), all-maxUnremoved)
 	for _, s := range p.Sandboxes {
 		if s.AtRest() {
 			room++
@@ -152,6 +153,7 @@ func (p Places) Decide() Decision {
 			waiting = append(waiting, claim)
 		}
 	}
+	p.countSettled(session, waiting)
 	slices.SortFunc(waiting, comesBefore)
 	out.Placements = make([]Placement, 0, len(waiting))
 	lacking := 0 // places, for claims

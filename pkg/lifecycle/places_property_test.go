@@ -124,6 +124,28 @@ func TestPlaces_AnyClaims(t *testing.T) {
 	})
 }
 
+func TestSetAsideSettled_ChangesNoDecision(t *testing.T) {
+	settled := 0
+	forAnyPlaces(t, func(t *testing.T, r *rand.Rand, p Places) {
+		for _, s := range slices.Clone(p.Sandboxes) {
+			switch r.IntN(8) {
+			case 0:
+				extra := s.DeepCopy()
+				extra.Name += "-extra"
+				p.Sandboxes = append(p.Sandboxes, extra)
+			case 1:
+				s.Spec.OperatingMode, s.Status.Phase = v1alpha1.OperatingSuspended, v1alpha1.SandboxSuspended
+			}
+		}
+		split := p
+		split.SetAsideSettled()
+		settled += len(split.Settled)
+		assert.Equal(t, p.Decide(), split.Decide())
+		assert.Equal(t, p.Unbound(), split.Unbound())
+	})
+	assert.Greater(t, settled, 500)
+}
+
 // TestPlaces_AnyClaims_SessionLimitsHold counts the claims of each session after a pass.
 func TestPlaces_AnyClaims_SessionLimitsHold(t *testing.T) {
 	forAnyPlaces(t, func(t *testing.T, _ *rand.Rand, p Places) {

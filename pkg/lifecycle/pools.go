@@ -277,9 +277,11 @@ func (p Places) holdsUpPool(s *v1alpha1.Sandbox) bool {
 
 // hasWorked says whether a Sandbox of the runtime with this spec became Ready after this time.
 func (p Places) hasWorked(spec *v1alpha1.SandboxSpec, since time.Time) bool {
-	return slices.ContainsFunc(p.Sandboxes, func(s *v1alpha1.Sandbox) bool {
+	worked := func(s *v1alpha1.Sandbox) bool {
 		return s.Status.ReadyAt != nil && s.Status.ReadyAt.After(since) && upToDate(s, spec)
-	})
+	}
+	return slices.ContainsFunc(p.Sandboxes, worked) ||
+		slices.ContainsFunc(p.Settled, func(one Settled) bool { return worked(one.Sandbox) })
 }
 
 // retryFailed deletes failed Sandboxes after a pause that grows with each, so that another can be created.

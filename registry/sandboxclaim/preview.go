@@ -18,16 +18,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
-// publicField is the UID of a claim with public previews. The watch cache indexes it, and clients cannot select by it.
-const publicField = "publicPreviews.uid"
-
-func indexPublic(obj any) ([]string, error) {
-	if claim, ok := obj.(*sandbox.SandboxClaim); ok && claim.Spec.PublicPreviews {
-		return []string{string(claim.UID)}, nil
-	}
-	return nil, nil
-}
-
 // PreviewREST serves sandboxclaims/{uid}/preview, by which the gateway finds the pod of a public preview.
 type PreviewREST struct {
 	claims *claims
@@ -42,13 +32,13 @@ func (*PreviewREST) Destroy() {} // the main resource destroys the store
 
 // Create gives the same answer for a sandbox that is private, that does not run, and that does not exist.
 func (r *PreviewREST) Create(ctx context.Context, uid string, _ runtime.Object, _ rest.ValidateObjectFunc, _ *metav1.CreateOptions) (runtime.Object, error) {
-	options := &internalversion.ListOptions{FieldSelector: fields.OneTermEqualSelector(publicField, uid), ResourceVersion: txn.FromCache}
+	options := &internalversion.ListOptions{FieldSelector: fields.OneTermEqualSelector(uidField, uid), ResourceVersion: txn.FromCache}
 	list, err := r.claims.store.List(request.WithNamespace(asClaims(ctx), metav1.NamespaceAll), options)
 	if err != nil {
 		return nil, fmt.Errorf("looking for a public preview: %w", err)
 	}
 	found, unknown := list.(*sandbox.SandboxClaimList).Items, apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), uid)
-	if len(found) != 1 {
+	if len(found) != 1 || !found[0].Spec.PublicPreviews {
 		return nil, unknown
 	}
 	claim := &found[0]

@@ -62,6 +62,9 @@ func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object
 	if body.Spec.SessionID != "" {
 		selector[sessionField] = body.Spec.SessionID
 	}
+	if body.Spec.UID != "" {
+		selector[uidField] = string(body.Spec.UID)
+	}
 	list, err := r.claims.store.List(asClaims(ctx), &internalversion.ListOptions{FieldSelector: selector.AsSelector()})
 	if err != nil {
 		return nil, fmt.Errorf("listing the runtime's claims: %w", err)
@@ -86,7 +89,6 @@ func matches(claim *v1alpha1.SandboxClaim, spec *sandbox.SandboxSearchSpec) bool
 	state, live := lifecycle.StateOf(claim)
 	return live &&
 		(len(spec.States) == 0 || slices.Contains(spec.States, sandbox.SandboxState(state))) &&
-		(spec.UID == "" || spec.UID == claim.UID) &&
 		(spec.Sandbox == "" || spec.Sandbox == lifecycle.SandboxOf(claim.Spec.Handle)) &&
 		(spec.CreatedAfter == nil || !createdAt(claim).Time.Before(spec.CreatedAfter.Time))
 }

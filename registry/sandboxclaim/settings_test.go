@@ -127,6 +127,24 @@ func TestSearch_FindsByMetadata_InPages_AndOnlyForTheRuntime(t *testing.T) {
 	assert.True(t, apierrors.IsForbidden(err), "%v", err)
 }
 
+func TestSearch_ByUID_FindsOnlyThatClaim_AndOnlyInItsSession(t *testing.T) {
+	w := newWorld(t, 10)
+	_, err := w.acquire(w.agent(), anyClaim, acquireOf("other", "shell/default", 0))
+	require.NoError(t, err)
+	own, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
+	require.NoError(t, err)
+
+	page, err := w.search(w.agent(), sandbox.SandboxSearchSpec{UID: own.ClaimUID})
+	require.NoError(t, err)
+	require.Len(t, page.Items, 1)
+	assert.Equal(t, own.ClaimName, page.Items[0].ClaimName)
+	for _, spec := range []sandbox.SandboxSearchSpec{{UID: "unknown"}, {UID: own.ClaimUID, SessionID: "other"}} {
+		page, err := w.search(w.agent(), spec)
+		require.NoError(t, err)
+		assert.Empty(t, page.Items, spec)
+	}
+}
+
 func TestSearch_ForTheOnlySandbox_AsksTheToolRegistry(t *testing.T) {
 	w := newWorld(t, 10)
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))

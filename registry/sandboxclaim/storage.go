@@ -113,13 +113,10 @@ func NewStorage(cfg Config) (*Storage, error) {
 		RESTOptions: cfg.RESTOptions,
 		AttrFunc:    sharing.Attributes(getAttrs),
 		TriggerFunc: storage.IndexerFuncs{sessionField: func(obj runtime.Object) string { return obj.(*sandbox.SandboxClaim).Spec.SessionID }},
-		Indexers: &cache.Indexers{storage.FieldIndex(sessionField): func(obj any) ([]string, error) {
-			claim, ok := obj.(*sandbox.SandboxClaim)
-			if !ok {
-				return nil, fmt.Errorf("indexing claims by session: got a %T", obj)
-			}
-			return []string{claim.Spec.SessionID}, nil
-		}, storage.FieldIndex(publicField): indexPublic},
+		Indexers: &cache.Indexers{
+			storage.FieldIndex(sessionField): indexBy(func(c *sandbox.SandboxClaim) string { return c.Spec.SessionID }),
+			storage.FieldIndex(uidField):     indexBy(func(c *sandbox.SandboxClaim) string { return string(c.UID) }),
+		},
 	}
 	if err := store.CompleteWithOptions(options); err != nil {
 		return nil, fmt.Errorf("building the storage of sandboxclaims: %w", err)

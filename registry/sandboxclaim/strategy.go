@@ -15,6 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/apiserver/pkg/storage/names"
+	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
@@ -202,17 +203,26 @@ func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
 	set[sessionField] = claim.Spec.SessionID
 	set["spec.handle"] = claim.Spec.Handle
 	set["status.phase"] = string(claim.Status.Phase)
-	if claim.Spec.PublicPreviews {
-		set[publicField] = string(claim.UID)
-	}
+	set[uidField] = string(claim.UID)
 	return claim.Labels, set, nil
 }
 
-// sessionField is indexed by the watch cache, so that the claims of a session are found without reading all claims.
-const sessionField = "spec.sessionID"
+// The watch cache indexes these fields, so that a session's claims, or the claim of a preview or of an E2B sandbox's
+// ID, are found without reading all claims. Clients cannot select by the UID.
+const sessionField, uidField = "spec.sessionID", "metadata.uid"
+
+func indexBy(value func(*sandbox.SandboxClaim) string) cache.IndexFunc {
+	return func(obj any) ([]string, error) {
+		claim, ok := obj.(*sandbox.SandboxClaim)
+		if !ok {
+			return nil, fmt.Errorf("indexing claims: got a %T", obj)
+		}
+		return []string{value(claim)}, nil
+	}
+}
 
 func predicate(label labels.Selector, field fields.Selector) storage.SelectionPredicate {
-	return storage.SelectionPredicate{Label: label, Field: field, GetAttrs: getAttrs, IndexFields: []string{sessionField, publicField}}
+	return storage.SelectionPredicate{Label: label, Field: field, GetAttrs: getAttrs, IndexFields: []string{uidField, sessionField}}
 }
 
 // runtimeOf is the name of the claim's AgentRuntime; empty for an enrolment.

@@ -28,29 +28,17 @@ func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (plac
 	if places.Runtime, err = r.runtime(ctx, key); err != nil {
 		return nil, 0, err
 	}
-	if places.Claims, places.Sandboxes, err = r.claimsAndSandboxes(ctx, key); err != nil {
+	if places.Claims, places.Sandboxes, err = setup.OfRuntime(ctx, r.Own, key); err != nil {
 		return nil, 0, err
 	}
 	if places.Pools, requeueAfter, err = r.pools(ctx, key, places); err != nil {
 		return nil, 0, err
 	}
+	places.SetAsideSettled()
+	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, places.Sandboxes); err != nil {
+		return nil, 0, err
+	}
 	return places, requeueAfter, r.gatherForNewSandboxes(ctx, key.Namespace, places)
-}
-
-func (r *Reconciler) claimsAndSandboxes(ctx context.Context, key types.NamespacedName) ([]*v1alpha1.SandboxClaim, []*v1alpha1.Sandbox, error) {
-	ofRuntime := []client.ListOption{client.InNamespace(key.Namespace), client.MatchingFields{setup.ByRuntime: key.Name}, client.UnsafeDisableDeepCopy}
-	// The Sandboxes are listed first. A claim is removed before its Sandbox, so no claim in the later list has lost its Sandbox that way.
-	var sandboxList v1alpha1.SandboxList
-	if err := r.Own.List(ctx, &sandboxList, ofRuntime...); err != nil {
-		return nil, nil, fmt.Errorf("listing the Sandboxes of AgentRuntime %s: %w", key, err)
-	}
-	var claimList v1alpha1.SandboxClaimList
-	if err := r.Own.List(ctx, &claimList, ofRuntime...); err != nil {
-		return nil, nil, fmt.Errorf("listing the claims of AgentRuntime %s: %w", key, err)
-	}
-	claims := setup.Pointers(claimList.Items)
-	sandboxes, err := r.withJustBound(ctx, claims, setup.Pointers(sandboxList.Items))
-	return claims, sandboxes, err
 }
 
 // gatherForNewSandboxes adds the facts that only pools and unbound claims need. A runtime without either costs no further read.

@@ -9,6 +9,7 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -36,6 +37,43 @@ func IndexByRuntime(ctx context.Context, own cache.Cache) error {
 		}
 	}
 	return nil
+}
+
+// OfRuntime returns the claims and the Sandboxes of an AgentRuntime. They belong to the cache and must not be changed.
+func OfRuntime(ctx context.Context, own Cluster,
+	runtime types.NamespacedName) ([]*v1alpha1.SandboxClaim, []*v1alpha1.Sandbox, error) {
+	// The Sandboxes are read first. A claim is removed before its Sandbox, so none of the claims that are read
+	// afterwards has lost its Sandbox that way.
+	sandboxes, err := indexed(ctx, own, &v1alpha1.Sandbox{}, &v1alpha1.SandboxList{}, runtime)
+	if err != nil {
+		return nil, nil, fmt.Errorf("listing the Sandboxes of AgentRuntime %s: %w", runtime, err)
+	}
+	claims, err := indexed(ctx, own, &v1alpha1.SandboxClaim{}, &v1alpha1.SandboxClaimList{}, runtime)
+	if err != nil {
+		return nil, nil, fmt.Errorf("listing the claims of AgentRuntime %s: %w", runtime, err)
+	}
+	return claims, sandboxes, nil
+}
+
+// indexed reads the index ByRuntime itself. Even without a deep copy, List would allocate a kilobyte for each object.
+func indexed[T client.Object](ctx context.Context, own Cluster, kind T, list client.ObjectList,
+	runtime types.NamespacedName) ([]T, error) {
+	// No runtime has this name. The list only waits until the cache has the controllers' own writes.
+	nothing := client.MatchingFields{ByRuntime: "-"}
+	if err := own.List(ctx, list, client.InNamespace(runtime.Namespace), nothing); err != nil {
+		return nil, err
+	}
+	informer, err := own.Cache.GetInformer(ctx, kind)
+	if err != nil {
+		return nil, err
+	}
+	// These are controller-runtime's names for the index of a field, and for its value in a namespace.
+	objects, err := informer.(toolscache.SharedIndexInformer).GetIndexer().ByIndex("field:"+ByRuntime, runtime.String())
+	out := make([]T, len(objects))
+	for i, object := range objects {
+		out[i] = object.(T)
+	}
+	return out, err
 }
 
 // AgentRuntime reads an AgentRuntime. It returns nil if there is none, or if the name is empty.

@@ -22,8 +22,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/kubernetes/scheme"
 	clienttesting "k8s.io/client-go/testing"
+	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache/informertest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -115,13 +117,39 @@ func (w *World) cluster(api client.WithWatch) setup.Cluster {
 type indexer struct {
 	informertest.FakeInformers
 	w   *World
-	api client.Client
+	api client.WithWatch
 }
 
 // IndexField adds an index for lists of the kind.
 func (i *indexer) IndexField(_ context.Context, object client.Object, field string, values client.IndexerFunc) error {
 	i.w.indexes[kindOf(i.api, object)+" by "+field] = values
 	return nil
+}
+
+// GetInformer returns an informer that does not run. Its index by runtime has what the cache shows now.
+func (i *indexer) GetInformer(ctx context.Context, object client.Object,
+	opts ...cache.InformerGetOption) (cache.Informer, error) {
+	kind := kindOf(i.api, object)
+	byRuntime := i.w.indexes[kind+" by "+setup.ByRuntime]
+	if byRuntime == nil {
+		return i.FakeInformers.GetInformer(ctx, object, opts...)
+	}
+	informer := toolscache.NewSharedIndexInformer(nil, object, 0, toolscache.Indexers{
+		"field:" + setup.ByRuntime: func(one any) (keys []string, _ error) {
+			for _, name := range byRuntime(one.(client.Object)) {
+				keys = append(keys, one.(client.Object).GetNamespace()+"/"+name)
+			}
+			return keys, nil
+		},
+	})
+	list, err := i.api.Scheme().New(v1alpha1.SchemeGroupVersion.WithKind(kind + "List"))
+	if err != nil {
+		return nil, err
+	}
+	if err := i.w.cached(i.api).List(ctx, list.(client.ObjectList)); err != nil {
+		return nil, err
+	}
+	return informer, apimeta.EachListItem(list, func(one runtime.Object) error { return informer.GetIndexer().Add(one) })
 }
 
 func kindOf(c client.Client, object runtime.Object) string {
