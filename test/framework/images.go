@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -69,8 +70,13 @@ func (c *Cluster) loadBusybox(ctx context.Context, name string, files map[string
 	return c.LoadImage(ctx, filepath.Join(c.Info.Dir, "images", "busybox.tar"), spec)
 }
 
+// loading keeps parallel tests from writing or importing the same tarball at once.
+var loading sync.Mutex
+
 // LoadImage writes an image to a tarball, and loads it on the real node.
 func (c *Cluster) LoadImage(ctx context.Context, tarball string, spec image.Spec) error {
+	loading.Lock()
+	defer loading.Unlock()
 	if _, err := image.Write(tarball, spec); err != nil {
 		return fmt.Errorf("building image %s: %w", spec.Reference, err)
 	}
@@ -104,6 +110,8 @@ func (c *Cluster) LoadAttackerImage(ctx context.Context, aliases ...string) erro
 
 // LoadImages builds images of main packages of this repository, by the packages' folders, and loads them on the node.
 func (c *Cluster) LoadImages(ctx context.Context, images map[string]image.Spec) error {
+	loading.Lock()
+	defer loading.Unlock()
 	var tarballs []string
 	for folder, spec := range images {
 		tarball := filepath.Join(c.Info.Dir, "images", filepath.Base(folder)+".tar")
