@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
+	"github.com/altairalabs/omnia-sandboxes/test/report"
 )
 
 // Bench is a cluster with sandbox servers on which scenarios are played.
@@ -85,6 +86,17 @@ func (b *Bench) Close() error {
 func (b *Bench) say(format string, args ...any) {
 	if b.said != nil {
 		b.said(fmt.Sprintf(format, args...))
+	}
+}
+
+// sayRows logs figures that would otherwise be lost if a long scenario is interrupted.
+func (b *Bench) sayRows(section string, rows []report.Row) {
+	for _, row := range rows {
+		figure := fmt.Sprintf("%.2f %s", row.Value, row.Unit)
+		if ratio, ok := row.Ratio(); ok {
+			figure += fmt.Sprintf(" beside %.2f, ratio %.2f", *row.Floor, ratio)
+		}
+		b.say("%s: %s, %s: %s", section, row.What, row.Measure, figure)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
@@ -65,6 +67,7 @@ type field struct {
 	builder     kubernetes.Interface // who makes bare objects
 	builders    chan struct{}        // holds one for each bare sandbox that is being created
 	timelines   *timelines
+	profiles    profiles
 	nudged      int // how often its runtime's idle timeout was changed
 }
 
@@ -73,12 +76,25 @@ func (b *Bench) openField(ctx context.Context, maxConcurrent int32) (*field, err
 	return b.openFieldWith(ctx, func(f *field) error { return f.furnish(ctx, maxConcurrent) })
 }
 
+// openGatewayOnlyField makes a field without limits, whose sandboxes have no Services.
+func (b *Bench) openGatewayOnlyField(ctx context.Context) (*field, error) {
+	return b.openFieldWith(ctx, func(f *field) error {
+		if err := f.furnish(ctx, unlimited); err != nil {
+			return err
+		}
+		_, err := f.Sandbox.SandboxV1alpha1().SandboxClasses(f.namespace).Patch(ctx, f.place(), types.MergePatchType,
+			[]byte(`{"spec":{"gatewayOnly":true}}`), metav1.PatchOptions{})
+		return err
+	})
+}
+
 // openFieldWith makes a field whose namespaces furnish fills.
 func (b *Bench) openFieldWith(ctx context.Context, furnish func(*field) error) (*field, error) {
 	if err := b.cleared(ctx); err != nil {
 		return nil, err
 	}
 	f := &field{Bench: b, runtime: runtimeName, classes: map[string]*v1alpha1.SandboxClassSpec{}, builders: make(chan struct{}, buildersAtOnce)}
+	f.profiles = profiles{}
 	for _, name := range []*string{&f.namespace, &f.bareNamespace} {
 		namespace, err := b.Kube.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
 			GenerateName: "bench-", Labels: map[string]string{fieldLabel: "true", "pod-security.kubernetes.io/enforce": "restricted"}}}, metav1.CreateOptions{})
@@ -184,6 +200,18 @@ func (b *Bench) cleared(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+func (f *field) awaitNoPods(ctx context.Context) error {
+	return wait.PollUntilContextCancel(ctx, settlePause, true, func(ctx context.Context) (bool, error) {
+		for _, namespace := range []string{f.namespace, f.bareNamespace} {
+			pods, err := f.Kube.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{Limit: 1})
+			if err != nil || len(pods.Items) > 0 {
+				return false, err
+			}
+		}
+		return true, nil
+	})
 }
 
 // close removes the namespaces, whose objects follow by themselves.

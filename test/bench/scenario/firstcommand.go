@@ -221,7 +221,7 @@ func (n installed) startPeer(ctx context.Context) (_ peerWithTools, stop func() 
 		stopWatching() // its CRDs go
 		return peer.Close()
 	}
-	p, err := n.furnishPeer(watching, pod.Spec)
+	p, err := n.furnishPeer(watching, pod.Spec, withService)
 	if err != nil {
 		return peerWithTools{}, nil, errors.Join(err, stop())
 	}

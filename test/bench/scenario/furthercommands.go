@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
@@ -22,7 +26,6 @@ const (
 	loadWarmUp, loadTime        = 10 * time.Second, 15 * time.Second
 	// quietAfterPods is how long the real node's network plugin may still work on new pods.
 	quietAfterPods = 20 * time.Second
-	idleProfile    = 20 * time.Second
 
 	theDirectCall = "sent straight to the pod"
 )
@@ -30,7 +33,8 @@ const (
 // furtherCommands measures commands in sandboxes that run.
 func (n installed) furtherCommands(ctx context.Context) (report.Section, error) {
 	section := report.Section{ID: "commands-further", Title: "A further command",
-		About: "The command is true. The direct call comes from a gateway's pod. For 200 sandboxes on one node, their class requests 2m of CPU."}
+		About: "The command is true. The direct call comes from a gateway's pod. The class has gatewayOnly, " +
+			"and for 200 sandboxes on one node it requests 2m of CPU."}
 	replicas, err := n.GatewayReplicas(ctx)
 	if err != nil {
 		return section, err
@@ -73,8 +77,14 @@ func (n installed) directCommand(ctx context.Context, from framework.Network, co
 	if err != nil {
 		return nil, err
 	}
+	name := hostobjects.PodName(n.sandboxOf(claim.ClaimUID), 0)
+	pod, err := n.Kube.CoreV1().Pods(n.namespace).Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return nil, err
+	}
+	url := "http://" + strings.Replace(claim.Addresses["mcp"], v1alpha1.GatewayOnlyHost, pod.Status.PodIP, 1) + "/mcp"
 	caller := framework.ToolCaller{Client: &http.Client{Transport: &http.Transport{DialContext: from.Dial}}}
-	return func(ctx context.Context) error { return runTrue(ctx, caller, "http://"+claim.Addresses["mcp"]+"/mcp") }, nil
+	return func(ctx context.Context) error { return runTrue(ctx, caller, url) }, nil
 }
 
 func (n installed) serial(ctx context.Context, from framework.Network) ([]report.Row, error) {
@@ -120,9 +130,7 @@ func (n installed) atOnce(ctx context.Context, from framework.Network) ([]report
 			return nil, err
 		}
 	}
-	if err := n.profiles.during("a second of 200 idle sandboxes", func() (int, error) {
-		return int(idleProfile.Seconds()), pause(ctx, idleProfile)
-	}); err != nil {
+	if err := n.profiles.idle(ctx, "a second of 200 idle sandboxes"); err != nil {
 		return nil, err
 	}
 	const what = "200 conversations without pause"

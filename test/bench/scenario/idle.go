@@ -39,10 +39,10 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// spread does n things with as many workers as fillers, and ends with the first that fails.
-func spread(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+// spread does n things with this many workers, and ends with the first that fails.
+func spread(ctx context.Context, n, atOnce int, do func(ctx context.Context, i int) error) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(fillers)
+	group.SetLimit(atOnce)
 	for i := range n {
 		group.Go(func() error { return do(ctx, i) })
 	}

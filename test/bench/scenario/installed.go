@@ -29,7 +29,6 @@ type installed struct {
 	*field
 	plugin, gateway string
 	caller          framework.ToolCaller
-	profiles        profiles
 }
 
 // part is a measurement in a field of its own, whose runtime init has written with these further flags.
@@ -73,13 +72,7 @@ func playInstalled(ctx context.Context, b *Bench, parts []part) (out []report.Se
 func (n installed) playParts(ctx context.Context, b *Bench, parts []part) (out []report.Section, failures error) {
 	for _, part := range parts {
 		section, err := n.within(ctx, b, part)
-		for _, row := range section.Rows {
-			figure := fmt.Sprintf("%.2f %s", row.Value, row.Unit)
-			if ratio, ok := row.Ratio(); ok {
-				figure += fmt.Sprintf(", ratio %.2f", ratio)
-			}
-			b.say("%s: %s, %s: %s", section.ID, row.What, row.Measure, figure)
-		}
+		b.sayRows(section.ID, section.Rows)
 		if err != nil {
 			b.say("%s failed: %v", section.ID, err)
 			section.NotMeasured = "it failed before its end: " + err.Error()
@@ -108,7 +101,6 @@ func (n installed) within(ctx context.Context, b *Bench, part part) (_ report.Se
 	if n.caller, err = n.callerOf(ctx, n.runtime); err != nil {
 		return report.Section{}, err
 	}
-	n.profiles = profiles{}
 	section, err := part.play(n, ctx)
 	section.Rows = append(section.Rows, n.profiles.rows()...)
 	return section, err

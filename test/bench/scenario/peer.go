@@ -60,7 +60,7 @@ func playPeer(ctx context.Context, b *Bench) (out []report.Section, err error) {
 	if ours.pool, err = f.makePool(ctx); err != nil {
 		return nil, err
 	}
-	p, err := f.furnishPeer(ctx, f.newBare(peerName, f.place()).pod().Spec)
+	p, err := f.furnishPeer(ctx, f.newBare(peerName, f.place()).pod().Spec, withService)
 	if err != nil {
 		return nil, err
 	}
@@ -69,8 +69,8 @@ func playPeer(ctx context.Context, b *Bench) (out []report.Section, err error) {
 	}
 	warm := comparison{b, "warm", []contender{ours, theirs(p.claims(), report.AtMost(0.2))}}
 	cold := comparison{b, "cold", []contender{
-		ours, theirs(p.claims(), nil), theirs(p.maker("the peer's Sandbox", peerSandbox, p.blueprint(true)), report.AtMost(1)),
-		theirs(p.maker("the peer's Sandbox without a Service", peerSandbox, p.blueprint(false)), nil),
+		ours, theirs(p.claims(), nil), theirs(p.maker("the peer's Sandbox", peerSandbox, p.blueprint(withService)), report.AtMost(1)),
+		theirs(p.maker("the peer's Sandbox without a Service", peerSandbox, p.blueprint(withoutService)), nil),
 	}}
 	about := fmt.Sprintf("The floor is agent-sandbox %s with %s, and the same pod: from the create until a watch that is open already shows it Ready. "+
 		"A ratio above 1 means that the peer is ahead.", peer.Version, strings.Join(peerFlags, " "))
@@ -205,26 +205,36 @@ func (c comparison) writes(ctx context.Context) ([]report.Row, error) {
 // memory reads what each process holds while many claims stand.
 func (c comparison) memory(ctx context.Context) ([]report.Row, error) {
 	return c.figures(fmt.Sprintf("%d claims", peerStanding), report.MiB, []string{"resident", "heap"}, func(who contender) (out []float64, err error) {
-		process, err := clientOf(who.process)
-		if err != nil {
-			return nil, err
-		}
 		err = c.round(ctx, who, peerStanding, func(prefix string) error {
 			if _, err := who.atOnce(ctx, prefix, peerStanding); err != nil {
 				return err
 			}
-			if err := errors.Join(who.pool.settle(ctx, 0, peerStanding), meter.CollectGarbage(ctx, process)); err != nil {
+			if err := who.pool.settle(ctx, 0, peerStanding); err != nil {
 				return err
 			}
-			reading, err := meter.Read(ctx, meter.FromREST(who.name, process))
-			if err == nil {
-				resident, heap := reading.Memory()
-				out = []float64{float64(resident) / (1 << 20), float64(heap) / (1 << 20)}
-			}
+			resident, heap, err := who.memoryMiB(ctx)
+			out = []float64{resident, heap}
 			return err
 		})
 		return out, err
 	})
+}
+
+// memoryMiB reads the memory of a contender's controller after a garbage collection.
+func (c contender) memoryMiB(ctx context.Context) (resident, heap float64, _ error) {
+	process, err := clientOf(c.process)
+	if err != nil {
+		return 0, 0, err
+	}
+	if err := meter.CollectGarbage(ctx, process); err != nil {
+		return 0, 0, err
+	}
+	reading, err := meter.Read(ctx, meter.FromREST(c.name, process))
+	if err != nil {
+		return 0, 0, err
+	}
+	residentBytes, heapBytes := reading.Memory()
+	return float64(residentBytes) / (1 << 20), float64(heapBytes) / (1 << 20), nil
 }
 
 // figures takes some measures of each contender, and gives ours beside each of the others'.

@@ -27,6 +27,9 @@ var (
 // peerName names the peer's template, its pool, and the ServiceAccount that asks it for sandboxes.
 const peerName = "peer"
 
+// Whether a sandbox of the peer has a Service.
+const withService, withoutService = true, false
+
 // peerField is what the peer has in a field's bare namespace: a template of the same pod as our sandboxes have, a pool of it, and a caller.
 type peerField struct {
 	*field
@@ -36,11 +39,11 @@ type peerField struct {
 }
 
 // furnishPeer creates that, and watches the peer's claims and Sandboxes until ctx ends.
-func (f *field) furnishPeer(ctx context.Context, pod corev1.PodSpec) (*peerField, error) {
+func (f *field) furnishPeer(ctx context.Context, pod corev1.PodSpec, service bool) (*peerField, error) {
 	p := &peerField{field: f, pod: pod, pool: pool{f.Bench, newObject(peerExtensions.WithKind("SandboxWarmPool"), f.bareNamespace, peerName,
 		map[string]any{"replicas": 0, "sandboxTemplateRef": map[string]any{"name": peerName}})}}
 	objects := []framework.Object{
-		serviceAccount(f.bareNamespace, peerName), newObject(peerExtensions.WithKind("SandboxTemplate"), f.bareNamespace, peerName, p.blueprint(true)), p.pool.object,
+		serviceAccount(f.bareNamespace, peerName), newObject(peerExtensions.WithKind("SandboxTemplate"), f.bareNamespace, peerName, p.blueprint(service)), p.pool.object,
 	}
 	objects = append(objects, allowed(f.bareNamespace, peerName, rbacv1.PolicyRule{
 		APIGroups: []string{peerCore.Group, peerExtensions.Group}, Resources: []string{"sandboxes", "sandboxclaims"}, Verbs: []string{"create", "delete"}})...)

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -12,6 +13,8 @@ import (
 
 // leastShare is how much of a profile a program must have to get a row.
 const leastShare = 0.02
+
+const idleProfile = 20 * time.Second
 
 // profiles has the CPU time that the machine's programs spent on each kind of operation.
 type profiles map[string]*profiled
@@ -31,6 +34,11 @@ func (p profiles) during(what string, work func() (int, error)) error {
 		p[what].operations += operations
 		return err
 	})
+}
+
+// idle profiles the machine while the benchmark does nothing. An operation is a second.
+func (p profiles) idle(ctx context.Context, what string) error {
+	return p.during(what, func() (int, error) { return int(idleProfile.Seconds()), pause(ctx, idleProfile) })
 }
 
 // timed profiles one turn's operation, and returns how long it took. It leaves out the turns of the warm-up.

@@ -75,7 +75,8 @@ func (q *queued) fill(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := spread(ctx, queueLength-queueWaited, func(ctx context.Context, i int) error { return make(ctx, queueWaited+i+1) }); err != nil {
+	makeLater := func(ctx context.Context, i int) error { return make(ctx, queueWaited+i+1) }
+	if err := spread(ctx, queueLength-queueWaited, fillers, makeLater); err != nil {
 		return err
 	}
 	return q.timelines.awaitAll(ctx, queueLength, func(s *timeline) bool { return s.claim != nil && s.claim.Status.Phase == v1alpha1.PhaseQueued })

@@ -23,6 +23,8 @@ type Scenario struct {
 	own bool
 	// realNode says that it needs the local cluster's real node too.
 	realNode bool
+	// fakeOnly means that it creates more NetworkPolicies than the real node's network plugin can follow.
+	fakeOnly bool
 	// full says that only the long form plays it, unless it is asked for by its ID.
 	full bool
 	// play measures.
@@ -38,6 +40,8 @@ func All() []Scenario {
 		{ID: "fresh", About: "a new claim to Bound and its release to all gone beside a bare Deployment, Service and NetworkPolicy, step by step", play: playFresh},
 		{ID: "warm", About: "a new claim that gets a free sandbox of a pool, one at a time beside a GET, and 100 and 200 at once", play: playWarm},
 		{ID: "peer", About: "cold and warm sandboxes, their writes and memory beside kubernetes-sigs/agent-sandbox", own: true, full: true, play: playPeer},
+		{ID: "churn", About: "create and end for ten minutes beside agent-sandbox",
+			own: true, fakeOnly: true, full: true, play: playChurn},
 		{ID: "burst", About: "128 new claims at once, and how long a ready sandbox waits behind those that are still created", full: true, play: playBurst},
 		{ID: "pod", About: "what a Deployment around its pod would cost, and how soon an evicted sandbox is back", full: true, play: playPod},
 		{ID: "workspace", About: "a warm and a cold acquire with a workspace beside one without", own: true, realNode: true,
@@ -53,7 +57,7 @@ func All() []Scenario {
 		{ID: "first", About: "a first command through the gateway, with and without a pool, on the default installation", own: true, realNode: true, full: true,
 			play: whenInstalled(part{play: installed.coldStarts}, part{[]string{fmt.Sprint("--pool=", poolSize)}, installed.warmStarts})},
 		{ID: "further", About: "further commands through the gateway, of one conversation and of 200, on the default installation", own: true, realNode: true,
-			full: true, play: whenInstalled(part{play: installed.furtherCommands})},
+			full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.furtherCommands})},
 		{ID: "tasks", About: "300 short tasks beside plain pods with exec, on the default installation", own: true,
 			realNode: true, full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.tasks})},
 		{ID: "fullroot", About: "a first command in a requested image, and a command as another user, on the default installation",
@@ -73,6 +77,8 @@ func All() []Scenario {
 		{ID: "queue", About: "a freed slot to the next waiter Bound with a hundred claims Queued", play: playQueue},
 		{ID: "standing", About: "many at once and Poisson loads; the serial ones, memory, idleness, start and failover with many claims standing", own: true, play: playStanding},
 		{ID: "default", About: "new claims in parallel at kube-controller-manager's default rate", own: true, full: true, play: playDefault},
+		{ID: "large", About: "calls among 20,000 sandboxes beside 200, and what each program needs to hold them",
+			own: true, fakeOnly: true, full: true, play: playLarge},
 	}
 }
 
@@ -102,6 +108,12 @@ func (b *Bench) Play(ctx context.Context, only []string) ([]report.Section, erro
 		}
 		if s.realNode && !b.Info.RealNode {
 			out = append(out, report.Section{ID: s.ID, Title: s.About, NotMeasured: "it needs the real node"})
+			continue
+		}
+		if s.fakeOnly && b.Info.RealNode {
+			out = append(out, report.Section{
+				ID: s.ID, Title: s.About, NotMeasured: "it needs a cluster without the real node: give REAL=false",
+			})
 			continue
 		}
 		began := time.Now()

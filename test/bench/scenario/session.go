@@ -272,7 +272,7 @@ func (b *Bench) sessionMemory(ctx context.Context) (report.Section, error) {
 		return section, nil
 	}
 	sessions, err := b.heapGrowth(ctx, func(f withAgents) error {
-		return spread(ctx, many, func(ctx context.Context, i int) error {
+		return spread(ctx, many, fillers, func(ctx context.Context, i int) error {
 			_, err := f.start(ctx, framework.MakeSession(numbered(onFake, i), f.namespace, onFake), framework.Running)
 			return err
 		})

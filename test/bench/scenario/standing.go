@@ -113,7 +113,7 @@ func (f *field) at(ctx context.Context, claims int, costs *report.Section) (*atS
 func (f *field) fill(ctx context.Context, standing, size int) (int, error) {
 	f.say("           filling up from %d claims to %d", standing, size)
 	var made atomic.Int64
-	return max(standing, size), spread(ctx, size-standing, func(ctx context.Context, i int) error {
+	return max(standing, size), spread(ctx, size-standing, fillers, func(ctx context.Context, i int) error {
 		_, err := f.acquire(ctx, f.agent, f.standingSession(standing+i), f.place())
 		if n := made.Add(1); err == nil && n%tellEvery == 0 {
 			f.say("           %d more", n)

@@ -9,10 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/tools/remotecommand"
 
@@ -70,33 +67,18 @@ func (n installed) burstOfTasks(what string, task func(ctx context.Context, name
 		}
 		err = n.profiles.during("a task in "+what, func() (int, error) {
 			began := time.Now()
-			burst, running := errgroup.WithContext(ctx)
-			burst.SetLimit(tasksAtOnce)
-			for i := range tasksInBurst {
-				burst.Go(func() error { return task(running, numbered(numbered("task", turn), i)) })
+			err := spread(ctx, tasksInBurst, tasksAtOnce, func(ctx context.Context, i int) error {
+				return task(ctx, numbered(numbered("task", turn), i))
+			})
+			if err == nil {
+				err = n.awaitNoPods(ctx)
 			}
-			if err := burst.Wait(); err != nil {
-				return 0, err
-			}
-			err := n.awaitNoPods(ctx)
 			took = time.Since(began)
 			return tasksInBurst, err
 		})
 		n.say("           %d tasks in %s took %s", tasksInBurst, what, took.Round(time.Second))
 		return took, err
 	}}
-}
-
-func (n installed) awaitNoPods(ctx context.Context) error {
-	return wait.PollUntilContextCancel(ctx, settlePause, true, func(ctx context.Context) (bool, error) {
-		for _, namespace := range []string{n.namespace, n.bareNamespace} {
-			pods, err := n.Kube.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{Limit: 1})
-			if err != nil || len(pods.Items) > 0 {
-				return false, err
-			}
-		}
-		return true, nil
-	})
 }
 
 func (n installed) sandboxTask(ctx context.Context, session string) error {

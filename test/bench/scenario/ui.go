@@ -37,7 +37,7 @@ func playUI(ctx context.Context, b *Bench) (_ []report.Section, err error) {
 	}
 	defer func() { err = errors.Join(err, f.close(ctx)) }()
 	create := func(ctx context.Context, i int) error { return f.Client.Create(ctx, uiClaim(f.namespace, i)) }
-	if err := spread(ctx, uiClaims, create); err != nil {
+	if err := spread(ctx, uiClaims, fillers, create); err != nil {
 		return nil, err
 	}
 	first, err := measure.InTurns(ctx, 1, b.turns(uiTurns),
