@@ -110,6 +110,27 @@ class Programs(unittest.TestCase):
             asyncio.run(main())
         """, "own kill\n")
 
+    def test_ctrl_c_just_after_a_callback_leaves_the_loop_running(self):
+        self.check("""
+            import sys
+
+            def interrupt_at(step):
+                def count(_frame, event, _arg):
+                    nonlocal step
+                    step -= event in ("call", "c_return")  # where Python looks for signals
+                    if step < 0:
+                        raise KeyboardInterrupt
+                sys.setprofile(count)
+
+            for step in range(8):
+                try:
+                    sandbox.commands.run("echo", on_stdout=lambda _: interrupt_at(step))
+                except KeyboardInterrupt:
+                    pass
+                sys.setprofile(None)
+            say("alive")
+        """, "alive\n")
+
     def test_ctrl_c_kills_the_command(self):
         with start("""
             try:

@@ -12,7 +12,7 @@ import os
 import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import cache
@@ -101,12 +101,21 @@ def _workers(_pid: int) -> ThreadPoolExecutor:
 
 async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
     """Runs what would block the event loop. An action that itself waits for the loop takes none of the workers."""
-    # The error is passed as a value, because asyncio converts some errors of other futures.
-    outcome: Future[tuple[Any, BaseException | None]] = Future()
+    # This is asyncio's future, because the other kind has a lock. Ctrl-C could leave that held, and so block the loop.
+    loop = asyncio.get_running_loop()
+    outcome: asyncio.Future[tuple[Any, BaseException | None]] = loop.create_future()
     jobs = _JOBS.get(None)
 
+    def settle(result: Any, error: BaseException | None) -> None:
+        if not outcome.done():
+            outcome.set_result((result, error))
+
+    def finish(result: Any, error: BaseException | None) -> None:
+        with suppress(RuntimeError):  # The call was cancelled, and its loop closed.
+            loop.call_soon_threadsafe(settle, result, error)
+
     def job() -> None:
-        if not outcome.set_running_or_notify_cancel():
+        if outcome.cancelled():
             return
         try:
             result = action()
@@ -114,11 +123,11 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
             # StopIteration cannot pass through a coroutine, and KeyboardInterrupt or SystemExit would stop the loop.
             passes = isinstance(error, Exception) and not isinstance(error, StopIteration)
             if jobs and not passes:
-                outcome.set_result((None, asyncio.CancelledError()))
+                finish(None, asyncio.CancelledError())
                 raise
-            outcome.set_result((None, error))
-        else:  # Within the try block, a Ctrl-C just after this would set the outcome twice.
-            outcome.set_result((result, None))
+            finish(None, error)
+        else:
+            finish(result, None)
 
     if jobs:
         jobs.put(job)
@@ -131,7 +140,7 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
             _workers(os.getpid()).submit(job)
         except RuntimeError:  # Executors stop with the main thread, before the exit handlers run.
             job()
-    result, error = await asyncio.wrap_future(outcome)
+    result, error = await outcome
     if error is not None:
         raise error
     return cast(T, result)
