@@ -105,8 +105,10 @@ func TestServersOwnAccount_WritesNothingButSandboxes(t *testing.T) {
 			HTTPGet: &corev1.HTTPGetAction{Host: "10.0.0.1", Port: intstr.FromInt32(80)}}), "may not use the network"},
 		"a pod whose startup probe connects": {startedBy(corev1.ProbeHandler{
 			TCPSocket: &corev1.TCPSocketAction{Host: "10.0.0.1", Port: intstr.FromInt32(80)}}), "may not use the network"},
-		"a pod on a node of its choice": {podWith(func(p *corev1.Pod) { p.Spec.NodeName = pod.Spec.NodeName }), "may not choose its node"},
-		"a pod that sees all processes": {podWith(func(p *corev1.Pod) { p.Spec.HostPID = true }), "may not use the network, the processes or the ports of its node"},
+		"a pod on a node of its choice": {podWith(func(p *corev1.Pod) { p.Spec.NodeName = pod.Spec.NodeName }),
+			"may not choose its node"},
+		"a pod that sees all processes": {podWith(func(p *corev1.Pod) { p.Spec.HostPID = true }),
+			"may not use the network, the processes or the ports of its node"},
 		"a pod with a folder of the node": {podWith(func(p *corev1.Pod) {
 			p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: "node", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}})
 		}), "only emptyDir volumes"},

@@ -49,7 +49,7 @@ type Call struct {
 	acquired
 }
 
-// acquired is a sandbox, and what the gateway uses of the answer to its acquire.
+// acquired is a sandbox, and the answer to its acquire.
 type acquired struct {
 	sandbox *sandboxclient.Sandbox
 	status  v1alpha1.SandboxAcquireStatus

@@ -42,9 +42,8 @@ type peerField struct {
 func (f *field) furnishPeer(ctx context.Context, pod corev1.PodSpec, service bool) (*peerField, error) {
 	p := &peerField{field: f, pod: pod, pool: pool{f.Bench, newObject(peerExtensions.WithKind("SandboxWarmPool"), f.bareNamespace, peerName,
 		map[string]any{"replicas": 0, "sandboxTemplateRef": map[string]any{"name": peerName}})}}
-	objects := []framework.Object{
-		serviceAccount(f.bareNamespace, peerName), newObject(peerExtensions.WithKind("SandboxTemplate"), f.bareNamespace, peerName, p.blueprint(service)), p.pool.object,
-	}
+	template := newObject(peerExtensions.WithKind("SandboxTemplate"), f.bareNamespace, peerName, p.blueprint(service))
+	objects := []framework.Object{serviceAccount(f.bareNamespace, peerName), template, p.pool.object}
 	objects = append(objects, allowed(f.bareNamespace, peerName, rbacv1.PolicyRule{
 		APIGroups: []string{peerCore.Group, peerExtensions.Group}, Resources: []string{"sandboxes", "sandboxclaims"}, Verbs: []string{"create", "delete"}})...)
 	if err := f.create(ctx, objects); err != nil {
