@@ -11,7 +11,6 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
-	"github.com/altairalabs/omnia-sandboxes/test/meter"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
 )
 
@@ -222,14 +221,7 @@ func (c comparison) memory(ctx context.Context) ([]report.Row, error) {
 
 // memoryMiB reads the memory of a contender's controller after a garbage collection.
 func (c contender) memoryMiB(ctx context.Context) (resident, heap float64, _ error) {
-	process, err := clientOf(c.process)
-	if err != nil {
-		return 0, 0, err
-	}
-	if err := meter.CollectGarbage(ctx, process); err != nil {
-		return 0, 0, err
-	}
-	reading, err := meter.Read(ctx, meter.FromREST(c.name, process))
+	reading, err := readAfterGC(ctx, c.name, c.process)
 	if err != nil {
 		return 0, 0, err
 	}

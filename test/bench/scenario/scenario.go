@@ -98,22 +98,8 @@ func (b *Bench) Play(ctx context.Context, only []string) ([]report.Section, erro
 		if len(only) > 0 && !slices.Contains(only, s.ID) {
 			continue
 		}
-		if s.full && !b.full && len(only) == 0 {
-			out = append(out, report.Section{ID: s.ID, Title: s.About, NotMeasured: "the short form leaves it out: ask for it with -only=" + s.ID + ", or for the long form"})
-			continue
-		}
-		if s.own && b.Servers == nil {
-			out = append(out, report.Section{ID: s.ID, Title: s.About, NotMeasured: "it needs servers that the benchmark itself starts and ends: run it on the local cluster"})
-			continue
-		}
-		if s.realNode && !b.Info.RealNode {
-			out = append(out, report.Section{ID: s.ID, Title: s.About, NotMeasured: "it needs the real node"})
-			continue
-		}
-		if s.fakeOnly && b.Info.RealNode {
-			out = append(out, report.Section{
-				ID: s.ID, Title: s.About, NotMeasured: "it needs a cluster without the real node: give REAL=false",
-			})
+		if reason := b.skipReason(s, only); reason != "" {
+			out = append(out, report.Section{ID: s.ID, Title: s.About, NotMeasured: reason})
 			continue
 		}
 		began := time.Now()
@@ -126,6 +112,21 @@ func (b *Bench) Play(ctx context.Context, only []string) ([]report.Section, erro
 		b.say("%-10s done in %s", s.ID, time.Since(began).Round(100*time.Millisecond))
 	}
 	return out, nil
+}
+
+// skipReason returns why this run does not measure a scenario, or "" if it does.
+func (b *Bench) skipReason(s Scenario, only []string) string {
+	switch {
+	case s.full && !b.full && len(only) == 0:
+		return "the short form leaves it out: ask for it with -only=" + s.ID + ", or for the long form"
+	case s.own && b.Servers == nil:
+		return "it needs servers that the benchmark itself starts and ends: run it on the local cluster"
+	case s.realNode && !b.Info.RealNode:
+		return "it needs the real node"
+	case s.fakeOnly && b.Info.RealNode:
+		return "it needs a cluster without the real node: give REAL=false"
+	}
+	return ""
 }
 
 // Check gives an error if one of the IDs is no scenario's.

@@ -27,6 +27,18 @@ func clientOf(config *rest.Config) (rest.Interface, error) {
 	return set.CoreV1().RESTClient(), nil
 }
 
+// readAfterGC reads a process's metrics after a garbage collection, so that its heap has only live objects.
+func readAfterGC(ctx context.Context, name string, process *rest.Config) (*meter.Reading, error) {
+	client, err := clientOf(process)
+	if err != nil {
+		return nil, err
+	}
+	if err := meter.CollectGarbage(ctx, client); err != nil {
+		return nil, err
+	}
+	return meter.Read(ctx, meter.FromREST(name, client))
+}
+
 // sources are all processes that can be asked.
 func (b *Bench) sources() ([]meter.Source, error) {
 	out := []meter.Source{meter.FromREST(kubeAPIServer, b.Kube.CoreV1().RESTClient())}

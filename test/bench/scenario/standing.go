@@ -152,14 +152,7 @@ func (f *field) again(ctx context.Context, at *atSize) error {
 
 // heap reads the server's live heap after a collection, and its goroutines.
 func (b *Bench) heap(ctx context.Context) (heap int64, goroutines int, err error) {
-	ours, err := b.ours()
-	if err != nil {
-		return 0, 0, err
-	}
-	if err := meter.CollectGarbage(ctx, ours); err != nil {
-		return 0, 0, err
-	}
-	reading, err := meter.Read(ctx, meter.FromREST(ourServer, ours))
+	reading, err := readAfterGC(ctx, ourServer, b.Servers.List[0].Direct(b.Config))
 	if err != nil {
 		return 0, 0, err
 	}

@@ -108,14 +108,7 @@ func (f *field) heldFor(ctx context.Context, callers int) (*meter.Reading, error
 	if err != nil {
 		return nil, err
 	}
-	ours, err := f.ours()
-	if err != nil {
-		return nil, err
-	}
-	if err := meter.CollectGarbage(ctx, ours); err != nil {
-		return nil, err
-	}
-	return meter.Read(ctx, meter.FromREST(ourServer, ours))
+	return readAfterGC(ctx, ourServer, f.Servers.List[0].Direct(f.Config))
 }
 
 // wait lets acquires wait for a sandbox that never comes, until the function that it gives is called. It gives an error if
