@@ -21,6 +21,7 @@ import (
 const (
 	tasksInBurst, tasksAtOnce, commandsOfTask = 300, 30, 5
 	taskBursts                                = 3
+	acquireAttempts                           = 5
 
 	thePlainPods = "plain pods with exec"
 )
@@ -83,7 +84,7 @@ func (n installed) burstOfTasks(what string, task func(ctx context.Context, name
 
 func (n installed) sandboxTask(ctx context.Context, session string) error {
 	url := n.url(n.runtime, session, initSandbox)
-	sandbox, err := n.caller.Streams(ctx, url)
+	sandbox, err := n.awaitSandbox(ctx, url)
 	for i := 0; i < commandsOfTask && err == nil; i++ {
 		err = streamTrue(ctx, sandbox)
 	}
@@ -91,6 +92,17 @@ func (n installed) sandboxTask(ctx context.Context, session string) error {
 		return err
 	}
 	return n.caller.API(ctx, url, "end", "{}", &struct{}{})
+}
+
+// awaitSandbox acquires a sandbox. Like the Python package, it calls again if a start on a busy node outlasts the
+// gateway's wait.
+func (n installed) awaitSandbox(ctx context.Context, url string) (framework.Streams, error) {
+	for attempt := 1; ; attempt++ {
+		sandbox, err := n.caller.Streams(ctx, url)
+		if err == nil || attempt == acquireAttempts || !strings.HasPrefix(err.Error(), "503 ") {
+			return sandbox, err
+		}
+	}
 }
 
 // streamTrue runs the command true as a process.
