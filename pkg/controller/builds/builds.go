@@ -1,5 +1,9 @@
 // Package builds carries out SandboxBuilds. It acquires a sandbox as any caller would, has its tool server run the
 // steps, and creates the snapshots. The steps go on while no server leads.
+//
+// A build's files are uploaded to the snapshot store before it has a sandbox, because E2B's SDKs name the image only
+// afterwards. An upload is a SandboxSnapshot with spec.files, so it shares the limits, expiry and finalizer of
+// snapshots.
 package builds
 
 import (

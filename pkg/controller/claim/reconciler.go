@@ -1,5 +1,8 @@
 // Package claim copies the status of each Sandbox to its SandboxClaim, and deletes or suspends claims that have expired, after their work was promoted. It also leads
 // enrolments to their end. It does not decide which claims of a runtime get a Sandbox (controller/places does), and never writes to the host cluster (controller/sandboxes does).
+//
+// When the snapshot of a suspension fails, the controller reports that directly to the tool server, because the
+// snapshot store may be down. status.suspension stays until that call has succeeded, so a new leader repeats it.
 package claim
 
 import (

@@ -1,6 +1,10 @@
 // Package sandboxes creates, repairs and deletes the objects of each Sandbox in the host cluster, and replaces a pod that is lost.
 // pkg/hostobjects builds the objects, and pkg/lifecycle decides in which phase the Sandbox is. The package does not decide which claims get a
 // Sandbox (controller/places does), and sends no write to a claim.
+//
+// An agent's pod is not scheduled until its Sandbox records it (run.go), so an unrecorded pod has never run. What the
+// leader remembers for fast starts (faststart.go) only saves time: a new leader starts one pod of each class the slow
+// way.
 package sandboxes
 
 import (

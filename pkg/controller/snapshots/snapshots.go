@@ -1,5 +1,8 @@
 // Package snapshots has the store take each SandboxSnapshot, deletes those that have expired or lost their name, and
 // removes an archive once no claim needs it. It does not restore them: controller/sandboxes does.
+//
+// Two transfers must never write the same archive. A leader that finds a Running snapshot for which it has no transfer
+// therefore fails the snapshot instead of starting again.
 package snapshots
 
 import (

@@ -3,6 +3,13 @@
 // pkg/lifecycle decides what is due. The package never mounts a volume or opens a file, because agents name those.
 //
 // Every task may be run twice, so a new leader needs nothing but the objects. What is kept in memory only says when to try again.
+//
+// SandboxProjects are read live before a promotion's pod starts, so their rules apply to every promotion, even that of
+// an older claim. Reviews, approvals and rejections are ProjectVersions too. The project's queue orders them, so they
+// need no transaction.
+//
+// A directory is removed only when the object that owns it is deleted. It is never removed for lack of an owner,
+// because etcd may have lost that object.
 package workspace
 
 import (

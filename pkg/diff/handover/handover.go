@@ -3,6 +3,8 @@
 //
 // The pod has neither a token nor a Secret. It learns the fingerprint of the server's key from its task, and publishes the fingerprint of its
 // own key, which exists only in its memory, in its log. Both fingerprints may be read by anybody.
+//
+// This connection exists so that the content of files never enters an API object or a log.
 package handover
 
 import (

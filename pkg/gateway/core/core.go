@@ -1,6 +1,10 @@
 // Package core finds, holds and ends sandboxes for the gateway's adapters. It knows none of the formats that clients
 // speak. The API server decides who may have which sandbox, and for how long its answer may be reused. A request that
 // a sandbox may have begun is never sent again.
+//
+// Replicas share no state, so whatever they must agree on is recorded in the claim. For example, a running call touches
+// with keepRelease so that it does not undo a release at another replica, and reportedDisruption keeps the other
+// replicas from reporting a lost pod again.
 package core
 
 import (

@@ -1,7 +1,3 @@
-// Package archive lists an image's files, writes what has changed since then as an archive, and applies such an archive
-// to another container of the image. docs/contributing/snapshot-format.md describes the format.
-//
-// It reaches every file through its open directory, so it follows no link, and a path may be longer than PATH_MAX.
 package archive
 
 import (

@@ -1,5 +1,8 @@
 // Package front serves a sandbox's processes, files, code and ports to programs, in the protocol that E2B's SDKs speak to a sandbox: Connect RPC
 // with JSON, and some plain HTTP. Our own packages use it too, with a few more fields. It does not ask who calls.
+//
+// Where E2B's SDKs expect a different result from our packages, they are recognized by their requests: they send the
+// header E2b-Sandbox-Id, and no timeout_ms with code.
 package front
 
 import (
