@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Checks that the generated pages docs/reference*.md are up to date.
+# Checks that no generated page in docs/reference is outdated, missing or left over.
 set -o errexit -o nounset -o pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-mkdir "$work/committed" "$work/generated"
-cp "$root"/docs/reference*.md "$work/committed/"
-"$root/hack/update-docs.sh" "$work/generated"
-diff -ruN "$work/committed" "$work/generated" || { echo "docs/reference*.md are not up to date: run make generate"; exit 1; }
+cp -R "$root/docs/reference/." "$work/"
+"$root/hack/update-docs.sh" "$work"
+diff -ruN "$root/docs/reference" "$work" || { echo "docs/reference is not up to date: run make generate"; exit 1; }

@@ -10,8 +10,8 @@ import (
 const valuesFile = "hack/release/chart/values.yaml"
 
 const chartIntro = "# Helm chart reference\n\n" +
-	"The values of the Helm chart. With the defaults, the chart installs the same objects as `install.yaml`. For the steps, see\n" +
-	"[Install](install.md).\n\n"
+	"The values of the Helm chart. With the defaults, the chart installs the same objects as `install.yaml`.\n" +
+	"For the steps, see [Install](../operate/install.md).\n\n"
 
 var (
 	valueLine = regexp.MustCompile(`^((?:  )*)(\w+):(?: (.+))?$`)

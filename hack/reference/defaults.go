@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -57,13 +58,14 @@ func (d defaults) add(field string, leaf any) error {
 	return nil
 }
 
-// lookup returns a template that turns <type>.<field> into its default, or into nothing.
-func lookup(d defaults) string {
-	var pairs strings.Builder
-	for _, field := range slices.Sorted(maps.Keys(d)) {
-		fmt.Fprintf(&pairs, " %q %q", field, "`"+strings.Join(d[field], "` or `")+"`")
-	}
-	return "{{ get (dict" + pairs.String() + ") . }}"
+var defaultPlaceholder = regexp.MustCompile(`@DEFAULT ([^@]+)@`)
+
+// expand replaces each placeholder that templates/type.tpl has written with the field's defaults, if it has any.
+func (d defaults) expand(text string) string {
+	return defaultPlaceholder.ReplaceAllStringFunc(text, func(placeholder string) string {
+		field := defaultPlaceholder.FindStringSubmatch(placeholder)[1]
+		return strings.ReplaceAll(code(d[field]...), "`, `", "` or `")
+	})
 }
 
 // isOwn reports whether a type is a struct of the API's own, which has defaults of its own inside.

@@ -5,9 +5,18 @@ import (
 	"strings"
 )
 
-// header begins a page that is generated from source.
+// header begins a page that is generated from source. hack/update-docs.sh identifies its own pages by it.
 func header(source string) string {
 	return fmt.Sprintf("<!-- Generated from %s by hack/update-docs.sh. Do not edit: run `make generate`. -->\n\n", source)
+}
+
+// section returns a second-level section, or nothing if the body is blank.
+func section(title, body string) string {
+	body = strings.TrimSpace(body)
+	if body == "" {
+		return ""
+	}
+	return fmt.Sprintf("## %s\n\n%s\n\n", title, body)
 }
 
 // row returns a table row.

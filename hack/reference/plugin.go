@@ -32,8 +32,8 @@ var (
 )
 
 const pluginIntro = "# Plugin reference\n\n" +
-	"The commands of `kubectl sandbox`, as `kubectl sandbox COMMAND --help` prints them. The plugin uses your kubeconfig and your own permissions.\n" +
-	"For the API, see the [API reference](reference.md).\n\n"
+	"The commands of `kubectl sandbox`, as `kubectl sandbox COMMAND --help` prints them. The plugin uses your\n" +
+	"kubeconfig and your own permissions. For the API, see the [API reference](api/README.md).\n\n"
 
 func pluginPage(help helpFunc) (string, error) {
 	root, err := help(nil)

@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -12,7 +11,7 @@ import (
 
 const source = `package words
 
-// Colours of a light: what a driver sees.
+// Colours of spec.light: what a driver sees.
 const (
 	Red   = "red" // stop | wait.
 	// Green lets <you> go.
@@ -37,7 +36,7 @@ func TestWords(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, groups, 2, "a block with a comment, and the rest")
 
-	assert.Equal(t, `### Colours of a light
+	assert.Equal(t, `### Colours of spec.light
 
 What a driver sees.
 
@@ -90,11 +89,14 @@ var m = map[string]rest.Storage{"sandboxpools": a, "sandboxpools/acquire": b, "s
 	scheme, err := newScheme()
 	require.NoError(t, err)
 
-	assert.Contains(t, kindTemplates(resources), "| [SandboxPool](#sandboxpool) | `sandboxpools` | namespaced | `sbp` |")
-	assert.Contains(t, kindTemplates(resources), "| [AgentRevocation](#agentrevocation) | `agentrevocations` | cluster |  |")
-	assert.Equal(t, "| `sandboxpools/{name}/acquire` | `create` (POST) | [SandboxAcquire](#sandboxacquire) |\n"+
-		"| `sandboxpools/{name}/diff` | `get` (GET) | none |\n", subresourceRows(resources, scheme))
-	assert.Equal(t, "| [SandboxPool](#sandboxpool) | `spec.agentRuntimeRef.name`, `spec.sandbox` |\n", selectorRows(resources, scheme))
+	kinds := (&apiGroup{resources: resources}).kindTable()
+	assert.Contains(t, kinds, "| [SandboxPool](#sandboxpool) | `sandboxpools` | namespaced | `sbp` |")
+	assert.Contains(t, kinds, "| [AgentRevocation](#agentrevocation) | `agentrevocations` | cluster |  |")
+	assert.Contains(t, subresourceTable(subresourcesOf(resources[0], resources), scheme),
+		"| `sandboxpools/{name}/acquire` | `create` (POST) | [SandboxAcquire](#sandboxacquire) |\n"+
+			"| `sandboxpools/{name}/diff` | `get` (GET) | none |\n")
+	assert.Contains(t, fieldSelectors("SandboxPool", scheme), "`spec.agentRuntimeRef.name`, `spec.sandbox`")
+	assert.Empty(t, fieldSelectors("AgentRevocation", scheme))
 }
 
 func TestResources_MissingFromTheTest_Fails(t *testing.T) {
@@ -111,7 +113,7 @@ func TestPluginPage_ListsNestedCommandsWithTheirOwnFlags(t *testing.T) {
 		"key":        "Available Commands:\n  create  Create a key\n\nFlags:\n  -h, --help   help for key\n" + global,
 		"key create": "Create a key\n\nFlags:\n  -h, --help   help for create\n      --ttl duration   lifetime\n" + global,
 	}
-	page, err := pluginPage(func(path []string) (string, error) { return help[strings.Join(path, " ")], nil })
+	page, err := pluginPage(fakeHelp(help))
 	require.NoError(t, err)
 	assert.Contains(t, page, "| [key](#key) | Manage keys |\n| [key create](#key-create) | Create a key |\n")
 	assert.Contains(t, page, "## key\n\n```text\nAvailable Commands:\n  create  Create a key\n```\n")

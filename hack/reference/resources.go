@@ -177,29 +177,25 @@ func storedKinds(resources []metav1.APIResource) []metav1.APIResource {
 	return stored
 }
 
-// kindTemplates returns the template "kinds", the index of the stored kinds. Its argument is crd-ref-docs' group.
-func kindTemplates(resources []metav1.APIResource) string {
-	var index strings.Builder
-	index.WriteString(tableHead("Kind", "Resource", "Scope", "Short name", "Description"))
-	for _, r := range storedKinds(resources) {
-		scope := "cluster"
-		if r.Namespaced {
-			scope = "namespaced"
-		}
-		summary := fmt.Sprintf(`{{ template "summary" (index .Types %q) }}`, r.Kind)
-		index.WriteString(row(link(r.Kind), code(r.Name), scope, code(r.ShortNames...), summary))
-	}
-	return define("kinds", index.String())
+func subresourcesOf(parent metav1.APIResource, resources []metav1.APIResource) []metav1.APIResource {
+	return slices.DeleteFunc(slices.Clone(resources), func(r metav1.APIResource) bool {
+		return !strings.HasPrefix(r.Name, parent.Name+"/")
+	})
+}
+
+func isKindOfAny(kind string, resources []metav1.APIResource) bool {
+	return slices.ContainsFunc(resources, func(r metav1.APIResource) bool { return r.Kind == kind })
 }
 
 var httpMethods = map[string]string{"get": "GET", "create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE"}
 
-func subresourceRows(resources []metav1.APIResource, scheme *runtime.Scheme) string {
+func subresourceTable(subresources []metav1.APIResource, scheme *runtime.Scheme) string {
+	if len(subresources) == 0 {
+		return ""
+	}
 	var rows strings.Builder
-	for _, r := range resources {
-		if !isSubresource(r) {
-			continue
-		}
+	rows.WriteString(tableHead("Path", "Verb (HTTP method)", "Request body"))
+	for _, r := range subresources {
 		var verbs []string
 		for _, verb := range r.Verbs {
 			verbs = append(verbs, fmt.Sprintf("%s (%s)", code(verb), httpMethods[verb]))
@@ -223,18 +219,13 @@ func requestBody(r metav1.APIResource, scheme *runtime.Scheme) string {
 	}
 }
 
-// selectorRows lists the field selectors of each kind that has more than the standard ones.
-func selectorRows(resources []metav1.APIResource, scheme *runtime.Scheme) string {
-	var rows strings.Builder
-	for _, r := range storedKinds(resources) {
-		// A scheme cannot list the selectors, but the error for an unknown one does.
-		_, _, err := scheme.ConvertFieldLabel(v1alpha1.SchemeGroupVersion.WithKind(r.Kind), "unknown", "")
-		_, accepted, found := strings.Cut(fmt.Sprint(err), "use one of ")
-		if !found {
-			continue
-		}
-		fields := slices.DeleteFunc(strings.Split(accepted, ", "), func(field string) bool { return strings.HasPrefix(field, "metadata.") })
-		rows.WriteString(row(link(r.Kind), code(fields...)))
+// fieldSelectors lists the field selectors of a kind, if it has more than the standard ones.
+func fieldSelectors(kind string, scheme *runtime.Scheme) string {
+	// A scheme cannot list the selectors, but the error for an unknown one does.
+	_, _, err := scheme.ConvertFieldLabel(v1alpha1.SchemeGroupVersion.WithKind(kind), "unknown", "")
+	_, accepted, found := strings.Cut(fmt.Sprint(err), "use one of ")
+	if !found {
+		return ""
 	}
-	return rows.String()
+	return "A list or a watch can select by these fields:\n" + code(strings.Split(accepted, ", ")...) + "."
 }

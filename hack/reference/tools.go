@@ -10,13 +10,16 @@ import (
 )
 
 const toolsIntro = "# MCP tool reference\n\n" +
-	"The tools that a sandbox offers over the Model Context Protocol (MCP), with the descriptions that a model receives. The\n" +
-	"[gateway](gateway.md) has no tools of its own: it serves those of the caller's sandbox.\n\n"
+	"The tools that a sandbox offers over the Model Context Protocol (MCP), with the descriptions that a model\n" +
+	"receives. The [gateway](../use/frameworks.md) has no tools of its own: it serves those of the caller's\n" +
+	"sandbox.\n\n"
 
-const toolServerIntro = "A class with `toolServer` has these tools; see [Tools](tools.md). `run_code` is listed only if the image has Python. The shell,\n" +
-	"working directory, user and limits in the descriptions depend on the class. The ones below are examples."
+const toolServerIntro = "A class with `toolServer` has these tools; see [Clients](../use/clients.md).\n" +
+	"`run_code` is listed only if the image has Python. The shell, working directory, user and limits in the\n" +
+	"descriptions depend on the class. The ones below are examples."
 
-const browserIntro = "A class that runs the image `sandbox-browser` has these tools; see [Enrolment](enrolment.md)."
+const browserIntro = "A class that runs the image `sandbox-browser` has these tools; see\n" +
+	"[Enrolment](../use/enrolment.md)."
 
 // tool is an entry of the result of tools/list.
 type tool struct {

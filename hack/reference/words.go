@@ -10,6 +10,7 @@ import (
 	"go/printer"
 	"go/token"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,20 +26,6 @@ type word struct{ name, value, text string }
 
 // others gathers what stands alone or in a block without a comment.
 const others = "Other constants"
-
-// wordTemplates returns the templates "words" and "wordsIndex" for the package in dir.
-func wordTemplates(dir string) (string, error) {
-	groups, err := readWords(dir)
-	if err != nil {
-		return "", err
-	}
-	var index, words strings.Builder
-	for _, g := range groups {
-		fmt.Fprintf(&index, "- %s\n", link(g.title))
-		words.WriteString(g.markdown())
-	}
-	return define("wordsIndex", index.String()) + define("words", words.String()), nil
-}
 
 // readWords returns the package's constants that belong to none of its types, in the order of the source.
 func readWords(dir string) ([]group, error) {
@@ -110,18 +97,21 @@ func wordsOf(set *token.FileSet, block *doc.Value) ([]word, error) {
 	return words, nil
 }
 
-// split takes a block's comment apart: what is up to its first full stop or colon is a heading.
+// titleEnd does not match the dot in a path such as spec.ttl.
+var titleEnd = regexp.MustCompile(`[.:]( |$)`)
+
+// split returns a block's comment up to its first full stop or colon as the title, and the rest as a sentence.
 func split(comment string) (title, rest string) {
 	comment = strings.Join(strings.Fields(comment), " ")
-	end := strings.IndexAny(comment, ".:")
-	if end < 0 {
+	end := titleEnd.FindStringIndex(comment)
+	if end == nil {
 		return comment, ""
 	}
-	rest = strings.TrimSpace(comment[end+1:])
+	rest = comment[end[1]:]
 	if rest != "" {
 		rest = strings.ToUpper(rest[:1]) + rest[1:]
 	}
-	return comment[:end], rest
+	return comment[:end[0]], rest
 }
 
 func (g group) markdown() string {

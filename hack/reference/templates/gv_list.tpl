@@ -1,25 +1,4 @@
+{{- /* One section for each type. api.go distributes the sections over the pages. */ -}}
 {{- define "gvList" -}}
-{{- range . -}}
-{{ template "intro" . }}
-
-## Kinds
-{{ range .SortedTypes }}
-{{- if not .References }}
-{{- template "type" . }}
-{{- end }}
-{{- end }}
-## Types
-{{ range .SortedTypes }}
-{{- if .References }}
-{{- template "type" . }}
-{{- end }}
-{{- end }}
-## Words
-
-The constants that clients compare against, with their names in Go.
-
-{{ template "wordsIndex" }}
-
-{{ template "words" }}
-{{ end -}}
+{{- range . }}{{ range .SortedTypes }}{{ template "type" . }}{{ end }}{{ end -}}
 {{- end -}}

@@ -1,3 +1,4 @@
+{{- /* api.go replaces the placeholders between @ signs, and owners.go reads the line "Appears in". */ -}}
 {{- define "type" -}}
 {{- $type := . }}
 {{- $defaults := contains "/apis/sandbox/" $type.Package }}
@@ -15,11 +16,11 @@ Appears in:
 | --- | --- | --- |{{ if $defaults }} --- |{{ end }} --- |
 {{- range $type.Fields }}
 {{- if and (eq .Name "metadata") (eq .Type.Name "ObjectMeta") }}
-| `apiVersion` | string | yes |{{ if $defaults }} |{{ end }} `{{ template "apiVersion" }}` |
+| `apiVersion` | string | yes |{{ if $defaults }} |{{ end }} `@API_VERSION@` |
 | `kind` | string | yes |{{ if $defaults }} |{{ end }} `{{ $type.Name }}` |
 {{- end }}
 | `{{ .Name }}` | {{ template "jsonType" .Type }} | {{ template "required" . }} |
-{{- if $defaults }} {{ template "default" (printf "%s.%s" $type.Name .Name) }} |{{ end }} {{ template "cell" .Doc }} |
+{{- if $defaults }} @DEFAULT {{ $type.Name }}.{{ .Name }}@ |{{ end }} {{ template "cell" .Doc }} |
 {{- end }}
 {{- else }}
 
@@ -50,6 +51,3 @@ Appears in:
 {{- /* prose and cell keep a comment's angle brackets from being read as HTML, cell also what would break a table. */ -}}
 {{- define "prose" -}}{{ . | replace "<" "&lt;" | trim }}{{- end -}}
 {{- define "cell" -}}{{ . | replace "<" "&lt;" | replace "|" "\\|" | replace "\n" " " | trim }}{{- end -}}
-
-{{- /* summary is the first sentence of a type's comment. */ -}}
-{{- define "summary" -}}{{ template "cell" (regexFind "(?s)^.*?\\.(\\s|$)" .Doc) }}{{- end -}}

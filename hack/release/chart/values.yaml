@@ -1,5 +1,5 @@
 # With these defaults, the chart installs the same objects as install.yaml.
-# The comment above each value is published in docs/reference-chart.md.
+# The comment above each value is published in docs/reference/chart.md. Links are relative to that page.
 
 images:
   # The image of the API server and the snapshot store.
@@ -134,8 +134,8 @@ monitoring:
 # Additional flags for the server, such as `--max-waiters=300`.
 extraArgs: []
 
-# The snapshot store keeps the archives of [snapshots](snapshots.md), on a volume or in S3. The limits on snapshots are
-# flags of the server, such as `--snapshot-max-size=2Gi`: put them in `extraArgs`.
+# The snapshot store keeps the archives of [snapshots](../use/snapshots.md), on a volume or in S3. The limits on
+# snapshots are flags of the server, such as `--snapshot-max-size=2Gi`: put them in `extraArgs`.
 snapshots:
   # Install the snapshot store. If null, it is installed unless `etcd.external` is true and neither `className` nor
   # `s3.bucket` is set. Turning it off keeps its volume.
@@ -219,7 +219,7 @@ gateway:
     # The gateway's host name, such as `sandboxes.example.com`. The Ingress requires it.
     host: ""
     # The kind of ingress controller: `nginx` (ingress-nginx), `traefik`, `gke` or `alb`. The chart then adds the settings that it
-    # needs for large files and long streams. If empty, it adds none. See [Ingress](ingress.md).
+    # needs for large files and long streams. If empty, it adds none. See [Access](../operate/access.md).
     controller: ""
     # The IngressClass. If empty, the cluster's default is used.
     className: ""

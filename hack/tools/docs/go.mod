@@ -1,5 +1,5 @@
-// The generator of docs/reference.md. A module of its own, because it needs older Kubernetes libraries than the other
-// tools do. Run it through hack/update-docs.sh.
+// The generator of docs/reference/api. It is a separate module, because it needs older Kubernetes libraries than the
+// other tools do. Run it through hack/update-docs.sh.
 module github.com/altairalabs/omnia-sandboxes/hack/tools/docs
 
 go 1.26.0
