@@ -1,4 +1,4 @@
-"""Gets a sandbox, runs commands in it and reads a file. docs/clients.md says how to set it up."""
+"""Gets a sandbox, runs commands in it and reads a file. docs/use/clients.md says how to set it up."""
 
 from omnia_sandboxes import Sandbox
 

@@ -1,4 +1,4 @@
-// Gets a sandbox, runs commands in it and reads a file. docs/clients.md says how to set it up. This is valid JavaScript, too.
+// Gets a sandbox, runs commands in it and reads a file. docs/use/clients.md says how to set it up. This is valid JavaScript, too.
 import { Sandbox } from "omnia-sandboxes";
 
 const sandbox = await Sandbox.create("my-agent");

@@ -3,6 +3,7 @@ package coverage
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"regexp"
 	"slices"
@@ -23,8 +24,25 @@ var (
 )
 
 func TestPages_RelativeLinksResolve(t *testing.T) {
-	for name, page := range pages(t, "*.md", "docs/*.md", "docs/*/*.md") {
+	for name, page := range pages(t, "*.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md") {
 		assert.Empty(t, brokenLinks(repository, name, page), "%s links to a file or heading that does not exist: correct the link", name)
+	}
+}
+
+// Messages, alerts and comments name a page by its path from the repository's root.
+func TestPages_NamedInSourcesExist(t *testing.T) {
+	if _, err := fs.Stat(repository, ".git"); err != nil {
+		t.Skip("only a git checkout can tell sources from downloads")
+	}
+	const mention = `(?<![\w/])docs/[\w/-]+\.md`
+	// The excluded tests have made-up paths.
+	grep := exec.CommandContext(t.Context(), "git", "-C", "../..", "grep", "-IoP", mention,
+		"--", ":!hack/coverage", ":!pkg/*_test.go")
+	found, err := grep.Output()
+	require.NoError(t, err)
+	for line := range strings.Lines(string(found)) {
+		source, page, _ := strings.Cut(strings.TrimSpace(line), ":")
+		assert.True(t, resolves(repository, page, ""), "%s names %s, which does not exist", source, page)
 	}
 }
 

@@ -92,7 +92,7 @@ func (s Service) Call(ctx context.Context, method, path string, body, answer any
 
 // Lacks is the error for an answer that breaks the protocol.
 func (s Service) Lacks(what string) error {
-	return fmt.Errorf("%s answered without %s: check its URL, and that it follows docs/session-tokens.md", s.Name, what)
+	return fmt.Errorf("%s answered without %s: check its URL, and that it follows docs/reference/protocols.md", s.Name, what)
 }
 
 func (s Service) request(ctx context.Context, method, path string, body any) (*http.Request, error) {

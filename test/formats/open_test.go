@@ -17,7 +17,7 @@ import (
 )
 
 // dropped are the fields that today's types no longer have, by fixture and resource. They described a sandbox's Deployment, and are listed in
-// docs/upgrade.md.
+// docs/operate/upgrade.md.
 var dropped = map[string][]string{"format-1 sandboxclaims": {".status.class", ".status.deployment"}}
 
 // leaves returns each value of a JSON document by its path.

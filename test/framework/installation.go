@@ -148,7 +148,7 @@ func (c *Cluster) serverWorkload(ctx context.Context) (string, error) {
 // Leave lets the installation be and gives others their turn: the next set of servers ends it.
 func (i *Installation) Leave() error { return i.lock.Close() }
 
-// Uninstall removes the installation in the order of docs/upgrade.md, and gives others their turn.
+// Uninstall removes the installation in the order of docs/operate/upgrade.md, and gives others their turn.
 func (i *Installation) Uninstall(ctx context.Context) error {
 	return errors.Join(i.cluster.uninstall(ctx, i.overlay), i.lock.Close())
 }

@@ -37,7 +37,7 @@ func TestEvaluations_Harbor(t *testing.T) {
 	require.NoError(t, err)
 
 	t.Run("evaluations.md", func(t *testing.T) {
-		e.in(t).follows("evaluations.md", fmt.Sprintf("export PATH=%q:%q:$PATH", inspect, harbor),
+		e.in(t).follows("use/evaluations.md", fmt.Sprintf("export PATH=%q:%q:$PATH", inspect, harbor),
 			"registry.example.com/tasks/app:1", framework.AppImage, "registry.example.com/", "sandbox.omnia/")
 	})
 	e.checksTypes("harbor")

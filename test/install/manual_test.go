@@ -81,17 +81,17 @@ func TestManual_OnARelease(t *testing.T) {
 	const withRelease = `ln -s "$OLDPWD/v0.0.1" dist`
 	t.Run("pages", func(t *testing.T) {
 		t.Run("quickstart.md", func(t *testing.T) { p.in(t).follows("quickstart.md", withRelease) })
-		t.Run("review-work.md", func(t *testing.T) {
+		t.Run("review.md", func(t *testing.T) {
 			t.Parallel()
 			const printed = "$(kubectl get projectversions --field-selector status.proposal.state=Pending -o " +
 				"jsonpath={..%s})"
-			p.in(t).follows("review-work.md", withRelease,
+			p.in(t).follows("use/review.md", withRelease,
 				"PROPOSAL", fmt.Sprintf(printed, "metadata.name"), "DIGEST", fmt.Sprintf(printed, "digest"))
 		})
-		for _, page := range []string{"workspaces.md", "agent-sessions.md"} {
+		for _, page := range []string{"workspaces.md", "agent-sessions.md", "snapshots.md"} {
 			t.Run(page, func(t *testing.T) {
 				t.Parallel()
-				p.in(t).follows(page, withRelease)
+				p.in(t).follows("use/"+page, withRelease)
 			})
 		}
 	})
@@ -101,16 +101,15 @@ func TestManual_OnARelease(t *testing.T) {
 // TestManual_WithMockHosts follows the pages that need hosts outside the cluster, which only the local overlay can reach.
 func TestManual_WithMockHosts(t *testing.T) {
 	newCoder(t).runsInParallel(map[string]func(coder){
-		"connect-a-framework.md": coder.connectsAFramework,
-		"install-packages.md":    func(c coder) { c.followsWithHosts("install-packages.md") },
-		"private-repository.md":  func(c coder) { c.followsWithHosts("private-repository.md") },
+		"frameworks.md": coder.connectsAFramework,
+		"network.md":    coder.allowsNetworkAccess,
 	})
 }
 
-// followsWithHosts follows a page that uses the git host or the package host, whose certificate authority is private.
-func (c coder) followsWithHosts(page string) {
+// allowsNetworkAccess uses the git host and the package host, whose certificate authority is private.
+func (c coder) allowsNetworkAccess() {
 	trusted := " --ca-file " + c.hosts.CAFile
-	c.follows(page, "", "YOUR_TOKEN", doubles.ForgeKey,
+	c.follows("use/network.md", "", "YOUR_TOKEN", doubles.ForgeKey,
 		"allow "+doubles.ForgeHost, "allow "+doubles.ForgeHost+trusted, "allow "+doubles.PackagesHost, "allow "+doubles.PackagesHost+trusted)
 }
 
@@ -119,6 +118,6 @@ func (c coder) connectsAFramework() {
 	c.needs(err)
 	model := httptest.NewServer(doubles.Model{Command: "python3 -c 'print(2 ** 100)'"})
 	defer model.Close()
-	c.follows("connect-a-framework.md", fmt.Sprintf(`ln -s "$ROOT/test/e2b/node_modules" .
+	c.follows("use/frameworks.md", fmt.Sprintf(`ln -s "$ROOT/test/e2b/node_modules" .
 		export PATH=%q:$PATH OPENAI_BASE_URL=%s OPENAI_API_KEY=unused OPENAI_AGENTS_DISABLE_TRACING=1`, filepath.Dir(node), model.URL))
 }

@@ -105,7 +105,7 @@ func (e evaluator) returnsToASnapshot() {
 
 func (e evaluator) runsTheSnapshotExample() {
 	e.inits("--snapshots --image " + framework.BusyboxImage)
-	const block = `sed -n '/^...python$/,/^...$/p' "$ROOT/docs/snapshots.md" | sed '1d;$d'`
+	const block = `sed -n '/^...python$/,/^...$/p' "$ROOT/docs/use/snapshots.md" | sed '1d;$d'`
 	printed := e.does(e.exports()+inFullRoot+`python3 -c "$1"`, e.does(block))
 	assert.Equal(e.t, "prepared\nfork 0\n\nprepared\nfork 1\n\nprepared\nfork 2\n\nprepared", printed)
 }

@@ -51,7 +51,7 @@ func (p person) seesABuildAtItsGate() string {
 func (e evaluator) buildsTheTemplateExample() {
 	e.inits("--snapshots")
 	e.allowsMirror()
-	const block = `sed -n '/^...dockerfile$/,/^...$/p' "$ROOT/docs/templates.md" | sed "1d;\$d;s|debian:stable-slim|$1|"`
+	const block = `sed -n '/^...dockerfile$/,/^...$/p' "$ROOT/docs/use/snapshots.md" | sed "1d;\$d;s|debian:stable-slim|$1|"`
 	e.writesDockerfile(e.does(block, framework.DebianImage))
 	e.does("mkdir $NS/site; echo hello >$NS/site/index.html")
 

@@ -103,11 +103,11 @@ func (a alert) says(t *testing.T, labels map[string]string, value float64) {
 			pages++
 		}
 	}
-	assert.NotZero(t, pages, `it points to a page and a section: docs/operations.md, "Flags"`)
+	assert.NotZero(t, pages, `it points to a page and a section: docs/operate/storage.md, "A lost store"`)
 }
 
 var (
-	pointer = regexp.MustCompile(`(docs/[\w-]+\.md), ("[^"]+"(?: and "[^"]+")?)`)
+	pointer = regexp.MustCompile(`(docs/[\w/-]+\.md), ("[^"]+"(?: and "[^"]+")?)`)
 	quoted  = regexp.MustCompile(`"([^"]+)"`)
 )
 

@@ -1,5 +1,5 @@
 // Package platforms judges the objects that we really build by the rules of platforms that the tests cannot run. Amazon's rule processor is its own code.
-// The others are imitated from the sources that docs/platforms.md names. It needs no cluster.
+// The others are imitated from the sources that docs/operate/platforms.md names. It needs no cluster.
 package platforms
 
 import (

@@ -1,4 +1,7 @@
-"""Requests to the gateway over pooled connections. Only the gateway sees a token: there is no proxy and no redirect."""
+"""Requests to the gateway over pooled connections. Only the gateway sees a token: there is no proxy and no redirect.
+
+This uses aiohttp because the time spent in httpx's pool grows quadratically with the number of concurrent calls.
+"""
 
 from __future__ import annotations
 

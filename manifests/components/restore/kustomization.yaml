@@ -1,5 +1,5 @@
 # The embedded overlay's pod waits for a snapshot before its server starts, and the server serves what was restored. Add
-# this component to your kustomization to restore, and take it out again at once: docs/storage.md, "Backup and restore".
+# this component to your kustomization to restore, and take it out again at once: docs/operate/storage.md, "Backup and restore".
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
