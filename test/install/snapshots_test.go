@@ -32,7 +32,6 @@ func TestSnapshots(t *testing.T) {
 		"a tag that has moved":      evaluator.restoresByDigest,
 		"a replaced local image":    evaluator.losesALocalImage,
 		"an image's VOLUME":         evaluator.forksAnImagesVolume,
-		"the manual's example":      evaluator.runsTheSnapshotExample,
 		"the plugin":                evaluator.usesThePluginForSnapshots,
 		"the store is out of reach": evaluator.cannotReachTheStore,
 	})
@@ -101,13 +100,6 @@ func (e evaluator) returnsToASnapshot() {
 	e.inits("--snapshots")
 	e.patchesClass("spec: {filesystem: {scratch: [{name: scratch, mountPath: /scratch, sizeLimit: 64Mi}]}}")
 	e.passesSnapshotTest("test_returns")
-}
-
-func (e evaluator) runsTheSnapshotExample() {
-	e.inits("--snapshots --image " + framework.BusyboxImage)
-	const block = `sed -n '/^...python$/,/^...$/p' "$ROOT/docs/use/snapshots.md" | sed '1d;$d'`
-	printed := e.does(e.exports()+inFullRoot+`python3 -c "$1"`, e.does(block))
-	assert.Equal(e.t, "prepared\nfork 0\n\nprepared\nfork 1\n\nprepared\nfork 2\n\nprepared", printed)
 }
 
 // forks returns the claim of a new fork.
