@@ -119,7 +119,8 @@ func (a agent) usesGoClient() {
 	// Only the replica that served these calls has all metrics.
 	metrics := a.does(`for ip in $(kubectl get pods -n sandbox-system -l $1 -o 'jsonpath={..podIP}'); do curl -sS --noproxy '*' $ip:8081/metrics; done |
 		sed -n 's/^# TYPE \(sandbox_omnia_gateway\w*\).*/\1/p' | sort -u`, ofGateway)
-	assert.Equal(a.t, a.does(`grep -o 'sandbox_omnia_gateway\w*' "$ROOT/docs/operate/monitoring.md" | sort -u`), metrics, "the documented metrics")
+	documented := a.does(`grep -o 'sandbox_omnia_gateway\w*' "$ROOT/docs/operate/monitoring.md" | sort -u`)
+	assert.Equal(a.t, documented, metrics, "the documented metrics")
 }
 
 func (a agent) usesNPMClient() {

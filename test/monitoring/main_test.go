@@ -1,8 +1,8 @@
 // Package monitoring holds what Prometheus and Grafana are given, manifests/components/alerts and components/dashboard, to
 // what exists: Prometheus' own parser reads each expression, a real server and a real kube-apiserver tell each metric and
 // each label in it, and Prometheus' own engine says of each alert when it fires. It holds the table of metrics in
-// docs/operate/monitoring.md to the same servers. A real Prometheus scrapes the server, loads the rules and answers each panel's queries.
-// The package refuses to run Grafana, and to judge whether a threshold is a good one.
+// docs/operate/monitoring.md to the same servers. A real Prometheus scrapes the server, loads the rules and answers
+// each panel's queries. The package refuses to run Grafana, and to judge whether a threshold is a good one.
 package monitoring
 
 import (
@@ -41,7 +41,8 @@ func TestServers_TellWhatAlertsDashboardAndDocsSpeakOf(t *testing.T) {
 	table := documented(t)
 
 	// Some of it is told a moment later: of what the controllers do, and of what is counted now and then.
-	last := framework.Eventually(t, framework.BoundTimeout, "all that the manifests and docs/operate/monitoring.md speak of is told", func(ctx context.Context) (observed, error) {
+	const awaited = "all that the manifests and " + metricsPage + " speak of is told"
+	last := framework.Eventually(t, framework.BoundTimeout, awaited, func(ctx context.Context) (observed, error) {
 		k := told{}
 		k.addVolumeStats()
 		for _, path := range []string{serverPath, controllersPath} {
@@ -57,7 +58,8 @@ func TestServers_TellWhatAlertsDashboardAndDocsSpeakOf(t *testing.T) {
 		}
 		faults := faultsOf(k, where, answers)
 		if differs := cmp.Diff(table, k.ours()); differs != "" {
-			faults = append(faults, "the table of metrics in docs/operate/monitoring.md (-) is to have each that is told (+), with its labels, and no other: "+differs)
+			faults = append(faults, "the table of metrics in "+metricsPage+
+				" (-) is to have each that is told (+), with its labels, and no other: "+differs)
 		}
 		return observed{Faults: faults, told: k}, nil
 	}, func(o observed) bool { return len(o.Faults) == 0 })
@@ -144,13 +146,15 @@ func haveHistory(t *testing.T, c *framework.Cluster) {
 	c.Session(t, namespace, "s", func(s *v1alpha1.AgentSession) bool { return s.Status.ReadyAt != nil })
 }
 
-// documented are the metrics of the table in docs/operate/monitoring.md, with their labels.
+const metricsPage = "docs/operate/monitoring.md"
+
+// documented are the metrics of the table in metricsPage, with their labels.
 func documented(t *testing.T) map[string]sets.Set[string] {
 	t.Helper()
-	page, err := os.ReadFile(root + "docs/operate/monitoring.md")
+	page, err := os.ReadFile(root + metricsPage)
 	require.NoError(t, err)
 	_, table, found := strings.Cut(string(page), "| Metric | Counts |\n")
-	require.True(t, found, "docs/operate/monitoring.md has a table that begins with | Metric | Counts |")
+	require.True(t, found, "%s has a table that begins with | Metric | Counts |", metricsPage)
 	table, _, _ = strings.Cut(table, "\n\n")
 	all := map[string]sets.Set[string]{}
 	for line := range strings.Lines(table) {

@@ -1,5 +1,6 @@
 // Package platforms judges the objects that we really build by the rules of platforms that the tests cannot run. Amazon's rule processor is its own code.
-// The others are imitated from the sources that docs/operate/platforms.md names. It needs no cluster.
+// The others are imitated from the platforms' documentation, from the source of GKE Sandbox's admission plugin and of
+// OpenShift's security context constraints, and from users' reports about GKE Autopilot. It needs no cluster.
 package platforms
 
 import (

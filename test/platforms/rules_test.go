@@ -53,7 +53,7 @@ func TestGKEAutopilot_LowersLimitsToRequests_AndTheDiskLimitSurvives(t *testing.
 }
 
 func TestGKEAutopilot_NoPageInstallsIntoKubeSystem(t *testing.T) {
-	for file, text := range files(t, "README.md", "docs/*.md", "docs/*/*.md") {
+	for file, text := range files(t, "README.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md") {
 		assert.NotRegexp(t, "helm install.* kube-system", text, file)
 	}
 }
@@ -110,7 +110,8 @@ func TestLargeNamespace_NoPodOrExampleHasServiceLinks(t *testing.T) {
 	for _, pod := range allPods(t) {
 		assert.Equal(t, ptr.To(false), pod.Spec.EnableServiceLinks, pod.Name)
 	}
-	for file, text := range files(t, "examples/*/*.yaml", "manifests/samples/*/*.yaml", "docs/*.md", "docs/*/*.md") {
+	for file, text := range files(t, "examples/*/*.yaml", "manifests/samples/*/*.yaml",
+		"docs/*.md", "docs/*/*.md", "docs/*/*/*.md") {
 		assert.Equal(t, strings.Count(text, "  containers:\n"), strings.Count(text, "  enableServiceLinks: false\n"), file)
 	}
 }
