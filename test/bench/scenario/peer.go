@@ -109,6 +109,7 @@ func (c comparison) round(ctx context.Context, who contender, many int, use func
 	if err := use(prefix); err != nil {
 		return err
 	}
+	// Scale down only after use: right after a warm burst, it makes agent-sandbox remove some claimed Sandboxes.
 	if err := errors.Join(who.pool.scale(ctx, 0), who.clear(ctx, prefix, many)); err != nil {
 		return err
 	}
