@@ -27,7 +27,7 @@ rm -rf "$prefix"
 micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@"
 touch "$prefix/complete"`
 
-// condaEnvironment installs packages of conda-forge, and returns their folder.
+// condaEnvironment installs packages of conda-forge, and returns their folder. Flags of micromamba may come first.
 func (c *Cluster) condaEnvironment(ctx context.Context, packages ...string) (string, error) {
 	if _, err := exec.LookPath("micromamba"); err != nil {
 		return "", ErrNoMicromamba
@@ -59,14 +59,17 @@ func (c *Cluster) InstallE2BClients(ctx context.Context) (node string, _ error) 
 	return filepath.Join(prefix, "bin", "node"), err
 }
 
+// forImage makes scripts such as pip name their interpreter by its path in an image, and not in this checkout.
+const forImage = "--relocate-prefix=/opt/python"
+
 // InstallDataPython installs the Python of DataImage, and returns its folder.
 func (c *Cluster) InstallDataPython(ctx context.Context) (string, error) {
-	return c.condaEnvironment(ctx, "python=3.12", "ipython", "pandas", "matplotlib-base")
+	return c.condaEnvironment(ctx, forImage, "python=3.12", "ipython", "pandas", "matplotlib-base")
 }
 
 // InstallNewestPython installs the newest Python, without libraries, and returns its folder.
 func (c *Cluster) InstallNewestPython(ctx context.Context) (string, error) {
-	return c.condaEnvironment(ctx, "python=3.14", "pip")
+	return c.condaEnvironment(ctx, forImage, "python=3.14", "pip")
 }
 
 // InstallSeaweedFS installs a real S3 server, and returns the path of its program.

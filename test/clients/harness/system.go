@@ -129,9 +129,7 @@ func (s *system) images() map[string]kubelet.Image {
 	app.WorkingDir = "/app"
 	app.Env = []string{"APP_MODE=test"}
 	withPython := func(prefix string) kubelet.Image {
-		// Scripts such as pip name their interpreter by its path on the machine.
-		files := map[string]string{"/opt/python": prefix, prefix: prefix}
-		return kubelet.Image{Path: "/opt/python/bin:" + path, Files: files}
+		return kubelet.Image{Path: "/opt/python/bin:" + path, Files: map[string]string{"/opt/python": prefix}}
 	}
 	return withExtraImages(machine, map[string]kubelet.Image{
 		Image:             machine,
