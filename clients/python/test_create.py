@@ -5,6 +5,7 @@ import json
 import math
 import threading
 import unittest
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from omnia_sandboxes import (
@@ -46,6 +47,10 @@ START, END = {"start": {"pid": 2}}, {"end": {"exitCode": 0}}
 
 class Server(ThreadingHTTPServer):
     request_queue_size = 32
+
+    def finish_request(self, *args):
+        with suppress(ConnectionError):  # The client has cancelled its call.
+            super().finish_request(*args)
 
 
 class Scripted(BaseHTTPRequestHandler):

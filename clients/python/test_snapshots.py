@@ -249,6 +249,15 @@ class Forks(Case):
         self.assertEqual(sorted(self.paths("end")), sorted(self.paths("acquire") * 2))
         self.assertEqual(self.bodies("delete-snapshot"), [{"snapshot": "snap-1"}])
 
+    def test_a_callback_that_interrupts_is_not_called_again_and_all_forks_are_ended(self):
+        for _ in range(20):  # The forks' callbacks race with the cancellation.
+            self.script(acquire=[refusal(503, "NotReady", "Queued")] * 200)
+            interrupt = mock.Mock(side_effect=KeyboardInterrupt)
+            self.assertRaises(KeyboardInterrupt, self.source.fork, 8, on_progress=interrupt)
+            self.assertEqual(interrupt.call_count, 1)
+            self.assertEqual(len(self.paths("end")), 2 * 8)
+            self.assertEqual(self.bodies("delete-snapshot"), [{"snapshot": "snap-1"}])
+
     def test_forks_are_returned_even_if_the_snapshot_cannot_be_deleted(self):
         self.script(**{"delete-snapshot": [refusal(403, "Forbidden")]})
         self.assertEqual(len(self.source.fork(2)), 2)

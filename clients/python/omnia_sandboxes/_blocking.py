@@ -27,8 +27,23 @@ THREAD_NAME = "omnia-sandboxes"
 CLEANUP_SECONDS = 5
 MAX_WORKERS = 32
 
-# The jobs for the thread that waits for the current call. None marks the end of the call.
-_JOBS: ContextVar[SimpleQueue[Callable[[], None] | None]] = ContextVar("jobs")
+
+class _Caller:
+    """The thread that waits for a blocking call, and runs its jobs. A job of None marks the end of the call."""
+
+    def __init__(self, cancel: Callable[[], object]) -> None:
+        self.jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+        self.interrupted = False
+        self._cancel = cancel
+
+    def interrupt(self) -> None:
+        """Cancels the call only once, because a second cancellation would end it before it has cleaned up."""
+        if not self.interrupted:
+            self.interrupted = True
+            self._cancel()
+
+
+_CALLER: ContextVar[_Caller] = ContextVar("caller")
 _LOOPS: dict[tuple[int, bool], asyncio.AbstractEventLoop] = {}
 
 
@@ -54,12 +69,13 @@ def wait(call: Coroutine[Any, Any, T]) -> T:
     loop = _background_loop()
     if loop is None:
         return asyncio.SelectorEventLoop().run_until_complete(call)
-    jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+    caller = _Caller(lambda: loop.call_soon_threadsafe(cancel))
+    jobs = caller.jobs
     task: asyncio.Task[T]
 
     def start() -> None:
         nonlocal task
-        _JOBS.set(jobs)
+        _CALLER.set(caller)
         task = loop.create_task(call)
         task.add_done_callback(lambda _: jobs.put(None))
 
@@ -72,7 +88,7 @@ def wait(call: Coroutine[Any, Any, T]) -> T:
         while job := _next_job(jobs):
             job()
     except BaseException:
-        loop.call_soon_threadsafe(cancel)
+        caller.interrupt()
         with suppress(Empty):
             while job := jobs.get(timeout=CLEANUP_SECONDS):
                 job()
@@ -104,7 +120,7 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
     # This is asyncio's future, because the other kind has a lock. Ctrl-C could leave that held, and so block the loop.
     loop = asyncio.get_running_loop()
     outcome: asyncio.Future[tuple[Any, BaseException | None]] = loop.create_future()
-    jobs = _JOBS.get(None)
+    caller = _CALLER.get(None)
 
     def settle(result: Any, error: BaseException | None) -> None:
         if not outcome.done():
@@ -122,15 +138,16 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
         except BaseException as error:
             # StopIteration cannot pass through a coroutine, and KeyboardInterrupt or SystemExit would stop the loop.
             passes = isinstance(error, Exception) and not isinstance(error, StopIteration)
-            if jobs and not passes:
+            if caller and not passes:
+                caller.interrupt()  # Any later, and it could hit the cleanup that the next line starts.
                 finish(None, asyncio.CancelledError())
                 raise
             finish(None, error)
         else:
             finish(result, None)
 
-    if jobs:
-        jobs.put(job)
+    if caller:
+        caller.jobs.put(job)
     elif uses_loop:
         if sys.is_finalizing():
             raise SandboxError("this call needs a thread: make it before the interpreter exits", "BadRequest")
@@ -150,8 +167,9 @@ async def notify(callback: Callable[[T], object] | None, value: T) -> None:
     """Calls a user's callback: that of a blocking call in its thread, and any other in the event loop."""
     if callback is None:
         return
-    if _JOBS.get(None):
-        await in_thread(lambda: callback(value))
+    if caller := _CALLER.get(None):
+        # After an interruption, the callback could raise again, and so end the wait for the cleanup.
+        await in_thread(lambda: None if caller.interrupted else callback(value))
     elif inspect.isawaitable(result := callback(value)):
         await result
 
