@@ -15,8 +15,8 @@ import (
 const (
 	// MaxReviewAge is how long the server remembers the reviews of a token and its rights for the gateway.
 	MaxReviewAge = 5 * time.Second
-	// maxReuse is how long the gateway may reuse an answer.
-	maxReuse = 4 * time.Second
+	// MaxReuse is how long the gateway may reuse an answer.
+	MaxReuse = 4 * time.Second
 )
 
 // OutageGrace is how long a connection to a sandbox stays open while its caller's rights cannot be checked.
@@ -24,14 +24,18 @@ const OutageGrace = 5 * time.Minute
 
 // ReusableFor returns how long the gateway may call a claim's sandbox without asking again, in whole seconds. The report of those calls must
 // arrive before the claim is idle, and before the grace of a release ends. It may cancel the release of the session's other claims too, so the
-// shorter of the two graces counts.
-func ReusableFor(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Duration {
+// shorter of the two graces counts. A call after endAt must ask again, because the pod is stopping by then.
+func ReusableFor(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) time.Duration {
 	status := &claim.Status
 	if status.Phase != v1alpha1.PhaseBound || status.ReleaseAt != nil || status.Stop != nil || status.Suspension != nil ||
 		status.LastDisruption.Unreported() {
 		return 0
 	}
-	return min(maxReuse, runtime.IdleTimeout()/4, runtime.ReleaseGrace()/2, runtime.MountReleaseGrace()/2).Truncate(time.Second)
+	reusable := min(MaxReuse, runtime.IdleTimeout()/4, runtime.ReleaseGrace()/2, runtime.MountReleaseGrace()/2)
+	if status.EndAt != nil {
+		reusable = min(reusable, max(0, status.EndAt.Sub(now)))
+	}
+	return reusable.Truncate(time.Second)
 }
 
 // ReleaseAfterUse returns the releaseAt that a claim would have if a use at this time had been recorded at once; nil if it would have none.

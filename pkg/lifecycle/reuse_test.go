@@ -34,9 +34,19 @@ func TestReusableFor(t *testing.T) {
 		"nor that of a claim beside it": {bound(v1alpha1.PhaseBound), graces(time.Minute, 0), 0},
 		"a short idle timeout":          {bound(v1alpha1.PhaseBound), soonIdle, 2 * time.Second},
 	} {
-		assert.Equal(t, tt.want, ReusableFor(tt.claim, tt.runtime), name)
+		assert.Equal(t, tt.want, ReusableFor(tt.claim, tt.runtime, now), name)
 	}
-	assert.Less(t, MaxReviewAge+maxReuse, 10*time.Second, "a revoked right must end within ten seconds")
+	assert.Less(t, MaxReviewAge+MaxReuse, 10*time.Second, "a revoked right must end within ten seconds")
+}
+
+func TestReusableFor_NeverBeyondEndAt(t *testing.T) {
+	for left, want := range map[time.Duration]time.Duration{
+		time.Minute: 4 * time.Second, 2900 * time.Millisecond: 2 * time.Second, time.Millisecond: 0, -time.Minute: 0,
+	} {
+		claim := bound(v1alpha1.PhaseBound)
+		claim.Status.EndAt = &metav1.Time{Time: now.Add(left)}
+		assert.Equal(t, want, ReusableFor(claim, graces(time.Minute, time.Minute), now), "%s left", left)
+	}
 }
 
 func TestReleaseAfterUse(t *testing.T) {

@@ -24,7 +24,7 @@ func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClai
 	if a.req.issueToken || access.CallerOf(ctx).Grant != nil {
 		versioned.Status.LastDisruption = nil
 	}
-	if reusable := lifecycle.ReusableFor(versioned, a.terms.owner); reusable > 0 {
+	if reusable := lifecycle.ReusableFor(versioned, a.terms.owner, a.clock.Now()); reusable > 0 {
 		answer.ReusableForSeconds = int32(reusable / time.Second)
 		answer.AnsweredAt = &metav1.MicroTime{Time: a.clock.Now()}
 	}

@@ -190,6 +190,20 @@ func TestRepeatedCalls_AcquireOnce_AndAreReportedTogether(t *testing.T) {
 	})
 }
 
+func TestNewEndAt_EndsTheReuse_OnlyIfTheAnswerCouldOutlastIt(t *testing.T) {
+	for left, acquires := range map[time.Duration]int{time.Second: 2, time.Minute: 1} {
+		afterOneCall(t, func(t *testing.T, s *playedServer) {
+			runtime := Runtime{Gateway: s.gateway, Route: Route{Namespace: "team", Runtime: "agent"}}
+			info := &v1alpha1.SandboxInfo{SessionID: "s", Handle: "shell/default"}
+			_, err := runtime.Touch(t.Context(), info, v1alpha1.SandboxTouchSpec{EndAt: TimeAfter(time.Now(), left)})
+			require.NoError(t, err)
+			s.pass(2 * time.Second)
+			require.NoError(t, s.call())
+			s.assertGot(acquires, 0)
+		})
+	}
+}
+
 func TestRevocation_EndsTheReuse(t *testing.T) {
 	for _, refusal := range []error{unauthorized, withoutRole} {
 		afterOneCall(t, func(t *testing.T, s *playedServer) {

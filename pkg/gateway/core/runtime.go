@@ -12,6 +12,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // Runtime has the operations on the sandboxes of one AgentRuntime, with the credential of each call's context. It keeps
@@ -120,7 +121,8 @@ func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo,
 	if err != nil {
 		return v1alpha1.SandboxTouchStatus{}, err
 	}
-	if spec.Suspend {
+	endsSoon := spec.EndAt != nil && spec.EndAt.Sub(a.Clock.Now()) < lifecycle.MaxReuse
+	if spec.Suspend || endsSoon {
 		a.answers.flush(ctx, a.routeTo(info.SessionID, info.Handle).sameSession)
 	}
 	if spec.Suspend && answer.Status.Suspending {
