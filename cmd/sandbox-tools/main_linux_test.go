@@ -52,7 +52,7 @@ func TestProgram(t *testing.T) {
 	t.Run("without privileges: files are written as cat does, and read-only trees removed", p.mindsPermissions)
 	t.Run("exec: the environment of commands", p.execs)
 	t.Run("SIGTERM: answers the running call and ends", p.terminates)
-	t.Run("floods of output: memory is bounded", p.boundsMemory)
+	t.Run("floods of output: memory is bounded", boundsMemory)
 }
 
 func (p program) run(args ...string) (string, int) {
@@ -194,22 +194,22 @@ func (p program) reaps(t *testing.T) {
 	}, waittest.Patience, 10*time.Millisecond)
 }
 
-// withLongGrace builds the program with an hour for its last answers. A slow machine can miss the real half second.
-func withLongGrace(t *testing.T) program {
-	const source, short = "../../pkg/toolserver/server.go", "shutdownTimeout = 500 * time.Millisecond"
+// withAnHourFor builds the program with an hour in place of a timeout of the tool server that a slow machine can miss.
+func withAnHourFor(t *testing.T, file, constant, value string) program {
+	source, short := "../../pkg/toolserver/"+file, constant+" = "+value
 	text := contentOf(t, source)
-	require.Contains(t, text, short, "a sandbox must end quickly")
+	require.Contains(t, text, short, "the real timeout must stay short")
 	folder := t.TempDir()
-	changed := strings.Replace(text, short, "shutdownTimeout = time.Hour", 1)
-	require.NoError(t, os.WriteFile(folder+"/server.go", []byte(changed), 0o644))
-	overlay := fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, folder+"/server.go")
+	changed := strings.Replace(text, short, constant+" = time.Hour", 1)
+	require.NoError(t, os.WriteFile(folder+"/"+file, []byte(changed), 0o644))
+	overlay := fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, folder+"/"+file)
 	require.NoError(t, os.WriteFile(folder+"/overlay.json", overlay, 0o644))
 	return build(t, "-overlay", folder+"/overlay.json")
 }
 
 func (p program) terminates(t *testing.T) {
 	const ignoresSIGTERM = "trap '' TERM; echo begun; sleep 600"
-	cmd, url := withLongGrace(t).serve(t, nil)
+	cmd, url := withAnHourFor(t, "server.go", "shutdownTimeout", "500 * time.Millisecond").serve(t, nil)
 	running, err := begin(url, ignoresSIGTERM, `"progressToken":1`)
 	require.NoError(t, err)
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
@@ -225,8 +225,9 @@ func (p program) terminates(t *testing.T) {
 	require.NoError(t, stalled.Body.Close())
 }
 
-func (p program) boundsMemory(t *testing.T) {
-	cmd, url := p.serve(t, nil)
+func boundsMemory(t *testing.T) {
+	// Answers that outlast their turns overlap, and then the peak depends on the machine's speed.
+	cmd, url := withAnHourFor(t, "request.go", "maxTurn", "2 * time.Second").serve(t, nil)
 	var callers sync.WaitGroup
 	for range 8 {
 		callers.Go(func() {
