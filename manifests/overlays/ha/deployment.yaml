@@ -29,3 +29,13 @@ spec:
           labelSelector:
             matchLabels: {app.kubernetes.io/name: sandbox-apiserver}
           matchLabelKeys: [pod-template-hash]
+      # The scheduler ignores both constraints on nodes that have no zone label. This keeps replicas apart there too.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app.kubernetes.io/name: sandbox-apiserver}
+                matchLabelKeys: [pod-template-hash]
