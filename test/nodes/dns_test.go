@@ -32,8 +32,7 @@ func withDNS(class *framework.ClassWrapper, _ *framework.ToolRegistryWrapper) {
 // changeServer runs a command of kubectl that replaces the server's pod, and waits until the new one serves.
 func changeServer(t *testing.T, args ...string) {
 	t.Helper()
-	kubectl(t, append(args, serverWorkload, "--namespace", framework.SystemNamespace)...)
-	kubectl(t, "rollout", "status", serverWorkload, "--namespace", framework.SystemNamespace, "--timeout="+framework.PodTimeout.String())
+	changeWorkload(t, serverWorkload, args...)
 	require.NoError(t, cluster.WaitServed(context.WithoutCancel(t.Context())))
 }
 

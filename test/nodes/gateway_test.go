@@ -15,9 +15,7 @@ func TestGateway_NodesWithoutZones_EachGetsAReplica(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, zoned)
 
-	const gateway = "deployment/" + framework.GatewayName
-	kubectl(t, "rollout", "restart", gateway, "--namespace", framework.SystemNamespace)
-	kubectl(t, "rollout", "status", gateway, "--namespace", framework.SystemNamespace, "--timeout="+framework.PodTimeout.String())
+	changeWorkload(t, "deployment/"+framework.GatewayName, "rollout", "restart")
 
 	replicas, err := cluster.GatewayReplicas(t.Context())
 	require.NoError(t, err)

@@ -70,6 +70,14 @@ func kubectl(t *testing.T, args ...string) string {
 	return out
 }
 
+// changeWorkload runs a kubectl command on a workload of the installation, and waits for its rollout.
+func changeWorkload(t *testing.T, workload string, args ...string) {
+	t.Helper()
+	namespace := "--namespace=" + framework.SystemNamespace
+	kubectl(t, append(args, workload, namespace)...)
+	kubectl(t, "rollout", "status", workload, namespace, "--timeout="+framework.PodTimeout.String())
+}
+
 // sandbox is an acquired sandbox. Each has a session of its own.
 type sandbox struct {
 	*sandboxclient.Sandbox
