@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -32,6 +31,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
+	"github.com/altairalabs/omnia-sandboxes/test/person"
 )
 
 const grantToken = "the-token-of-the-pod"
@@ -47,8 +47,7 @@ func TestMain(m *testing.M) {
 	if err == nil {
 		program, err = image.Built(ctx, root, "./cmd/sandbox-browser")
 	}
-	_, missing := image.DebianFiles(ctx, image.Browser...)
-	if err := errors.Join(err, missing); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -115,8 +114,11 @@ type process struct {
 }
 
 func (w *world) start(args ...string) *process {
+	chromium := person.Chromium(w)
 	p := &process{addr: w.freeAddress(), viewAddr: w.freeAddress(), ended: make(chan struct{}), terminationLog: w.write("termination-log", nil)}
-	p.Cmd = exec.Command(program, append([]string{"-addr=" + p.addr, "-view-addr=" + p.viewAddr, "-connection=forum", "-termination-log=" + p.terminationLog}, args...)...)
+	p.Cmd = exec.Command(program, "-addr="+p.addr, "-view-addr="+p.viewAddr, "-connection=forum",
+		"-termination-log="+p.terminationLog, "-chromium="+chromium)
+	p.Args = append(p.Args, args...)
 	p.Env, p.Stdout, p.Stderr = w.env, &p.log, &p.log
 	require.NoError(w, p.Start())
 	go func() { _ = p.Wait(); close(p.ended) }()

@@ -18,7 +18,6 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
-	hackimage "github.com/altairalabs/omnia-sandboxes/hack/image"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 )
 
@@ -39,10 +38,8 @@ type Person struct {
 // Opens opens a page, until the test ends.
 func Opens(t testing.TB, url string, options ...chromedp.ExecAllocatorOption) *Person {
 	t.Helper()
-	_, err := hackimage.DebianFiles(t.Context(), hackimage.Browser...)
-	require.NoError(t, err)
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), append(slices.Concat(chromedp.DefaultExecAllocatorOptions[:], options),
-		chromedp.ExecPath(hackimage.Chromium.Path), chromedp.DisableGPU, chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true))...)
+		chromedp.ExecPath(Chromium(t)), chromedp.DisableGPU, chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true))...)
 	t.Cleanup(stop)
 	tab, closeTab := chromedp.NewContext(allocator)
 	t.Cleanup(closeTab)
