@@ -38,8 +38,10 @@ type Person struct {
 // Opens opens a page, until the test ends.
 func Opens(t testing.TB, url string, options ...chromedp.ExecAllocatorOption) *Person {
 	t.Helper()
-	allocator, stop := chromedp.NewExecAllocator(context.Background(), append(slices.Concat(chromedp.DefaultExecAllocatorOptions[:], options),
-		chromedp.ExecPath(Chromium(t)), chromedp.DisableGPU, chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true))...)
+	options = append(slices.Concat(chromedp.DefaultExecAllocatorOptions[:], options),
+		chromedp.ExecPath(Chromium(t)), chromedp.DisableGPU,
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true))
+	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
 	tab, closeTab := chromedp.NewContext(allocator)
 	t.Cleanup(closeTab)
