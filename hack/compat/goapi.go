@@ -24,16 +24,15 @@ const (
 	goRecord = "go.exportdata.gz"
 )
 
-var publicPackages = []string{"./apis/...", "./generated/...", "./pkg/client"}
-
 // goEnvironment builds the product by its own go.mod, with the flags of all other builds, so that their cache serves.
 func goEnvironment() []string {
 	return append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath")
 }
 
+// loadGo returns every package of the product's module that another module can import.
 func loadGo(ctx context.Context, root string) ([]*types.Package, error) {
 	config := &packages.Config{Context: ctx, Dir: root, Env: goEnvironment(), Mode: packages.NeedName | packages.NeedTypes}
-	loaded, err := packages.Load(config, publicPackages...)
+	loaded, err := packages.Load(config, "./...")
 	if err != nil {
 		return nil, fmt.Errorf("loading the Go API: %w", err)
 	}
@@ -42,7 +41,7 @@ func loadGo(ctx context.Context, root string) ([]*types.Package, error) {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("loading %s: %w", p.PkgPath, p.Errors[0])
 		}
-		if !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
 			out = append(out, p.Types)
 		}
 	}
