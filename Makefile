@@ -213,7 +213,7 @@ test-install: test-cluster ## Run the tests of test/install that have no target 
 	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|Approval|FullRoot|Snapshots|Templates|SnapshotFaults|SuspensionFaults|Evaluations_.*|Manual_.*|Release|Doctor|HA|Upgrade_.*)$$'
 
 .PHONY: test-upgrade
-test-upgrade: $(addprefix test-upgrade-format-,1 2 3) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)
+test-upgrade: $(addprefix test-upgrade-format-,1 2 3 4) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)
 
 test-upgrade-format-%: test-cluster
 	$(SUITE) ./test/install -run='^TestUpgrade_FromFormat$*_' -earlier

@@ -51,4 +51,5 @@ jobs:
           - test-upgrade-format-1
           - test-upgrade-format-2
           - test-upgrade-format-3
+          - test-upgrade-format-4
           - test-webapps

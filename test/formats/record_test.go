@@ -31,7 +31,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-var recordAs = flag.String("record", "", "have this tree's server write a new fixture of this name, such as format-4")
+var recordAs = flag.String("record", "", "have this tree's server write a new fixture of this name, such as format-5")
 
 // endedProject is the project of a claim that has ended.
 const endedProject = "projects/ended"
@@ -54,6 +54,8 @@ func TestRecord(t *testing.T) {
 	w.createUnusedObjects()
 	kept := w.createClaimsWithSettings()
 	w.endClaims()
+	w.createSnapshots(kept.Key)
+	w.createProposal()
 	w.signIn()
 	w.runAgentSession()
 
@@ -75,6 +77,7 @@ func TestRecord(t *testing.T) {
 		file := filepath.Join(folder, name)
 		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, content, 0o644)))
 	}
+	require.NoError(t, os.CopyFS(filepath.Join(folder, "archives"), os.DirFS(filepath.Join(w.archives, w.namespace))))
 }
 
 // createSandboxes creates both kinds of class, a pool with a free Sandbox, and the claim of a session's directory.
@@ -89,11 +92,13 @@ func (w *world) createSandboxes() {
 		Sandbox("shell", namespace).TargetPath(project).
 		Sandbox("notes", namespace).SessionWorkspace().
 		Sandbox("ended", namespace).TargetPath(endedProject).
+		Sandbox("guarded", namespace).TargetPath(guardedProject).
+		SandboxOf("disk", v1alpha1.SandboxClassKind, "disk").
 		SandboxOf("tools", v1alpha1.SandboxClassKind, "tools").
 		SandboxOf("warm", v1alpha1.SandboxClassKind, "warm").
 		SandboxOf("browser", v1alpha1.SandboxClassKind, "browser").Binds("site")
 	runtime := framework.MakeRuntime(runtimeName, namespace).ToolRegistry("tools").
-		IdleTimeout(time.Hour).ReleaseGrace(time.Hour)
+		IdleTimeout(time.Hour).ReleaseGrace(time.Hour).MaxConcurrent(20)
 	w.Create(t, framework.MakeClass(namespace).OnRealNodes().Workspace().Cluster(), browsers[0], browsers[1],
 		tools.In(namespace), framework.MakeClass("warm").OnFakeNodes().In(namespace), registry.Obj(), runtime.Obj(),
 		framework.MakePool(namespace, runtimeName, "warm", 1))

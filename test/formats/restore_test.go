@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -27,16 +29,16 @@ func restore(t *testing.T, all []*fixture) (*world, time.Time) {
 	server := newServer(t, namespaces...)
 	values, now := map[string]string{}, time.Now()
 	for _, f := range all {
-		// The values change in two ways only. Kubernetes would collect what has an unknown owner, and the server what
-		// was not used for years.
-		owners := server.in(t, f.name).restoreSurroundings(f)
+		// Only IDs and times change. Kubernetes would collect what has an unknown owner, and the server what was not
+		// used for years. A snapshot fits only its own image, whose digest depends on the machine that builds it.
+		ids := server.in(t, f.name).restoreSurroundings(f)
 		age := now.Sub(f.RecordedAt).Truncate(time.Second)
 		for key, value := range f.etcd {
 			if earlier, taken := values[key]; taken {
 				// A cluster has one SovereigntyPolicy, so the newest fixture's stands in for the others.
 				require.Equal(t, specOf(t, []byte(earlier)), specOf(t, value), "fixtures must agree on %s", key)
 			}
-			values[key] = owners.Replace(string(later(t, value, age)))
+			values[key] = ids.Replace(string(later(t, value, age)))
 		}
 	}
 	server.restartWith(values)
@@ -49,19 +51,25 @@ func specOf(t *testing.T, value []byte) map[string]any {
 	return spec
 }
 
-// restoreSurroundings creates a fixture's host objects and files. It returns what replaces the objects' recorded UIDs.
+// restoreSurroundings creates a fixture's host objects and files. It returns what replaces their recorded IDs.
 func (w *world) restoreSurroundings(f *fixture) *strings.Replacer {
-	var newUIDs []string
+	var newIDs []string
 	for _, object := range f.Host {
 		recorded := object.GetUID()
 		object.SetUID("")
 		w.CreateUntilEnd(w.t, &object)
-		newUIDs = append(newUIDs, string(recorded), string(object.GetUID()))
+		newIDs = append(newIDs, string(recorded), string(object.GetUID()))
 	}
 	if len(f.Volume) > 0 {
 		writeVolume(w.t, w.volume().Root, f.Volume)
 	}
-	return strings.NewReplacer(newUIDs...)
+	if snapshots := stored[v1alpha1.SandboxSnapshot](w.t, f, "sandboxsnapshots"); len(snapshots) > 0 {
+		archives := os.DirFS(filepath.Join("testdata", f.name, "archives"))
+		require.NoError(w.t, os.CopyFS(filepath.Join(w.archives, f.name), archives))
+		taken := slices.IndexFunc(snapshots, func(s v1alpha1.SandboxSnapshot) bool { return s.Status.ImageID != "" })
+		newIDs = append(newIDs, snapshots[taken].Status.ImageID, w.sampleImageID())
+	}
+	return strings.NewReplacer(newIDs...)
 }
 
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d`)

@@ -43,6 +43,13 @@ var uses = map[string]map[string]func(restored){
 		"the key and its token work, and variables arrive":       restored.usesKeyAndVariables,
 		"a suspended claim resumes with its files and variables": restored.resumesSuspendedClaim,
 	},
+	"format-4": {
+		"claims, files, versions and sessions are usable":          restored.usesWorkspacesAndSessions,
+		"the key and its token work, and variables arrive":         restored.usesKeyAndVariables,
+		"a suspended claim resumes with its files and variables":   restored.resumesSuspendedClaim,
+		"a snapshot, a template and a suspended disk are restored": restored.restoresArchives,
+		"a pending proposal is approved by its recorded digest":    restored.approvesProposal,
+	},
 }
 
 // All fixtures share one server, because its start takes longer than their use.

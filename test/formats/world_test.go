@@ -21,6 +21,7 @@ import (
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -37,13 +38,19 @@ type world struct {
 	t         *testing.T
 	servers   *framework.Servers
 	namespace string
+	// archives is the directory of the snapshot store.
+	archives string
 }
 
 // newServer starts a server, and creates the namespaces of fixtures.
 func newServer(t *testing.T, namespaces ...string) *world {
-	w := &world{Cluster: framework.Get(t), t: t}
-	options := framework.ServerOptions{ExtraArgs: []string{"--class-pod-keys=" + podKey}}
+	w := &world{Cluster: framework.Get(t), t: t, archives: t.TempDir()}
+	options := framework.ServerOptions{ExtraArgs: []string{
+		"--class-pod-keys=" + podKey,
+		"--snapshot-store-token-file=" + storetest.NewClient(t, "", storetest.ServerToken).TokenFile,
+	}}
 	w.servers = framework.StartServers(t, w.Cluster, options)
+	w.startStore()
 	require.NoError(t, w.LoadSampleImages(t.Context()))
 	// A fixture fixes its namespace's name, so an earlier run must not have left one.
 	_, err := w.Kubectl(t.Context(), append([]string{"delete", "--ignore-not-found", "namespaces"}, namespaces...)...)
@@ -63,7 +70,7 @@ func (w *world) in(t *testing.T, namespace string) *world {
 			t.Log(w.Describe(context.Background(), namespace))
 		}
 	})
-	return &world{Cluster: w.Cluster, t: t, servers: w.servers, namespace: namespace}
+	return &world{Cluster: w.Cluster, t: t, servers: w.servers, namespace: namespace, archives: w.archives}
 }
 
 // restartWith gives the server testSeal, and puts values into its etcd while it is stopped.
@@ -142,6 +149,8 @@ func (w *world) run(claim *v1alpha1.SandboxClaim, script string) string {
 type localGateway struct {
 	*world
 	server *httptest.Server
+	// sandbox names the sandbox of the ToolRegistry that calls go to.
+	sandbox string
 }
 
 // gateway starts a gateway that accepts keys and the tokens of sandboxes, both of which the server verifies.
@@ -159,16 +168,16 @@ func (w *world) gateway() localGateway {
 	refuse := func(context.Context, string) (string, error) { return "", apierrors.NewUnauthorized("not a key") }
 	server := httptest.NewServer(g.Handler(refuse, gateway.DefaultMaxCalls))
 	w.t.Cleanup(server.Close)
-	return localGateway{world: w, server: server}
+	return localGateway{world: w, server: server, sandbox: "tools"}
 }
 
 func (g localGateway) as(key string) framework.ToolCaller {
 	return framework.ToolCaller{Client: g.server.Client(), Token: key}
 }
 
-// urlOf returns where a session's sandbox of toolsHandle serves MCP.
+// urlOf returns where a session's sandbox serves MCP.
 func (g localGateway) urlOf(session string) string {
-	return strings.Join([]string{g.server.URL, "mcp", g.namespace, runtimeName, session, "tools"}, "/")
+	return strings.Join([]string{g.server.URL, "mcp", g.namespace, runtimeName, session, g.sandbox}, "/")
 }
 
 // answer returns the first answer that has a text, or refuses the credential. The gateway does not wait for a sandbox
