@@ -5,12 +5,10 @@ package dockerfile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moby/buildkit/frontend/dockerfile/parser"
-	"github.com/moby/buildkit/frontend/dockerfile/shell"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
@@ -22,10 +20,9 @@ const (
 	maxRecipe      = 256 << 10
 	maxGlobals     = 100
 	maxGlobalValue = 1 << 10
+	// stringSize is the memory that a string takes beside its bytes.
+	stringSize = 16
 )
-
-// substitution matches ${NAME/old/new}, whose result can be as long as the product of its parts.
-var substitution = regexp.MustCompile(`\$\{[\pL\pN_]+/`)
 
 var errTooManyGlobals = fmt.Errorf("there may be %d ARGs before FROM, of %d bytes each: declare the others after it",
 	maxGlobals, maxGlobalValue)
@@ -33,14 +30,21 @@ var errTooManyGlobals = fmt.Errorf("there may be %d ARGs before FROM, of %d byte
 // platformArgs get their values from the node.
 var platformArgs = []string{"TARGETOS", "TARGETARCH", "TARGETPLATFORM", "BUILDOS", "BUILDARCH", "BUILDPLATFORM"}
 
+var goArchitectures = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64")
+
 // converter has the state between two instructions.
 type converter struct {
 	file v1alpha1.Dockerfile
-	// globals are the ARGs before FROM, as NAME=value.
-	globals []string
+	// globals are the ARGs before FROM.
+	globals map[string]string
 	shell   []string
-	// size is that of the steps so far.
+	// title describes the current instruction.
+	title string
+	// sources has those of info.
+	sources map[string]bool
+	// size is that of the steps and commands so far.
 	size int
+	work work
 
 	recipe v1alpha1.BuildRecipe
 	info   v1alpha1.DockerfileInfo
@@ -48,7 +52,9 @@ type converter struct {
 
 // Convert returns the recipe of a Dockerfile. An error names the line.
 func Convert(file v1alpha1.Dockerfile) (v1alpha1.BuildRecipe, v1alpha1.DockerfileInfo, error) {
-	c := &converter{file: file, shell: []string{"/bin/sh", "-c"}}
+	c := &converter{
+		file: file, shell: []string{"/bin/sh", "-c"}, globals: map[string]string{}, sources: map[string]bool{},
+	}
 	err := c.convert()
 	if !file.NoStart {
 		c.recipe.Start = slices.Concat(c.info.Entrypoint, c.info.Cmd)
@@ -57,6 +63,9 @@ func Convert(file v1alpha1.Dockerfile) (v1alpha1.BuildRecipe, v1alpha1.Dockerfil
 }
 
 func (c *converter) convert() error {
+	if err := c.work.spendOnParsing(c.file.Text); err != nil {
+		return err
+	}
 	parsed, err := parser.Parse(strings.NewReader(c.file.Text))
 	if located, ok := errors.AsType[*parser.LocationError](err); ok && len(slices.Concat(located.Locations...)) > 0 {
 		return fmt.Errorf("line %d: %w", max(slices.Concat(located.Locations...)[0].Start.Line, 1), err)
@@ -68,11 +77,9 @@ func (c *converter) convert() error {
 		return errors.New("line 1: the directive escape is not supported: remove it, and use backslashes")
 	}
 	for _, node := range parsed.AST.Children {
+		c.title = fmt.Sprintf("line %d: %.*s", node.StartLine, maxTitle, strings.Join(strings.Fields(node.Original), " "))
 		if err := c.add(node); err != nil {
 			return fmt.Errorf("line %d: %w", node.StartLine, err)
-		}
-		if c.size > maxRecipe {
-			return fmt.Errorf("line %d: the steps exceed %d KiB: move scripts into files", node.StartLine, maxRecipe>>10)
 		}
 	}
 	if c.recipe.Image == "" {
@@ -114,9 +121,9 @@ func (c *converter) addSetting(node *parser.Node, instruction string, words []st
 		for assignment := range slices.Chunk(words, 3) { // a name, a value, and what separates them
 			pairs = append(pairs, assignment[:2]...)
 		}
-		c.addStep(node, v1alpha1.BuildStep{Instruction: v1alpha1.StepEnv, Args: pairs})
+		return c.addStep(v1alpha1.BuildStep{Instruction: v1alpha1.StepEnv, Args: pairs})
 	case "WORKDIR", "USER":
-		c.addStep(node, v1alpha1.BuildStep{Instruction: instruction, Args: words})
+		return c.addStep(v1alpha1.BuildStep{Instruction: instruction, Args: words})
 	case "SHELL":
 		if !node.Attributes["json"] || len(words) == 0 {
 			return errors.New(`SHELL is not valid: give a list such as ["/bin/bash", "-c"]`)
@@ -124,8 +131,10 @@ func (c *converter) addSetting(node *parser.Node, instruction string, words []st
 		c.shell = words
 	case "ENTRYPOINT":
 		c.info.Entrypoint = c.command(node)
+		return c.count(c.info.Entrypoint)
 	case "CMD":
 		c.info.Cmd = c.command(node)
+		return c.count(c.info.Cmd)
 	default:
 		return fmt.Errorf("the instruction %.40s is not supported: remove it", instruction)
 	}
@@ -140,13 +149,22 @@ func wordsOf(node *parser.Node) []string {
 	return words
 }
 
-func (c *converter) addStep(node *parser.Node, step v1alpha1.BuildStep) {
-	step.Title = fmt.Sprintf("line %d: %.*s", node.StartLine, maxTitle, strings.Join(strings.Fields(node.Original), " "))
+func (c *converter) addStep(step v1alpha1.BuildStep) error {
+	step.Title = c.title
 	c.recipe.Steps = append(c.recipe.Steps, step)
 	c.size += len(step.Title) + len(step.Content) + len(step.User) + len(step.Mode)
-	for _, arg := range step.Args {
-		c.size += len(arg) + 1
+	return c.count(step.Args)
+}
+
+// count adds the arguments of a step or a command to the recipe's size.
+func (c *converter) count(args []string) error {
+	for _, arg := range args {
+		c.size += stringSize + len(arg)
 	}
+	if c.size > maxRecipe {
+		return fmt.Errorf("the steps exceed %d KiB: move scripts into files", maxRecipe>>10)
+	}
+	return nil
 }
 
 func unsupportedFlag(node *parser.Node, flag string) error {
@@ -163,14 +181,11 @@ func (c *converter) command(node *parser.Node) []string {
 
 // evaluate evaluates a word before the first stage.
 func (c *converter) evaluate(word string) (string, error) {
-	if substitution.MatchString(word) {
-		return "", errors.New("${NAME/old/new} is not supported before the first step: write the value out")
-	}
 	if len(word) > maxGlobalValue || len(c.globals) > maxGlobals {
 		return "", errTooManyGlobals
 	}
-	value, _, err := shell.NewLex('\\').ProcessWord(word, shell.EnvsFromSlice(c.globals))
-	if len(value) > maxGlobalValue {
+	value, err := c.work.expand(word, c.globals)
+	if err == nil && len(value) > maxGlobalValue {
 		return "", errTooManyGlobals
 	}
 	return value, err
@@ -190,7 +205,7 @@ func (c *converter) from(node *parser.Node, words []string) (err error) {
 			return unsupportedFlag(node, flag)
 		}
 		architecture, _, _ := strings.Cut(rest, "/")
-		c.recipe.Architecture = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(architecture)
+		c.recipe.Architecture = goArchitectures.Replace(architecture)
 	}
 	if c.recipe.Image, err = c.evaluate(words[0]); err != nil {
 		return err
@@ -208,7 +223,7 @@ func (c *converter) arg(node *parser.Node, words []string) error {
 	}
 	for _, word := range words {
 		name, value, hasValue := strings.Cut(word, "=")
-		global, isGlobal := shell.EnvsFromSlice(c.globals).Get(name)
+		global, isGlobal := c.globals[name]
 		switch given, isGiven := c.file.Args[name]; {
 		case isGiven:
 			value = literal(given)
@@ -220,15 +235,15 @@ func (c *converter) arg(node *parser.Node, words []string) error {
 		default:
 			continue
 		}
-		if c.recipe.Image != "" {
-			c.addStep(node, v1alpha1.BuildStep{Instruction: v1alpha1.StepArg, Args: []string{name, value}})
-			continue
+		var err error
+		if c.recipe.Image == "" {
+			c.globals[name], err = c.evaluate(value)
+		} else {
+			err = c.addStep(v1alpha1.BuildStep{Instruction: v1alpha1.StepArg, Args: []string{name, value}})
 		}
-		value, err := c.evaluate(value)
 		if err != nil {
 			return err
 		}
-		c.globals = append(c.globals, name+"="+value)
 	}
 	return nil
 }

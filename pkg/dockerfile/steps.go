@@ -1,6 +1,7 @@
 package dockerfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -33,8 +34,7 @@ func (c *converter) run(node *parser.Node) error {
 	if len(args) == 0 {
 		return errors.New("RUN has an empty list: give a program")
 	}
-	c.addStep(node, v1alpha1.BuildStep{Instruction: v1alpha1.StepRun, Args: args})
-	return nil
+	return c.addStep(v1alpha1.BuildStep{Instruction: v1alpha1.StepRun, Args: args})
 }
 
 // withHeredocs returns the command of a RUN with here-documents. One that stands alone is the script itself.
@@ -83,8 +83,7 @@ func (c *converter) copy(node *parser.Node, words []string) error {
 	if len(node.Heredocs) == 0 {
 		step.Args = words
 		step.Files = c.file.Files
-		c.addStep(node, step)
-		return c.addSources(node, sources)
+		return cmp.Or(c.addSources(node, sources), c.addStep(step))
 	}
 	if len(node.Heredocs) != len(sources) {
 		return errors.New("a COPY of both files and here-documents is not supported: write two")
@@ -93,7 +92,9 @@ func (c *converter) copy(node *parser.Node, words []string) error {
 		step.Args = []string{literal(document.Name), destination}
 		step.Content = contentOf(document)
 		step.Expand = document.Expand
-		c.addStep(node, step)
+		if err := c.addStep(step); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -106,7 +107,8 @@ func (c *converter) addSources(node *parser.Node, sources []string) error {
 		if strings.ContainsAny(source, `$'"\`) { // only the tool server can evaluate it
 			source = "."
 		}
-		if !slices.Contains(c.info.Sources, source) {
+		if !c.sources[source] {
+			c.sources[source] = true
 			c.info.Sources = append(c.info.Sources, source)
 		}
 	}
