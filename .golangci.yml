@@ -110,6 +110,7 @@ linters:
           files:
             - "**/apis/**"
             - "**/cmd/**"
+            - "**/internal/budget/**"
             - "**/pkg/**"
             - "**/registry/**"
             - "!**/*_test.go"

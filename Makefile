@@ -240,8 +240,9 @@ screenshots: test-cluster test-prepare ## Take a picture of each view of kubectl
 
 FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxSync FuzzValidateSandboxClass FuzzValidateSandboxClaim
 .PHONY: fuzz
-fuzz: ## Send random bodies to what decodes and validates them, each kind for FUZZ_TIME=10m
+fuzz: ## Send random bodies and Dockerfiles to what decodes and validates them, each kind for FUZZ_TIME=10m
 	for target in $(FUZZ_TARGETS); do go test ./apis/sandbox/validation -run='^$$' -fuzz="^$$target\$$" -fuzztime=$(or $(FUZZ_TIME),10m) || exit 1; done
+	go test ./pkg/dockerfile -run='^$$' -fuzz=FuzzConvert -fuzztime=$(or $(FUZZ_TIME),10m)
 
 .PHONY: test-files
 test-files: ## Kill copies, promotions, proposals, merges and undos between system calls, and count what was lost (KILLS=5000; SEED=n to replay)
@@ -278,7 +279,7 @@ verify: verify-format verify-tidy verify-generated verify-docs verify-lint verif
 
 .PHONY: verify-format
 verify-format:
-	@out=$$(gofmt -l apis cmd hack pkg registry test); test -z "$$out" || { echo "not formatted (run gofmt -w):"; echo "$$out"; exit 1; }
+	@out=$$(gofmt -l apis cmd hack internal pkg registry test); test -z "$$out" || { echo "not formatted (run gofmt -w):"; echo "$$out"; exit 1; }
 
 .PHONY: verify-tidy
 verify-tidy:

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/managedfields"
+	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/registry/rest"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/apiserver/pkg/server/healthz"
@@ -17,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/internal/budget"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
 	"github.com/altairalabs/omnia-sandboxes/pkg/podendpoint"
@@ -54,6 +56,8 @@ func (c *Config) New() (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	limits := &budgets{pace: budget.NewPace(c.Clock)}
+	c.Generic.AdmissionControl = admission.NewChainHandler(c.Generic.AdmissionControl, limits)
 	completed := c.Generic.Complete()
 	generic, err := completed.New("sandbox-apiserver", genericapiserver.NewEmptyDelegate())
 	if err != nil {
@@ -70,6 +74,7 @@ func (c *Config) New() (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	limits.resources = resources
 	loopback := restclient.CopyConfig(c.Generic.LoopbackClientConfig)
 	loopback.DisableCompression = true
 	own, err := versioned.NewForConfig(loopback)

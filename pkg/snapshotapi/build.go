@@ -18,8 +18,8 @@ const (
 // MaxUpload is lower than the limit on snapshots, because an upload passes through kube-apiserver.
 const MaxUpload = 1 << 30
 
-// maxLogTail is the size of the end of a build's log.
-const maxLogTail = 16 << 10
+// These limit the end of a build's log, which the server keeps in memory. Even an empty line takes some.
+const maxLogTail, maxLogTailLines = 16 << 10, 1000
 
 // Recipe has the fields of the API's BuildRecipe that the tool server needs.
 type Recipe struct {
@@ -58,10 +58,10 @@ type Log struct {
 	Lines  []string `json:"lines,omitempty"`
 }
 
-// Tail returns the last 16 KiB.
+// Tail returns the last 16 KiB, and at most 1,000 lines.
 func (l Log) Tail() Log {
 	first := len(l.Lines)
-	for size := 0; first > 0; first-- {
+	for size := 0; first > max(len(l.Lines)-maxLogTailLines, 0); first-- {
 		if size += len(l.Lines[first-1]) + len(`"",`); size > maxLogTail {
 			break
 		}

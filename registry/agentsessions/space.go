@@ -2,7 +2,6 @@ package agentsessions
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/budget"
 )
 
 const (
@@ -75,8 +75,7 @@ func (s *space) take(ctx context.Context, session *sandbox.AgentSession) error {
 // add measures the session if its size is not known.
 func (t *tally) add(s *sandbox.AgentSession, size int) {
 	if size == 0 {
-		text, _ := json.Marshal([]any{&s.Spec, s.Status.Run, s.Status.Principal}) // API types can always be encoded
-		size = len(text)
+		size = budget.Size([]any{&s.Spec, s.Status.Run, s.Status.Principal})
 	}
 	if t.count, t.bytes = t.count+1, t.bytes+size+s.ObjectMeta.Size(); s.Status.Run != nil || s.Status.Outcome != nil {
 		t.sizes[s.UID] = size

@@ -3,6 +3,7 @@ package records
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -12,14 +13,19 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/registry/generic"
 	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/budget"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
+
+// logReserve is what an unfinished build counts for the log that it will get.
+const logReserve = 16 << 10
 
 var buildKind = kind[*sandbox.SandboxBuild]{
 	plural: "sandboxbuilds", singular: "sandboxbuild", shortName: "sbbuild",
@@ -90,36 +96,61 @@ func (b *Builds) All(ctx context.Context) ([]*v1alpha1.SandboxBuild, error) {
 	return all, nil
 }
 
-// Add creates a build. At the namespace's limit it deletes the build that has ended first, so that only unfinished ones
-// can fill a namespace. Creates that race may exceed the limit.
+// Add creates a build, within the namespace's limits.
 func (b *Builds) Add(ctx context.Context, build *v1alpha1.SandboxBuild) error {
-	existing, err := b.All(ctx)
-	if err == nil && len(existing) >= b.maxCount {
-		err = b.removeOldest(ctx, existing)
+	if err := b.evictFor(ctx, build); err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = b.Create(b.own(ctx), internalBuild(build), rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
-	}
+	_, err := b.Create(b.own(ctx), internalBuild(build), rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
 	return err
 }
 
-func (b *Builds) removeOldest(ctx context.Context, builds []*v1alpha1.SandboxBuild) error {
-	var oldest *v1alpha1.SandboxBuild
-	for _, build := range builds {
-		if build.Status.Phase.Ended() && (oldest == nil || build.Status.ExpiresAt.Before(oldest.Status.ExpiresAt)) {
-			oldest = build
-		}
+// Replace updates a build within the namespace's limits, unless it has changed since it was read.
+func (b *Builds) Replace(ctx context.Context, build *v1alpha1.SandboxBuild) error {
+	if err := b.evictFor(ctx, build); err != nil {
+		return err
 	}
-	if oldest == nil {
-		return refusal.New(v1alpha1.StatusReasonMaxSnapshots, "", "a namespace may have %d unfinished builds (the "+
-			"server's --snapshot-namespace-count): wait for some, or delete them", b.maxCount)
-	}
-	return b.Remove(ctx, oldest, nil)
+	return b.replace(ctx, build, internalBuild(build))
 }
 
-// Replace updates a build, unless it has changed since it was read.
-func (b *Builds) Replace(ctx context.Context, build *v1alpha1.SandboxBuild) error {
-	return b.replace(ctx, build.Name, internalBuild(build))
+// evictFor deletes the builds that ended first until this one fits, so that only unfinished ones can fill a namespace.
+// Writes that race may exceed the limits.
+func (b *Builds) evictFor(ctx context.Context, build *v1alpha1.SandboxBuild) error {
+	all, err := b.All(ctx)
+	if err != nil {
+		return err
+	}
+	count, size := 1, budget.Size(build)+logReserve
+	var ended []*v1alpha1.SandboxBuild
+	for _, other := range all {
+		if other.Status.Phase.Ended() {
+			ended = append(ended, other)
+		} else if other.Name != build.Name {
+			count++
+			size += budget.Size(other) + logReserve
+		}
+	}
+	if count > b.maxCount || size > budget.PerKind {
+		return refusal.New(v1alpha1.StatusReasonMaxSnapshots, "", "a namespace may have %d unfinished builds (the "+
+			"server's --snapshot-namespace-count), of %d MiB in total: wait for some, or delete them",
+			b.maxCount, budget.PerKind>>20)
+	}
+	slices.SortFunc(ended, lastEndedFirst)
+	for _, other := range ended {
+		count++
+		size += budget.Size(other)
+		if count <= b.maxCount && size <= budget.PerKind {
+			continue
+		}
+		if err := b.Remove(ctx, other, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func lastEndedFirst(a, b *v1alpha1.SandboxBuild) int {
+	return ptr.Deref(b.Status.ExpiresAt, metav1.Time{}).Compare(ptr.Deref(a.Status.ExpiresAt, metav1.Time{}).Time)
 }
 
 // Both versions have the same fields, so neither conversion can fail.

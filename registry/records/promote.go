@@ -22,6 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/budget"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
@@ -184,13 +185,14 @@ func (v *Versions) listIfRoom(ctx context.Context,
 	if err != nil {
 		return nil, err
 	}
-	var counted, inLine int
+	var counted, inLine, size int
 	for i := range all {
 		version := &all[i]
 		if version.Status.Proposal != nil || lifecycle.IsOfProposal(&version.Spec) != lifecycle.IsOfProposal(next) {
 			continue
 		}
 		counted++
+		size += budget.Size(version)
 		if !version.Status.Phase.Ended() && version.Spec.Cause != v1alpha1.CauseFinal {
 			inLine++
 		}
@@ -199,6 +201,10 @@ func (v *Versions) listIfRoom(ctx context.Context,
 		return nil, refuse(v1alpha1.StatusReasonMaxPromotions, "", "the namespace has %d ProjectVersions (at most %d), of which %d are waiting (at most %d): "+
 			"try again later; kubectl get pver says what they wait for, and which can be deleted",
 			counted, maxVersions, inLine, maxInLine)
+	}
+	if size >= budget.PerKind {
+		return nil, refuse(v1alpha1.StatusReasonMaxPromotions, "", "the ProjectVersions of a namespace may take %d MiB: "+
+			"delete those that list many paths with kubectl delete pver", budget.PerKind>>20)
 	}
 	return all, nil
 }

@@ -161,6 +161,18 @@ func TestPromote_TooManyVersions_IsRefused(t *testing.T) {
 	}
 }
 
+func TestPromote_VersionsTakeTooMuchMemory_IsRefused(t *testing.T) {
+	r := alone(t)
+	for i := range 32 {
+		version := &sandbox.ProjectVersion{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(i)}}
+		version.Spec.Paths = []string{strings.Repeat("a", 1<<20)}
+		_, err := r.versions.Create(r.versions.own(r.admin()), version, nil, &metav1.CreateOptions{})
+		require.NoError(t, err)
+	}
+	_, err := call(r.admin(), r.sync(), "x", preview, 0)
+	requireRefused(t, err, 429, "MaxPromotions", "may take 32 MiB")
+}
+
 func TestPromote_ABadBodyOrADryRun_WritesNothing(t *testing.T) {
 	r := alone(t)
 	deny := func(context.Context, runtime.Object) error { return apierrors.NewBadRequest("a policy denies it") }

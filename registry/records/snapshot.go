@@ -113,7 +113,7 @@ func (s *Snapshots) OfRuntime(ctx context.Context, uid types.UID) ([]*v1alpha1.S
 	return out, err
 }
 
-// Bytes returns the size of all archives of the namespace.
+// Bytes returns the size of all archives of the namespace, including what its running uploads have reserved.
 func (s *Snapshots) Bytes(ctx context.Context) (total int64, _ error) {
 	all, err := s.list(ctx, txn.FromStore)
 	for i := range all {
@@ -155,7 +155,7 @@ func (s *Snapshots) Add(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot,
 
 // Replace updates a snapshot, unless it has changed since it was read.
 func (s *Snapshots) Replace(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) error {
-	return s.replace(ctx, snapshot.Name, internalSnapshot(snapshot))
+	return s.replace(ctx, snapshot, internalSnapshot(snapshot))
 }
 
 // Await returns a snapshot when it has ended or is being deleted, or as it was last seen if the call may wait no longer.

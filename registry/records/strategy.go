@@ -76,9 +76,13 @@ func (r *REST) Remove(ctx context.Context, record metav1.Object, dryRun []string
 	return err
 }
 
-func (r *REST) replace(ctx context.Context, name string, record runtime.Object) error {
-	_, _, err := r.Update(r.own(ctx), name, rest.DefaultUpdatedObjectInfo(record), rest.ValidateAllObjectFunc,
-		rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+// replace stores the internal form of a record, and gives the record its new resourceVersion.
+func (r *REST) replace(ctx context.Context, record metav1.Object, internal runtime.Object) error {
+	stored, _, err := r.Update(r.own(ctx), record.GetName(), rest.DefaultUpdatedObjectInfo(internal),
+		rest.ValidateAllObjectFunc, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+	if err == nil {
+		record.SetResourceVersion(stored.(metav1.Object).GetResourceVersion())
+	}
 	return err
 }
 

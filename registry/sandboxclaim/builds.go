@@ -12,12 +12,14 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/util/dryrun"
+	"k8s.io/utils/keymutex"
 	"k8s.io/utils/ptr"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/budget"
 	"github.com/altairalabs/omnia-sandboxes/pkg/dockerfile"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -30,8 +32,16 @@ import (
 // maxLogReads is how many logs a replica reads from pods at once. Further callers get their lines with the next call.
 const maxLogReads = 32
 
+// maxParsing is how many Dockerfiles a replica converts at once.
+const maxParsing = 16
+
 // BuildStartREST serves sandboxbuilds/{id}/start.
-type BuildStartREST struct{ snapshotActions }
+type BuildStartREST struct {
+	snapshotActions
+	pace *budget.Pace
+	// parsing lets a namespace convert one Dockerfile at a time, because that can take tens of megabytes.
+	parsing keymutex.KeyMutex
+}
 
 // BuildProgressREST serves sandboxbuilds/{id}/progress.
 type BuildProgressREST struct {
@@ -60,7 +70,7 @@ func (r *BuildStartREST) Create(ctx context.Context, id string, obj runtime.Obje
 	}
 	asked := convert(&body.Spec, v1alpha1.Convert_sandbox_BuildStartSpec_To_v1alpha1_BuildStartSpec)
 	dryRun := dryrun.IsDryRun(options.DryRun)
-	recipe, parsed, errs := recipeOf(asked, dryRun)
+	recipe, parsed, errs := r.recipeOf(ctx, asked, dryRun)
 	if len(errs) > 0 {
 		return nil, apierrors.NewInvalid(sandbox.Kind("BuildStart"), id, errs)
 	}
@@ -106,7 +116,8 @@ func (a snapshotActions) authorizeBuilds(ctx context.Context, name string) (*omn
 }
 
 // recipeOf returns the valid recipe of a request; nil if it has none.
-func recipeOf(asked *v1alpha1.BuildStartSpec, dryRun bool) (*v1alpha1.BuildRecipe, *v1alpha1.DockerfileInfo, field.ErrorList) {
+func (r *BuildStartREST) recipeOf(ctx context.Context, asked *v1alpha1.BuildStartSpec,
+	dryRun bool) (*v1alpha1.BuildRecipe, *v1alpha1.DockerfileInfo, field.ErrorList) {
 	if asked.Dockerfile == nil {
 		if asked.Recipe == nil {
 			return nil, nil, nil
@@ -114,6 +125,11 @@ func recipeOf(asked *v1alpha1.BuildStartSpec, dryRun bool) (*v1alpha1.BuildRecip
 		return asked.Recipe, nil, validation.ValidateBuildRecipe(asked.Recipe, field.NewPath("spec", "recipe"))
 	}
 	at, file := field.NewPath("spec", "dockerfile"), *asked.Dockerfile
+	r.parsing.LockKey(request.NamespaceValue(ctx))
+	defer func() { _ = r.parsing.UnlockKey(request.NamespaceValue(ctx)) }() // it never fails
+	if err := ctx.Err(); err != nil {                                       // or abandoned requests would pile up
+		return nil, nil, field.ErrorList{field.InternalError(at, err)}
+	}
 	recipe, parsed, err := dockerfile.Convert(file)
 	switch {
 	case err != nil:
@@ -151,6 +167,9 @@ func (r *BuildStartREST) newBuild(id string, owner *omniav1alpha1.AgentRuntime,
 
 // start creates a build, or gives its recipe to the one that an earlier request has created.
 func (r *BuildStartREST) start(ctx context.Context, wanted *v1alpha1.SandboxBuild) (*v1alpha1.SandboxBuild, error) {
+	if err := r.pace.Take(wanted.Namespace, budget.Size(wanted)); err != nil {
+		return nil, err
+	}
 	existing, err := r.builds.Find(ctx, wanted.Name)
 	switch {
 	case err != nil:

@@ -13,13 +13,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 )
 
-func (w *world) newBuilds() *records.Builds {
-	builds, err := records.NewBuilds(w.etcd.Scheme, w.etcd, maxSnapshots)
+func (w *world) newBuilds(maxCount int) *records.Builds {
+	builds, err := records.NewBuilds(w.etcd.Scheme, w.etcd, maxCount)
 	require.NoError(w.t, err)
 	w.t.Cleanup(builds.Destroy)
 	require.Eventually(w.t, func() bool { return builds.ReadinessCheck() == nil }, patience, time.Millisecond)
@@ -85,6 +86,44 @@ func TestStartBuild_Refusals(t *testing.T) {
 		require.NoError(t, w.startBuild(w.agent(), buildID(number), sandbox.BuildStartSpec{}))
 	}
 	refused{403, "MaxSnapshots", "unfinished builds"}.require(t, w.startBuild(w.agent(), buildID(9), sandbox.BuildStartSpec{}))
+}
+
+// largeBuild takes 6 MiB of memory, as about twenty of the largest requests do.
+var largeBuild = sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{Start: make([]string, 6<<16)}}
+
+func TestStartBuild_LargeRecipes_ArePaced_AndFillTheBudget(t *testing.T) {
+	w := withBuilds(t)
+	builds := w.newBuilds(1000)
+	w.StartBuild.builds = builds
+	start := func(number int, spec sandbox.BuildStartSpec) error {
+		w.clock.Step(time.Hour)
+		return w.startBuild(w.agent(), buildID(number), spec)
+	}
+	require.NoError(t, w.startBuild(w.agent(), buildID(0), largeBuild))
+	require.NoError(t, w.startBuild(w.agent(), buildID(1), largeBuild))
+	assert.True(t, apierrors.IsTooManyRequests(w.startBuild(w.agent(), buildID(2), largeBuild)))
+	for number := 2; number < 5; number++ {
+		require.NoError(t, start(number, largeBuild))
+	}
+
+	full := refused{403, "MaxSnapshots", "32 MiB in total"}
+	full.require(t, start(5, largeBuild))
+	require.NoError(t, start(5, sandbox.BuildStartSpec{}))
+	full.require(t, start(5, largeBuild))
+
+	for order, number := range []int{3, 1} {
+		build, err := builds.Find(w.agent(), buildID(number))
+		require.NoError(t, err)
+		build.Status.Phase = v1alpha1.SnapshotReady
+		build.Status.ExpiresAt = &metav1.Time{Time: began.Add(time.Duration(order) * time.Minute)}
+		require.NoError(t, builds.Replace(w.agent(), build))
+	}
+	require.NoError(t, start(5, largeBuild))
+	for number := range 6 {
+		build, err := builds.Find(w.agent(), buildID(number))
+		require.NoError(t, err)
+		assert.Equal(t, number == 3, build == nil, "only the build that ended first is deleted: %d", number)
+	}
 }
 
 func (w *world) connectUpload(ctx context.Context, path string) error {

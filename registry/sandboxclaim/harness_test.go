@@ -131,7 +131,7 @@ func (w *world) serve(maxWaiters int) {
 		Scheme: w.etcd.Scheme, RESTOptions: options{w.etcd, &w.reads}, Clock: w.clock, Neighbours: w, Authorizer: authorizer.AuthorizerFunc(w.authorize),
 		Classes: w.class, Free: w.boxes.Free, Pools: func(context.Context, string, string) bool { return true }, Etcd: client, MaxWaiters: maxWaiters,
 		Workspaces: w.newWorkspaces(client), Keys: func() keys.Ring { return keys.Ring{{}} }, MaxKeep: 24 * time.Hour,
-		Snapshots: w.newSnapshots(), Builds: w.newBuilds(),
+		Snapshots: w.newSnapshots(), Builds: w.newBuilds(maxSnapshots),
 	})
 	require.NoError(w.t, err)
 	w.Storage, w.boxes.Status.BindClaim = storage, storage.BindClaim

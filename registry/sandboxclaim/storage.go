@@ -17,9 +17,11 @@ import (
 	corev1listers "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/keymutex"
 	"k8s.io/utils/lru"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/internal/budget"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -175,7 +177,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 		TakeSnapshot:    &SnapshotTakeREST{snapshots},
 		SearchSnapshots: &SnapshotSearchREST{snapshots},
 		RemoveSnapshot:  &SnapshotRemoveREST{snapshots},
-		StartBuild:      &BuildStartREST{snapshots},
+		StartBuild:      &BuildStartREST{snapshots, budget.NewPace(cfg.Clock), keymutex.NewHashed(maxParsing)},
 		BuildProgress:   &BuildProgressREST{snapshots, cfg.Pods, fairshare.New[string](maxLogReads)},
 		Upload:          &UploadREST{snapshots, cfg.Uploads, grants},
 		Waiters:         waiters,

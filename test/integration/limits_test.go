@@ -106,3 +106,21 @@ func TestAcquire_WithABodyOfMoreThan64KiB_IsRefused(t *testing.T) {
 	require.True(t, apierrors.IsRequestEntityTooLargeError(err), "%v", err)
 	assert.Contains(t, err.Error(), "remove unneeded metadata")
 }
+
+func TestClasses_ManyLargeWrites_AreRefused_ButNotInAnotherNamespace(t *testing.T) {
+	c := shared.cluster
+	create := func(namespace string) error {
+		class := framework.MakeClass("").In(namespace)
+		class.GenerateName = "large-"
+		class.Annotations = map[string]string{"example.com/padding": strings.Repeat("a", 250<<10)}
+		return c.Sandbox.SandboxV1alpha1().RESTClient().Post().Namespace(namespace).Resource("sandboxclasses").
+			Body(class).MaxRetries(0).Do(t.Context()).Error()
+	}
+	namespace := c.Namespace(t)
+	var err error
+	for i := 0; i < 150 && err == nil; i++ {
+		err = create(namespace)
+	}
+	assert.Regexp(t, "more than 16 MiB|may take 32 MiB", err)
+	assert.NoError(t, create(c.Namespace(t)))
+}
