@@ -1,0 +1,107 @@
+package folder
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
+)
+
+// checkout is a person's folder. The tests in pkg/files connect one to a real project.
+type checkout struct {
+	*testing.T
+	directory string
+}
+
+func (c checkout) sh(script string) string {
+	c.Helper()
+	shell := exec.Command("sh", "-ec", script)
+	shell.Dir = c.directory
+	printed, err := shell.CombinedOutput()
+	require.NoError(c, err, "%s", printed)
+	return string(printed)
+}
+
+func (c checkout) open() *Folder {
+	f, err := Open(c.directory, "3f1c2a9e-7b64-4d0a-9c55-0e8d6b1a2f47/projects/shop")
+	require.NoError(c, err)
+	c.Cleanup(f.Close)
+	return f
+}
+
+func fileWith(text string) transfer.File {
+	return transfer.File{Sum: fmt.Sprintf("%x", sha256.Sum256([]byte(text))), Size: int64(len(text))}
+}
+
+// download receives a project that is described as in "file=text executable*=text link->target".
+func (c checkout) download(project string) *Pull {
+	var sent bytes.Buffer
+	stream := transfer.NewWriter(&sent)
+	for item := range strings.FieldsSeq(project) {
+		at, text, isFile := strings.Cut(item, "=")
+		entry := transfer.Entry{HasContent: isFile}
+		if isFile {
+			entry.File = fileWith(text)
+			entry.Path, entry.File.Executable = strings.CutSuffix(at, "*")
+		} else {
+			entry.Path, entry.File.Target, _ = strings.Cut(item, "->")
+		}
+		require.NoError(c, stream.Begin(entry))
+		fmt.Fprint(stream, text)
+	}
+	require.NoError(c, stream.End())
+	pull, err := c.open().NewPull(c.Context())
+	require.NoError(c, err)
+	require.NoError(c, pull.Receive(&sent))
+	return pull
+}
+
+// pushedByFormat4 returns a folder with the record that commit 20080774 wrote when it pushed these files. Never
+// regenerate that record.
+func pushedByFormat4(t *testing.T) checkout {
+	c := checkout{t, t.TempDir()}
+	require.NoError(t, os.CopyFS(c.directory, os.DirFS("testdata/format-4")))
+	c.sh(`mkdir src; for f in same src/edited src/removed größe run; do printf old >$f; done
+		: >empty; chmod +x run; ln -s run link`)
+	return c
+}
+
+func TestPush_WithTheRecordOfFormat4_SendsOnlyWhatHasChangedSince(t *testing.T) {
+	c := pushedByFormat4(t)
+	c.sh("printf new >src/edited; rm src/removed")
+	push, err := c.open().NewPush(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, []transfer.Entry{
+		{Path: "src/edited", File: fileWith("new"), Base: fileWith("old"), HasContent: true},
+		{Path: "src/removed", Base: fileWith("old")},
+	}, push.Changes)
+
+	require.NoError(t, push.Record())
+	push, err = c.open().NewPush(t.Context())
+	require.NoError(t, err)
+	assert.Empty(t, push.Changes)
+}
+
+func TestPull_WithTheRecordOfFormat4_KnowsWhichSideHasChanged(t *testing.T) {
+	c := pushedByFormat4(t)
+	c.sh("printf mine >same")
+	pull := c.download("same=old src/edited=new größe=old run*=old empty= link->same")
+	changes, err := pull.Apply(v1alpha1.ConflictsRefuse)
+	require.NoError(t, err)
+	assert.Equal(t, []task.Change{
+		{Path: "link", Action: task.ActionChanged},
+		{Path: "src/edited", Action: task.ActionChanged},
+		{Path: "src/removed", Action: task.ActionRemoved},
+	}, changes)
+	assert.Equal(t, "link:mine\nsrc/edited:new\n", c.sh("grep . link src/*"))
+}
