@@ -44,6 +44,9 @@ type Diff struct {
 	Files []File `json:"files,omitempty"`
 	// Unlisted is how many changes are missing from Files. Skipped paths that are missing do not count, because they change nothing.
 	Unlisted int `json:"unlisted,omitempty"`
+	// Ignored names what the project's .gitignore files leave out. A path that ends with a slash stands for a whole
+	// directory, or for the part of it that its Note describes.
+	Ignored []File `json:"ignored,omitempty"`
 	// Patch has all changes but the conflicts in the format of git apply, if it was requested. It is complete or
 	// absent, and PatchOmitted then gives the reason.
 	Patch        []byte `json:"patch,omitempty"`
@@ -53,7 +56,7 @@ type Diff struct {
 // File is the change to one path.
 type File struct {
 	Path string `json:"path"`
-	// Action is Added, Changed, Removed, Conflict or Skipped.
+	// Action is Added, Changed, Removed, Conflict, Skipped or Ignored.
 	Action string `json:"action"`
 	// Note explains a conflict or a skipped path, and mentions what the lines do not show, such as a new executable bit.
 	Note string `json:"note,omitempty"`

@@ -50,6 +50,9 @@ func (p *promotion) diff(ctx context.Context, planned *plan) (*diff.Diff, error)
 	for _, skipped := range planned.Skipped[:min(len(planned.Skipped), diff.MaxFiles-len(out.Files))] {
 		out.Files = append(out.Files, diff.File{Path: skipped.Path, Action: skipped.Action, Note: skipped.Note})
 	}
+	for _, ignored := range planned.Ignored {
+		out.Ignored = append(out.Ignored, diff.File{Path: ignored.Path, Action: ignored.Action, Note: ignored.Note})
+	}
 	if p.Patch {
 		out.Patch, out.PatchOmitted = d.patch(ctx, planned.steps)
 	}
@@ -108,6 +111,10 @@ func listedSteps(planned *plan) []*step {
 		case !parents[s.Path]:
 			directories = append(directories, s)
 		}
+	}
+	if len(conflicts)+len(files) > diff.MaxFiles { // New files must not crowd out what happens to the existing ones.
+		rank := map[string]int{task.ActionChanged: 0, task.ActionRemoved: 1, task.ActionAdded: 2}
+		slices.SortStableFunc(files, func(a, b *step) int { return cmp.Compare(rank[a.action()], rank[b.action()]) })
 	}
 	return slices.Concat(conflicts, files, directories)
 }

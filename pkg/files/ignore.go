@@ -2,7 +2,9 @@ package files
 
 import (
 	"context"
+	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -67,4 +69,32 @@ func (i *ignorer) ignores(at string, s state) (bool, error) {
 	}
 	n, err := i.tree.find(at)
 	return err == nil && n.Kind == kindNone, ignore(err, errChanging, unix.EACCES)
+}
+
+// summarizeIgnored lists ignored paths for a reviewer. A directory's path ends with a slash.
+func summarizeIgnored(paths []string) (listed []task.Change) {
+	const maxFilesNamed = 10 // in one directory
+	files := map[string]int{}
+	for _, at := range paths {
+		if !strings.HasSuffix(at, "/") {
+			files[path.Dir(at)]++
+		}
+	}
+	names := slices.DeleteFunc(slices.Clone(paths), func(at string) bool { return files[path.Dir(at)] > maxFilesNamed })
+	notes := map[string]string{}
+	for directory, count := range files {
+		if count > maxFilesNamed {
+			names = append(names, directory+"/")
+			notes[directory+"/"] = fmt.Sprintf("%d of its files", count)
+		}
+	}
+	slices.SortFunc(names, compareDepths)
+	for _, at := range slices.Sorted(slices.Values(names[:min(len(names), task.MaxChanges)])) {
+		listed = append(listed, task.Change{Path: printable(at), Action: task.ActionIgnored, Note: notes[at]})
+	}
+	if more := len(names) - len(listed); more > 0 {
+		note := fmt.Sprintf("%d more files and folders", more)
+		listed = append(listed, task.Change{Path: "./", Action: task.ActionIgnored, Note: note})
+	}
+	return listed
 }

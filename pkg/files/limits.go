@@ -16,6 +16,8 @@ const (
 	maxDepth = 64
 	// maxPathBytes bounds all paths of a tree together, because a promotion holds them in memory.
 	maxPathBytes = 64 << 20
+	// maxIgnored bounds the ignored paths that a promotion holds in memory.
+	maxIgnored = 1_000_000
 	// maxRanked bounds how many directories compete for being named as the largest.
 	maxRanked = 4096
 )
@@ -64,7 +66,7 @@ func (q *quota) largest() string {
 }
 
 // quotas are all limits of a task. Directories are counted apart, so that a project can have as many files as its limit says.
-type quotas struct{ files, dirs, bytes, pathBytes, changedFiles, changedDirs, listed quota }
+type quotas struct{ files, dirs, bytes, pathBytes, changedFiles, changedDirs, listed, ignored quota }
 
 func newQuotas(l task.Limits) *quotas {
 	return &quotas{
@@ -72,6 +74,7 @@ func newQuotas(l task.Limits) *quotas {
 		dirs:         quota{limit: l.Files, unit: "directories", flag: "--project-max-files"},
 		bytes:        quota{limit: l.Bytes, unit: "bytes", flag: "--project-max-bytes"},
 		pathBytes:    quota{limit: maxPathBytes, unit: "bytes of path names"},
+		ignored:      quota{limit: maxIgnored, unit: "ignored paths"},
 		changedFiles: quota{limit: l.Changes, unit: "changed files", flag: "--promotion-max-files"},
 		changedDirs:  quota{limit: l.Changes, unit: "changed directories", flag: "--promotion-max-files"},
 		listed:       quota{limit: l.Files, unit: "files in the client's folder", flag: "--project-max-files"},
@@ -80,7 +83,7 @@ func newQuotas(l task.Limits) *quotas {
 
 // addPath counts one path of a tree. It is called before anything of that path is read.
 func (q *quotas) addPath(p string, s state) error {
-	if len(p) > maxPath || strings.Count(p, "/") >= maxDepth {
+	if isTooLong(p) {
 		return refuse(task.ReasonTooLarge, "the path %s has more than %d bytes or %d levels: shorten it, or exclude it from a sync",
 			quote(p), maxPath, maxDepth)
 	}
@@ -89,6 +92,12 @@ func (q *quotas) addPath(p string, s state) error {
 		count = &q.dirs
 	}
 	return cmp.Or(count.add(p, 1), q.bytes.add(p, s.Size), q.pathBytes.add(p, int64(len(p))))
+}
+
+func isTooLong(p string) bool { return len(p) > maxPath || strings.Count(p, "/") >= maxDepth }
+
+func (q *quotas) addIgnored(p string) error {
+	return cmp.Or(q.ignored.add(p, 1), q.pathBytes.add(p, int64(len(p))))
 }
 
 func (q *quotas) addStep(s *step) error {

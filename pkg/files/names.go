@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"iter"
@@ -31,6 +32,11 @@ func upwards(p string) iter.Seq[string] {
 			end = strings.LastIndexByte(p[:end], '/')
 		}
 	}
+}
+
+// compareDepths orders paths by their depth, and then by name.
+func compareDepths(a, b string) int {
+	return cmp.Or(cmp.Compare(strings.Count(a, "/"), strings.Count(b, "/")), cmp.Compare(a, b))
 }
 
 func validPath(p string) bool { return p != "." && fs.ValidPath(p) && isPlain(p) }

@@ -77,7 +77,9 @@ type planner struct {
 	began      int64  // by the volume's clock, before anything was read
 	candidates []candidate
 	slots      int
-	ignored    int32
+
+	ignoredCount   int32
+	ignoredSummary []task.Change
 
 	// earlier has the changes of the work directory's undecided proposal. A new proposal must contain all of them, so
 	// undecided has their paths, and those of their parents.
@@ -144,7 +146,8 @@ func (p *promotion) makePlan(ctx context.Context, staged dir, began int64) (*pla
 		made.omissions = pl.proposal.omissions
 	}
 	made.add(pl.skipped)
-	made.IgnoredCount += pl.ignored
+	made.IgnoredCount += pl.ignoredCount
+	made.Ignored = append(made.Ignored, pl.ignoredSummary...)
 	if pl.earlier != nil {
 		made.Supersedes = p.Earlier
 	}

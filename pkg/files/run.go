@@ -8,6 +8,7 @@
 // A promotion (promote.go) goes through these stages:
 //
 //	scan.go, undo.go   find the paths that may have changed
+//	moves.go           finds the files that were moved to ignored paths
 //	stage.go           compares each with the project, and copies new content into the promotion's own directory
 //	plan.go            settles what depends on several paths, and refuses what cannot be placed
 //	                   the commit point: the plan gets its name, and up to here the project is untouched

@@ -32,6 +32,10 @@ type scanner struct {
 	trees   []*cursor
 	ignorer *ignorer
 	present map[*state]bool // the states of the base whose paths are not to be removed
+	kept    map[string]bool // not ignored, whatever the rules say
+	// ignored has the paths that the rules match. collapsed has the same, except that a new directory with nothing else
+	// stands for all that is in it. A directory's path ends with a slash.
+	ignored, collapsed []string
 }
 
 // openWork makes a work directory the source, and its manifest the base.
@@ -56,19 +60,41 @@ func (p *planner) openWork() (err error) {
 
 // walkSource finds the paths in which the source may differ from the base.
 func (p *planner) walkSource(ctx context.Context) error {
-	ignorer, err := p.newIgnorer(ctx)
+	s, err := p.scan(ctx, nil)
 	if err != nil {
 		return err
+	}
+	kept, err := s.findMoves(ctx)
+	if err == nil && len(kept) > 0 {
+		p.candidates = nil
+		p.quotas = newQuotas(p.Limits)
+		s, err = p.scan(ctx, kept)
+	}
+	if err != nil {
+		return err
+	}
+	p.ignoredCount = int32(len(s.ignored))
+	p.ignoredSummary = summarizeIgnored(s.collapsed)
+	return nil
+}
+
+func (p *planner) scan(ctx context.Context, kept map[string]bool) (*scanner, error) {
+	ignorer, err := p.newIgnorer(ctx)
+	if err != nil {
+		return nil, err
 	}
 	defer ignorer.close()
 	source := &cursor{root: p.source}
 	defer source.close()
-	s := scanner{p, []*cursor{source, &p.project}, ignorer, make(map[*state]bool, len(p.base.states))}
+	s := &scanner{
+		planner: p, trees: []*cursor{source, &p.project}, ignorer: ignorer, kept: kept,
+		present: make(map[*state]bool, len(p.base.states)),
+	}
 	if err := s.walk(ctx, p.source, ".", false); err != nil {
-		return err
+		return nil, err
 	}
 	s.findRemoved()
-	return nil
+	return s, nil
 }
 
 // excludes reports whether the caller has asked to leave out a path.
@@ -100,12 +126,11 @@ func (s *scanner) visit(ctx context.Context, d dir, name, p string, moved bool) 
 		return err
 	}
 	base := s.base.get(p)
-	if base.Kind == kindNone && !s.undecided[p] {
+	if base.Kind == kindNone && !s.undecided[p] && !s.kept[p] {
 		if ignored, err := s.ignorer.ignores(p, n.state); err != nil {
 			return err
 		} else if ignored {
-			s.ignored++
-			return nil
+			return s.addIgnored(p, n.Kind)
 		}
 	}
 	if err := s.quotas.addPath(p, n.state); err != nil {
@@ -132,12 +157,22 @@ func (s *scanner) visit(ctx context.Context, d dir, name, p string, moved bool) 
 	if n.Kind != kindDir {
 		return nil
 	}
-	found, ignored := len(s.candidates), s.ignored
+	found, ignored := len(s.candidates), len(s.collapsed)
 	err = n.inside(func(sub dir) error { return s.walk(ctx, sub, p, moved) })
-	if base.Kind == kindNone && len(s.candidates) == found && s.ignored > ignored {
+	if base.Kind == kindNone && len(s.candidates) == found && len(s.collapsed) > ignored {
 		s.candidates = s.candidates[:found-1] // A new directory with nothing but ignored files is left out with them.
+		s.collapsed = append(s.collapsed[:ignored], p+"/")
 	}
 	return err
+}
+
+func (s *scanner) addIgnored(p string, k kind) error {
+	if k == kindDir {
+		p += "/"
+	}
+	s.ignored = append(s.ignored, p)
+	s.collapsed = append(s.collapsed, p)
+	return s.quotas.addIgnored(p)
 }
 
 // findRemoved adds the paths of the base that the walk would have seen, if they were still there.

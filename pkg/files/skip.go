@@ -52,6 +52,8 @@ type omissions struct {
 	RetriableCount int32 `json:"retriableCount,omitempty"`
 	LeftOutCount   int32 `json:"leftOutCount,omitempty"`
 	IgnoredCount   int32 `json:"ignoredCount,omitempty"`
+	// Ignored summarizes the IgnoredCount paths. Earlier versions did not write it.
+	Ignored []task.Change `json:"ignored,omitempty"`
 }
 
 // add adds skipped paths, beginning with those that a retry could promote.

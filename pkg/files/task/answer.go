@@ -119,6 +119,8 @@ const (
 	ActionRemoved  = "Removed"
 	ActionSkipped  = "Skipped"
 	ActionConflict = "Conflict"
+	// ActionIgnored is only shown to people. Details never lists it.
+	ActionIgnored = "Ignored"
 )
 
 // NoteLeftOut is the note of a skipped path that an approval does not select.

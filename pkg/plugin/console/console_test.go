@@ -26,6 +26,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
@@ -115,6 +116,13 @@ func TestOverview_CountsAndExplains_WithoutTheRightToListRuntimes(t *testing.T) 
 	assert.NotContains(t, page, "(Suspended)")
 	assert.Regexp(t, `(?s)In use</dt><dd>2<.*Free</dt><dd>0<.*Waiting</dt><dd>1<.*Suspended</dt><dd>1<`, page)
 	assert.Contains(t, page, "You lack the right to list agentruntimes in namespace agents.")
+}
+
+func TestReview_NamesWhatWasIgnored_AsText(t *testing.T) {
+	c := newConsole(t, nil)
+	ignored := []diff.File{{Path: "<b>/", Note: "12 of its files"}}
+	c.reviews.Add("id", &review{Diff: diff.Diff{Ignored: ignored}}, reviewTTL)
+	assert.Contains(t, c.text("reviews/id"), "<code>&lt;b&gt;/</code> (12 of its files)")
 }
 
 func TestList_IsSearchedFilteredAndPaged(t *testing.T) {
