@@ -34,7 +34,7 @@ func (p *plugin) reviewCommand() *cobra.Command {
 		Use: "review [PROPOSAL | PROJECT] [PATH...]", Short: "List the proposals that wait for approval, or show one",
 		Long: "List the proposals that wait for approval, or show what one would change now. " +
 			"For a project, show the proposal that has waited longest.\n\n" +
-			"Each path is marked A added, M changed, D removed, U changed on both sides, or ! skipped.",
+			"Each path is marked A added, M changed, D removed, U changed on both sides, ! skipped, or I ignored.",
 		Example: "  kubectl sandbox review\n  kubectl sandbox review shop --wait\n" +
 			"  kubectl sandbox review shop --patch | git apply",
 		ValidArgsFunction: p.complete(p.proposalNames),
@@ -165,6 +165,7 @@ func (p *plugin) review(ctx context.Context, proposal string, how v1alpha1.Promo
 		if _, err := p.Out.Write(changes.Patch); err != nil {
 			return err
 		}
+		printIgnored(p.ErrOut, &changes)
 	}
 	fmt.Fprintf(p.ErrOut, "Proposal %s: %s.\n", proposal, figuresOf(&status.ProjectVersionStatus))
 	if status.Conflicts > 0 && o.patch {
@@ -172,6 +173,10 @@ func (p *plugin) review(ctx context.Context, proposal string, how v1alpha1.Promo
 	}
 	if status.Conflicts > 0 {
 		fmt.Fprintln(p.ErrOut, "When you approve, leave out the files in conflict or add --keep-both.")
+	}
+	if changes.Hidden() > 0 {
+		fmt.Fprintln(p.ErrOut, "Only --patch includes every change. When you approve, leave out those that a plain "+
+			"review does not show, or add --accept-unseen.")
 	}
 	selection := ""
 	if len(how.Paths)+len(how.Exclude) > 0 {
@@ -185,15 +190,17 @@ func (p *plugin) review(ctx context.Context, proposal string, how v1alpha1.Promo
 
 func (p *plugin) approveCommand() *cobra.Command {
 	var (
-		how      v1alpha1.PromotionOptions
-		keepBoth bool
-		timeout  time.Duration
+		how          v1alpha1.PromotionOptions
+		keepBoth     bool
+		acceptUnseen bool
+		timeout      time.Duration
 	)
 	cmd := &cobra.Command{
 		Use:   "approve PROPOSAL --expect DIGEST [PATH...]",
 		Short: "Apply a proposal, or some of its files, to the project",
 		Long: "Apply a proposal to the project. If you name or exclude paths, the other changes are declined. " +
-			"If the result is no longer the one that you reviewed, nothing is changed, and the new result is shown.",
+			"If the result is no longer the one that you reviewed, nothing is changed, and the new result is shown. " +
+			"Changes whose content the review did not show need --accept-unseen.",
 		Args: arguments(1, math.MaxInt), ValidArgsFunction: p.complete(p.proposalNames),
 		RunE: p.connected(func(cmd *cobra.Command, args []string) error {
 			if how.Expect == "" {
@@ -204,7 +211,12 @@ func (p *plugin) approveCommand() *cobra.Command {
 				how.Conflicts = v1alpha1.ConflictsKeepBoth
 			}
 			how.Paths = cleanPaths(args[1:])
-			return p.approve(cmd.Context(), args[0], how, timeout)
+			err := p.approve(cmd.Context(), args[0], how, acceptUnseen, timeout)
+			if errors.Is(err, errReviewOutdated) {
+				part := v1alpha1.PromotionOptions{Paths: how.Paths, Exclude: how.Exclude}
+				return errors.Join(err, p.review(cmd.Context(), args[0], part, reviewOptions{timeout: timeout}))
+			}
+			return err
 		}),
 	}
 	cmd.Flags().StringVar(&how.Expect, "expect", "", "The `DIGEST` of your review")
@@ -212,21 +224,25 @@ func (p *plugin) approveCommand() *cobra.Command {
 		"Decline this `PATH`, or this name at any depth; may be repeated")
 	cmd.Flags().StringVar(&how.Reason, "reason", "", "A note for the agent")
 	cmd.Flags().BoolVar(&keepBoth, "keep-both", false, keepBothUsage)
+	cmd.Flags().BoolVar(&acceptUnseen, "accept-unseen", false,
+		"Also apply changes that the review did not show, such as binary files and those beyond its limits")
 	timeoutFlag(cmd, &timeout)
 	return cmd
 }
 
-func (p *plugin) approve(ctx context.Context, proposal string, how v1alpha1.PromotionOptions,
+func (p *plugin) approve(ctx context.Context, proposal string, how v1alpha1.PromotionOptions, acceptUnseen bool,
 	timeout time.Duration) error {
+	if !acceptUnseen {
+		if err := p.checkSeen(ctx, proposal, how, timeout); err != nil {
+			return err
+		}
+	}
 	progress := p.newProgress()
 	status, err := p.helper(timeout).Approve(ctx, proposal, how, showProgress(progress))
 	progress.show("")
 	switch {
 	case status.Reason == v1alpha1.ReasonPlanChanged:
-		shown := p.review(ctx, proposal, v1alpha1.PromotionOptions{Paths: how.Paths, Exclude: how.Exclude},
-			reviewOptions{timeout: timeout})
-		return errors.Join(
-			errors.New("nothing was approved, because the result differs from the review with that digest"), shown)
+		return errReviewOutdated
 	case !status.Phase.Ended():
 		return err
 	}

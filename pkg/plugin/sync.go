@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -18,8 +19,10 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
 )
 
-// actionMarks are those of git status --short.
-var actionMarks = map[string]string{"Added": "A", "Changed": "M", "Removed": "D", "Conflict": "U", "Skipped": "!"}
+// actionMarks follow git status --short.
+var actionMarks = map[string]string{
+	"Added": "A", "Changed": "M", "Removed": "D", "Conflict": "U", "Skipped": "!", "Ignored": "I",
+}
 
 // flagAdvice says in the plugin's flags what to do about a refused promotion. The server's message names the API's fields.
 var flagAdvice = map[string]string{
@@ -65,7 +68,8 @@ func (p *plugin) promotionCommand(promote promoteFunc, cmd *cobra.Command) *cobr
 	cmd.Flags().BoolVar(&keepBoth, "keep-both", false, keepBothUsage)
 	cmd.Flags().StringArrayVar(&how.Exclude, "exclude", nil, "Leave out this `PATH`, or this name at any depth; may be repeated")
 	timeoutFlag(cmd, &timeout)
-	cmd.Long = cmd.Short + ".\n\nEach line is a path: A added, M changed, D removed, U changed on both sides, ! skipped."
+	cmd.Long = cmd.Short +
+		".\n\nEach line is a path: A added, M changed, D removed, U changed on both sides, ! skipped, I ignored."
 	cmd.Args = arguments(1, 1)
 	cmd.RunE = p.connected(func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("expect") && how.Expect == "" { // a script's empty variable must not promote what nobody has seen
@@ -115,12 +119,26 @@ func (p *plugin) printChanges(s v1alpha1.SandboxSyncStatus) {
 	for _, change := range s.Changes {
 		p.printChange(change.Action, change.Path, change.Note)
 	}
-	if more := int(s.Added+s.Changed+s.Removed+s.Skipped+s.Conflicts) - len(s.Changes); more > 0 {
+	p.printUnlisted(int(s.Added+s.Changed+s.Removed+s.Skipped+s.Conflicts) - len(s.Changes))
+}
+
+func (p *plugin) printUnlisted(more int) {
+	if more > 0 {
 		fmt.Fprintf(p.ErrOut, "Not listed: %d more.\n", more)
 	}
 }
 
 func (p *plugin) printChange(action, path string, notes ...string) {
+	fmt.Fprintln(p.Out, formatChange(action, path, notes...))
+}
+
+func printIgnored(to io.Writer, changes *diff.Diff) {
+	for _, file := range changes.Ignored {
+		fmt.Fprintln(to, formatChange(file.Action, file.Path, file.Note))
+	}
+}
+
+func formatChange(action, path string, notes ...string) string {
 	if quoted := strconv.Quote(path); quoted != `"`+path+`"` || strings.Contains(path, " ") { // with a space, a name could imitate a note
 		path = quoted
 	}
@@ -130,7 +148,7 @@ func (p *plugin) printChange(action, path string, notes ...string) {
 			parts = append(parts, "("+printable(note)+")")
 		}
 	}
-	fmt.Fprintln(p.Out, strings.Join(parts, "  "))
+	return strings.Join(parts, "  ")
 }
 
 // printDiff prints each path as printChanges does, followed by its changed lines.
@@ -145,9 +163,8 @@ func (p *plugin) printDiff(changes *diff.Diff) {
 			fmt.Fprintln(p.Out, diff.Visible(line.Text))
 		}
 	}
-	if changes.Unlisted > 0 {
-		fmt.Fprintf(p.ErrOut, "Not listed: %d more.\n", changes.Unlisted)
-	}
+	printIgnored(p.Out, changes)
+	p.printUnlisted(changes.Unlisted)
 	if hidden := changes.Hidden(); hidden > 0 {
 		fmt.Fprintf(p.ErrOut, "Changes whose content is not shown: %d.\n", hidden)
 	}

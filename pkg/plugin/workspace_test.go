@@ -19,7 +19,7 @@ type versions struct {
 	world *world
 }
 
-func (w *world) RESTClient() rest.Interface { return nil }
+func (w *world) RESTClient() rest.Interface { return w.rest }
 
 func (w *world) ProjectVersions(string) sandboxv1alpha1.ProjectVersionInterface {
 	return versions{world: w}
@@ -86,10 +86,11 @@ func TestWorkspaceCommands(t *testing.T) {
 		"undo pver/v":                   {asIs, 1, "", "without its kind"},
 
 		"undo v --expect 9f --keep-both --exclude a,b --exclude c": {asIs, 0, "undo v {false 9f KeepBoth [a,b c]}", "Completed"},
+		"approve p --expect 9f --accept-unseen ./a src/": {asIs, 0, "approve p {false 9f  []}[a src]",
+			"Completed"},
 
 		"sync gated": {func(w *world) { w.promoted.ProposedIn = "shop-1" }, 0, "sync gated" + plain,
 			`(?s)is unchanged.*review shop-1 -n agents\n$`},
-		"approve p --expect 9f ./a src/":  {asIs, 0, "approve p {false 9f  []}[a src]", "Completed"},
 		"approve p":                       {asIs, 1, "", "--expect is missing"},
 		"reject p --reason no":            {asIs, 0, "reject p" + plain + "[]no", "Rejected proposal p"},
 		"reject p":                        {asIs, 1, "", "--reason is missing"},

@@ -44,7 +44,8 @@ type world struct {
 	others   []client.Object
 	objects  client.Client // as the last command line has left them
 	served   *doctortest.Discovery
-	host     string // of the API server's proxy
+	host     string         // of the API server's proxy
+	rest     rest.Interface // nil unless a test needs diffs
 
 	forbidden  bool                    // whatever concerns pods
 	answers    map[string]func() error // of list, create, patch, acquire, touch, release and kubectl
