@@ -112,8 +112,11 @@ func (p *plugin) push(ctx context.Context, directory, name string, o transferOpt
 	if err != nil {
 		return err
 	}
+	progress.show("")
+	for _, at := range push.Ignored {
+		p.printChange(task.ActionIgnored, at, "git ignores it, so the project's copy stays as it is")
+	}
 	if len(push.Changes) == 0 {
-		progress.show("")
 		fmt.Fprintln(p.ErrOut, "Nothing has changed since the last push or pull.")
 		return nil
 	}
@@ -180,7 +183,11 @@ func (p *plugin) pull(ctx context.Context, name, directory string, o transferOpt
 		Added: counts[task.ActionAdded], Changed: counts[task.ActionChanged], Removed: counts[task.ActionRemoved],
 		Skipped: counts[task.ActionSkipped], Conflicts: counts[task.ActionConflict],
 	}))
-	return nil
+	ignored, err := local.IgnoredAdditions(ctx, changes)
+	for _, at := range ignored {
+		fmt.Fprintf(p.ErrOut, "Git ignores the new file %q. To commit or push it, use git add --force.\n", at)
+	}
+	return err
 }
 
 func (p *plugin) projectNames(ctx context.Context) (names []string, err error) {

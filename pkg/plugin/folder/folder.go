@@ -115,6 +115,22 @@ func isBelow[V any](at string, set map[string]V) bool {
 	return false
 }
 
+// obstacleAbove returns the file or link that is where a directory of the path should be; empty if there is none. Such
+// a link is never followed.
+func (f *Folder) obstacleAbove(at string) string {
+	parent := path.Dir(at)
+	if parent == "." {
+		return ""
+	}
+	if obstacle := f.obstacleAbove(parent); obstacle != "" {
+		return obstacle
+	}
+	if info, err := f.root.Lstat(parent); err == nil && !info.IsDir() {
+		return parent
+	}
+	return ""
+}
+
 // describe returns the file or link at a path, and the zero File for anything else.
 func (f *Folder) describe(at string) (transfer.File, error) {
 	info, err := f.root.Lstat(at)

@@ -1,46 +1,35 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
-	"os/exec"
+	"maps"
 	"path"
-	"strings"
+	"slices"
 	"unicode/utf8"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/gitignore"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
 )
 
-// list describes the files and links of the folder, except for those that git would ignore. A path that git tracks, or
-// that the project has, is never ignored.
-func (f *Folder) list(ctx context.Context) (map[string]transfer.File, error) {
-	known := map[string]bool{}
-	addKnown := func(at string) {
-		for ; at != "." && !known[at]; at = path.Dir(at) {
-			known[at] = true
+// listing is what a folder holds.
+type listing struct {
+	*Folder
+	// found has the files and links, except for those that git ignores and does not track.
+	found map[string]bool
+	// repositories has an entry for the folder itself, and for each repository in it.
+	repositories map[string]*repository
+}
+
+func (f *Folder) list(ctx context.Context) (*listing, error) {
+	l := &listing{Folder: f, found: map[string]bool{}, repositories: map[string]*repository{}}
+	return l, fs.WalkDir(f.root.FS(), ".", func(at string, entry fs.DirEntry, err error) error {
+		leftOut := isPrivate(at)
+		if err == nil && !leftOut && at != "." {
+			leftOut, err = l.repositoryOf(at).ignores(at, entry.IsDir())
 		}
-	}
-	for at := range f.base {
-		addKnown(at)
-	}
-	for at := range f.askGit(ctx, "--cached") {
-		addKnown(at)
-	}
-	// Only git knows the user's own lists of what to ignore, and it does not look into other repositories.
-	ignoredByGit := f.askGit(ctx, "--others", "--ignored", "--exclude-standard", "--directory")
-	rules := gitignore.New(func(directory string) ([]byte, error) {
-		content, _ := f.root.ReadFile(path.Join(directory, ".gitignore")) // Like git, go on without it.
-		return content, nil
-	})
-	found := map[string]transfer.File{}
-	err := fs.WalkDir(f.root.FS(), ".", func(at string, entry fs.DirEntry, err error) error {
-		if err != nil || at == "." {
-			return err
-		}
-		ignored, err := rules.Ignored(at, entry.IsDir())
-		leftOut := isPrivate(at) || !known[at] && (ignored || isBelow(at, ignoredByGit))
 		switch {
 		case err != nil:
 			return err
@@ -48,28 +37,81 @@ func (f *Folder) list(ctx context.Context) (map[string]transfer.File, error) {
 			return fs.SkipDir
 		case !leftOut && !utf8.ValidString(at):
 			return fmt.Errorf("the name %q is not UTF-8: rename it, or list it in .gitignore", at)
+		case at == "." || entry.IsDir() && f.isRepository(ctx, at):
+			l.repositories[at], err = f.openRepository(ctx, at)
+			return err
 		case leftOut || entry.IsDir():
 			return ctx.Err()
 		}
-		file, err := f.describe(at)
-		if file != (transfer.File{}) {
-			found[at] = file
-		}
-		return err
+		l.found[at] = true
+		return nil
 	})
-	return found, err
 }
 
-// askGit returns the paths that git ls-files prints; none if there is no git, or if the folder is not in a repository.
-func (f *Folder) askGit(ctx context.Context, flags ...string) map[string]bool {
-	git := exec.CommandContext(ctx, "git", append([]string{"ls-files", "-z"}, flags...)...)
-	git.Dir = f.root.Name()
-	out, err := git.Output()
-	paths := map[string]bool{}
-	for at := range strings.SplitSeq(string(out), "\x00") {
-		if err == nil && at != "" {
-			paths[path.Clean(at)] = true
+// describeAll reads the files and links that were found.
+func (l *listing) describeAll(ctx context.Context) (map[string]transfer.File, error) {
+	files := map[string]transfer.File{}
+	for _, at := range slices.Sorted(maps.Keys(l.found)) {
+		file, err := l.describe(at)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		if file != (transfer.File{}) {
+			files[at] = file
 		}
 	}
-	return paths
+	return files, nil
+}
+
+// repositoryOf returns the innermost repository above a path.
+func (l *listing) repositoryOf(at string) *repository {
+	for {
+		if at = path.Dir(at); l.repositories[at] != nil {
+			return l.repositories[at]
+		}
+	}
+}
+
+// IgnoredAdditions returns the files that a pull has added, and that git status will not show.
+func (f *Folder) IgnoredAdditions(ctx context.Context, pulled []task.Change) (ignored []string, err error) {
+	if !slices.ContainsFunc(pulled, func(change task.Change) bool { return change.Action == task.ActionAdded }) {
+		return nil, nil
+	}
+	l, err := f.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, change := range pulled {
+		if change.Action == task.ActionAdded && !l.found[change.Path] {
+			ignored = append(ignored, change.Path)
+		}
+	}
+	return ignored, nil
+}
+
+// ignoredInProject returns the sorted paths that the project has, and that git ignores and does not track.
+func (l *listing) ignoredInProject(ctx context.Context) (ignored []string, err error) {
+	deleted := map[*repository][]string{}
+	for at := range l.base {
+		if isBelow(at, l.found) { // It is still there, or a file that is pushed needs its directory's name.
+			continue
+		}
+		r := l.repositoryOf(at)
+		if info, err := l.root.Lstat(at); l.obstacleAbove(at) == "" && (err != nil || info.IsDir()) {
+			deleted[r] = append(deleted[r], at)
+		} else if isIgnored, err := r.ignores(at, false); err != nil {
+			return nil, err
+		} else if isIgnored {
+			ignored = append(ignored, at)
+		}
+	}
+	for r, paths := range deleted {
+		more, err := r.ignoredAmongDeleted(ctx, paths)
+		if err != nil {
+			return nil, err
+		}
+		ignored = append(ignored, more...)
+	}
+	slices.Sort(ignored)
+	return ignored, nil
 }

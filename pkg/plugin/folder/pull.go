@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,11 @@ type Pull struct {
 
 // NewPull prepares a pull. Call Discard when it is no longer needed.
 func (f *Folder) NewPull(ctx context.Context) (*Pull, error) {
-	local, err := f.list(ctx)
+	listed, err := f.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	local, err := listed.describeAll(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -134,18 +139,44 @@ func (p *Pull) isRemoved(at string) bool { return p.remote[at] == transfer.File{
 
 // checkRemovals refuses to remove most of the folder. The project may have been lost, and created again.
 func (p *Pull) checkRemovals(changes []task.Change) error {
-	removed := 0
+	var gone, added []string
 	for _, change := range changes {
-		if change.Action == task.ActionRemoved {
-			removed++
+		switch change.Action {
+		case task.ActionRemoved:
+			gone = append(gone, change.Path)
+		case task.ActionAdded:
+			added = append(added, change.Path)
 		}
 	}
+	// A file has only moved if a new one has its content, or else its name.
+	gone, added = unpaired(gone, added, func(at string) transfer.File { return cmp.Or(p.remote[at], p.base[at]) })
+	gone, _ = unpaired(gone, added, path.Base)
+	removed := len(gone)
 	if removed > 1 && removed > len(p.base)/2 {
 		return fmt.Errorf("nothing was pulled, because that would remove %d of %d files: "+
 			"add --force if the project has removed them, or delete %s and push again if it has lost them",
 			removed, len(p.base), stateDirectory)
 	}
 	return nil
+}
+
+// unpaired pairs paths from two lists that have the same key, and returns what is left of each list.
+func unpaired[K comparable](a, b []string, key func(string) K) (restOfA, restOfB []string) {
+	surplus := map[K]int{}
+	for _, at := range a {
+		surplus[key(at)]++
+	}
+	for _, at := range b {
+		if surplus[key(at)]--; surplus[key(at)] < 0 {
+			restOfB = append(restOfB, at)
+		}
+	}
+	for _, at := range a {
+		if surplus[key(at)]--; surplus[key(at)] >= 0 {
+			restOfA = append(restOfA, at)
+		}
+	}
+	return restOfA, restOfB
 }
 
 // localFile returns what the folder has at a path of the project. Some file systems ignore case, and would also find a
@@ -203,20 +234,24 @@ func (p *Pull) compare() (changes []task.Change, err error) {
 	return changes, nil
 }
 
-// obstacleAbove returns the file or link that is where a directory of the path should be; empty if there is none. Such
-// a link is never followed.
-func (p *Pull) obstacleAbove(at string) string {
-	parent := path.Dir(at)
-	if parent == "." {
-		return ""
+// obstacleTo returns a file or link that keeps a path from being written: one above it, or one in a directory of that
+// name that is not about to go. It is empty if there is none.
+func (p *Pull) obstacleTo(name string, goes map[string]bool) (obstacle string, err error) {
+	obstacle = p.obstacleAbove(name)
+	if info, missing := p.root.Lstat(name); obstacle == "" && missing == nil && info.IsDir() {
+		err = fs.WalkDir(p.root.FS(), name, func(at string, entry fs.DirEntry, err error) error {
+			if err == nil && !entry.IsDir() && !goes[at] {
+				obstacle = at
+			}
+			return err
+		})
 	}
-	if obstacle := p.obstacleAbove(parent); obstacle != "" {
-		return obstacle
-	}
-	if info, err := p.root.Lstat(parent); err == nil && !info.IsDir() {
-		return parent
-	}
-	return ""
+	return obstacle, err
+}
+
+func nameClash(obstacle string) error {
+	return fmt.Errorf("%q is in the way: on this file system, the project's names must differ by more than case",
+		obstacle)
 }
 
 // refused returns the conflicts that the policy does not resolve, and the new files for which there will be no place.
@@ -227,17 +262,9 @@ func (p *Pull) refused(changes []task.Change, policy v1alpha1.ConflictPolicy) (r
 			policy == v1alpha1.ConflictsOverwrite
 	}
 	for _, change := range changes {
-		obstacle := p.obstacleAbove(change.Path)
-		if info, err := p.root.Lstat(change.Path); obstacle == "" && err == nil && info.IsDir() {
-			err = fs.WalkDir(p.root.FS(), change.Path, func(at string, entry fs.DirEntry, err error) error {
-				if err == nil && !entry.IsDir() && !goes[at] {
-					obstacle = at
-				}
-				return err
-			})
-			if err != nil {
-				return nil, err
-			}
+		obstacle, err := p.obstacleTo(change.Path, goes)
+		if err != nil {
+			return nil, err
 		}
 		switch {
 		case obstacle != "" && !goes[obstacle] && !p.isRemoved(change.Path):
@@ -264,8 +291,7 @@ func (p *Pull) apply(change *task.Change, policy v1alpha1.ConflictPolicy) error 
 		change.Note = "your change was overwritten"
 	case change.Action == task.ActionAdded:
 		if info, err := p.root.Lstat(at); err == nil && !info.IsDir() {
-			return fmt.Errorf("%q is in the way: "+
-				"on this file system, the project's names must differ by more than case", at)
+			return nameClash(at)
 		}
 	}
 	if !p.isRemoved(at) {
@@ -289,9 +315,16 @@ func (p *Pull) freeName(at string) string {
 
 // write gives the project's version of a path a name in the folder, by a rename.
 func (p *Pull) write(at, name string) error {
+	// This pull may have just written a link or a directory whose name the file system takes for one in this path.
+	obstacle, err := p.obstacleTo(name, nil)
+	if err != nil {
+		return err
+	}
+	if obstacle != "" {
+		return nameClash(obstacle)
+	}
 	remote, staged := p.remote[at], p.staged[at]
 	old, missing := p.root.Lstat(name)
-	var err error
 	switch {
 	case remote.Target != "":
 		staged = path.Join(stagingDirectory, "link")

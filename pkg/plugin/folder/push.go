@@ -15,18 +15,28 @@ type Push struct {
 	*Folder
 	// Changes has an entry for each added, changed or removed path.
 	Changes []transfer.Entry
+	// Ignored has the project's files that git ignores and does not track. They are neither updated nor removed.
+	Ignored []string
 	skipped map[string]bool
 }
 
 // NewPush finds the changes.
 func (f *Folder) NewPush(ctx context.Context) (*Push, error) {
-	local, err := f.list(ctx)
+	listed, err := f.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	local, err := listed.describeAll(ctx)
 	if err != nil {
 		return nil, err
 	}
 	push := &Push{Folder: f, skipped: map[string]bool{}}
+	if push.Ignored, err = listed.ignoredInProject(ctx); err != nil {
+		return nil, err
+	}
 	for _, at := range union(local, f.base) {
-		if file := local[at]; file != f.base[at] {
+		_, ignored := slices.BinarySearch(push.Ignored, at)
+		if file := local[at]; file != f.base[at] && !ignored {
 			push.Changes = append(push.Changes,
 				transfer.Entry{Path: at, File: file, Base: f.base[at], HasContent: file.Sum != ""})
 		}
