@@ -19,6 +19,7 @@ func TestApproval(t *testing.T) {
 		"no way around it":     coder.findsNoWayAroundApproval,
 		"two agents, one file": coder.mergesTwoAgents,
 		"in and out":           coder.exchangesFiles,
+		"moved and unseen":     coder.approvesAMove,
 		"the page":             coder.decidesOnThePage,
 	})
 }
@@ -175,6 +176,23 @@ func (c coder) exchangesFiles() {
 	assert.Equal(c.t, "mine\ntheirs", c.does("cat $1/src/numbers*", mine))
 }
 
+func (c coder) approvesAMove() {
+	checkout := c.pushesProject()
+	const push = "kubectl sandbox project push -n $NS $1 shop"
+	c.does("echo kept >$1/src/sample.log; git -C $1 add -f src; "+push, checkout)
+	proposal := c.runsAgent(c.withToken().exports(), "mv src app; echo x >test.log; head -c 1 /dev/zero >binary")
+	printed, digest := c.reviewsProposal(proposal)
+	assert.Regexp(c.t, `(?s)A  app/sample.log\n.*I  test.log\n`, printed)
+	const approve = "kubectl sandbox approve -n $NS $1 --expect $2"
+	assert.Regexp(c.t, `(?s)A  binary.*--accept-unseen`, c.fails(approve, proposal, digest))
+	c.does(approve+" --exclude binary", proposal, digest)
+	assert.Contains(c.t, c.prints("kubectl sandbox project pull -n $NS shop $1", checkout),
+		`Git ignores the new file "app/sample.log"`)
+	assert.Contains(c.t, c.prints("echo key >>$1/app/sample.log; "+push, checkout), "I  app/sample.log")
+	assert.Contains(c.t, c.project(), "app/sample.log:kept")
+	assert.NotContains(c.t, c.project(), "key")
+}
+
 func (c coder) decidesOnThePage() {
 	c.pushesProject()
 	exports := c.withToken().exports()
@@ -185,7 +203,7 @@ func (c coder) decidesOnThePage() {
 	p.shows("proposals", "Waiting for approval", good, bad)
 
 	p.Chooses("Review…")
-	p.shows("proposal", "Proposal "+good, "+one", "1 ignored")
+	p.shows("proposal", "Proposal "+good, "+one", "1 ignored", "test.log")
 	p.Toggles("Leave out notes")
 	p.Chooses("Approve")
 	p.Sees("was updated: 1 added, 1 changed")
