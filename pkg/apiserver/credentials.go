@@ -9,6 +9,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	tokencache "k8s.io/apiserver/pkg/authentication/token/cache"
 	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/endpoints/request"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -59,6 +60,28 @@ func (c *credentials) authenticate(ctx context.Context, credential string, calle
 		return c.ofRecorded(ctx, holder)
 	}
 	return c.ofOwn(ctx, holder.Credential, caller)
+}
+
+// revoked reports whether the key or token with which a request came through the gateway has been revoked since. As
+// for a stream, the mere expiry of a token does not count.
+func (c *credentials) revoked(ctx context.Context) (bool, error) {
+	caller := access.CallerOf(ctx)
+	if caller.Key != nil {
+		verified, err := c.keys.VerifyRef(ctx, caller.Namespace, *caller.Key)
+		return verified == nil, err
+	}
+	who, known := request.UserFrom(ctx)
+	if !known || caller.Token == "" {
+		return false, nil
+	}
+	holder := callertoken.HolderOf(who)
+	holder.Credential = caller.Token
+	if holder.Outlived(c.clock.Now()) {
+		current, err := c.ofRecorded(ctx, holder)
+		return current == nil, err
+	}
+	_, valid, err := c.tokens.AuthenticateToken(ctx, caller.Token)
+	return !valid, err
 }
 
 // ofRecorded returns the user that a grant records, unless that is a ServiceAccount that has been deleted since. Its

@@ -93,5 +93,5 @@ func (c *Config) uploads() sandboxclaim.Uploads {
 	store := func(ctx context.Context) (snapshotapi.Client, error) {
 		return c.Snapshots.StoreAt(c.Host.CoreV1().Services(c.Namespace).Get(ctx, snapshotapi.StoreName, metav1.GetOptions{}))
 	}
-	return sandboxclaim.Uploads{Limits: c.Snapshots.SnapshotLimits, Store: store}
+	return sandboxclaim.Uploads{Limits: c.Snapshots.SnapshotLimits, Store: store, Revoked: c.credentials.revoked}
 }

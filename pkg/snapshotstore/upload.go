@@ -23,6 +23,7 @@ func (s *store) serveUpload(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // supervise ends it if it stalls or takes too long
 	upload := job{
 		order:      "upload",
 		key:        order.Key,

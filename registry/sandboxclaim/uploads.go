@@ -1,10 +1,11 @@
 package sandboxclaim
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"fmt"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -19,7 +20,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
@@ -27,10 +27,23 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
-// Uploads is what UploadREST needs to reach the snapshot store.
+const (
+	// accessInterval is how often the caller of a running upload is checked. With lifecycle.MaxReviewAge, it stays
+	// below ten seconds.
+	accessInterval = 4 * time.Second
+	// commitTime is how long an unfinished upload outlasts its order. Its expiry frees what a lost replica has reserved.
+	commitTime = time.Minute
+)
+
+var errUploadRevoked = apierrors.NewForbidden(sandbox.Resource("sandboxbuilds"), "",
+	errors.New("your access ended during the upload: ask for a new key or permission"))
+
+// Uploads is what UploadREST needs from the rest of the server.
 type Uploads struct {
 	Limits lifecycle.SnapshotLimits
 	Store  func(context.Context) (snapshotapi.Client, error)
+	// Revoked reports whether the credential of a request has been revoked since the request began. It may be nil.
+	Revoked func(context.Context) (bool, error)
 }
 
 // UploadREST serves sandboxbuilds/-/proxy/RUNTIME/HASH, the files of COPY steps. The subresource has this name because
@@ -66,7 +79,7 @@ func (r *UploadREST) Connect(ctx context.Context, _ string, options runtime.Obje
 		answer := snapshotapi.Upload{Present: true}
 		var err error
 		if request.Method == http.MethodPut {
-			err = r.receive(ctx, owner, hash, request)
+			err = r.receiveWhileAllowed(w, request.WithContext(ctx), owner, hash)
 		} else {
 			answer, err = r.describe(ctx, owner, hash)
 		}
@@ -96,82 +109,115 @@ func (r *UploadREST) isPresent(ctx context.Context, runtimeUID types.UID, hash s
 	return upload != nil && r.claims.clock.Since(upload.Spec.RequestedAt.Time) < lifecycle.BuildRetention, err
 }
 
-// receive creates the object before the store gets a byte, so that its finalizer removes whatever is stored.
-func (r *UploadREST) receive(ctx context.Context, owner *omniav1alpha1.AgentRuntime, hash string, request *http.Request) error {
-	limit, tooLarge, err := r.limit(ctx)
-	if err != nil {
+// receiveWhileAllowed ends an upload whose caller loses access.
+func (r *UploadREST) receiveWhileAllowed(w http.ResponseWriter, request *http.Request,
+	owner *omniav1alpha1.AgentRuntime, hash string) error {
+	ctx, cancel := context.WithCancel(request.Context())
+	defer cancel()
+	lost := make(chan error, 1)
+	go func() {
+		err := r.watchAccess(ctx, owner)
+		if err != nil {
+			cancel()
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now()) // no context interrupts a read of the body
+		}
+		lost <- err
+	}()
+	err := r.receive(ctx, owner, hash, request)
+	cancel()
+	return cmp.Or(<-lost, err)
+}
+
+// watchAccess returns why the caller may no longer upload, or nil once ctx has ended.
+func (r *UploadREST) watchAccess(ctx context.Context, owner *omniav1alpha1.AgentRuntime) error {
+	for verified := r.claims.clock.Now(); r.claims.clock.Since(verified) < lifecycle.OutageGrace; {
+		select {
+		case <-r.claims.clock.After(accessInterval):
+		case <-ctx.Done():
+			return nil
+		}
+		switch err := r.checkAccess(ctx, owner); {
+		case err == nil:
+			verified = r.claims.clock.Now()
+		case apierrors.IsForbidden(err), apierrors.IsNotFound(err):
+			return errUploadRevoked
+		}
+	}
+	return apierrors.NewServiceUnavailable("your access could not be verified during the upload: try again")
+}
+
+func (r *UploadREST) checkAccess(ctx context.Context, owner *omniav1alpha1.AgentRuntime) error {
+	if r.Revoked != nil {
+		revoked, err := r.Revoked(ctx)
+		if err != nil {
+			return apierrors.NewInternalError(err) // a review that the server was refused says nothing about the caller
+		}
+		if revoked {
+			return errUploadRevoked
+		}
+	}
+	if _, err := r.callers.authorize(ctx, owner.Namespace, owner.Name); err != nil {
 		return err
 	}
-	if request.ContentLength > limit || limit < 1 {
-		return tooLarge
-	}
-	store, err := r.Store(ctx)
-	if err != nil {
-		return refusal.New(v1alpha1.StatusReasonSnapshotsUnavailable, "", "%v", err)
-	}
+	review := access.Review{Authorizer: r.callers.authorizer, Resource: sandbox.Resource("sandboxbuilds")}
+	return review.Require(ctx, "update", sandbox.Resource("sandboxbuilds/proxy"), v1alpha1.AnyClaim, "you may not upload")
+}
+
+// receive creates the object before the store gets a byte, so that its finalizer removes whatever is stored.
+func (r *UploadREST) receive(ctx context.Context, owner *omniav1alpha1.AgentRuntime, hash string, request *http.Request) error {
 	upload := lifecycle.NewUpload(owner.Namespace, v1alpha1.SnapshotIDPrefix+strings.ToLower(rand.Text()), v1alpha1.SandboxSnapshotSpec{
 		AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: owner.Name}, AgentRuntimeUID: owner.UID, Files: hash,
 		RequestedAt: metav1.MicroTime{Time: r.claims.clock.Now().Truncate(time.Microsecond)}, // as it is stored
 	}, r.Limits)
 	upload.OwnerReferences = ownedBy(owner)
+	keptUntil := upload.Status.ExpiresAt
+	upload.Status.ExpiresAt = &metav1.Time{Time: upload.Spec.RequestedAt.Add(r.Limits.Timeout + commitTime)}
+	body := &reservation{ctx: ctx, body: request.Body, snapshots: r.snapshots, limits: r.Limits, upload: upload}
+	if err := body.check(max(request.ContentLength, 1)); err != nil {
+		return err
+	}
+	store, err := r.Store(ctx)
+	if err != nil {
+		return refusal.New(v1alpha1.StatusReasonSnapshotsUnavailable, "", "%v", err)
+	}
 	if err := r.snapshots.Add(ctx, upload, &metav1.CreateOptions{}); err != nil {
 		return err
 	}
 	archive, err := store.Upload(ctx, snapshotapi.Take{
-		Key: snapshotapi.Key{Namespace: upload.Namespace, UID: string(upload.UID)}, MaxBytes: limit,
+		Key: snapshotapi.Key{Namespace: upload.Namespace, UID: string(upload.UID)}, MaxBytes: body.maxBytes(),
 		TimeoutSeconds: int64(r.Limits.Timeout / time.Second),
-	}, request.Body)
-	if err == nil {
-		err = r.commit(ctx, upload, archive)
+	}, body)
+	err = cmp.Or(body.stop(), err)
+	present := false
+	if err == nil { // Another upload of the same files may have finished meanwhile.
+		present, err = r.isPresent(ctx, owner.UID, hash)
 	}
-	if err != nil {
-		_ = r.snapshots.Remove(context.WithoutCancel(ctx), upload, nil) // otherwise it expires
+	if err != nil || present {
+		r.discard(context.WithoutCancel(ctx), upload, archive)
+		return explainUpload(err)
 	}
-	return explainUpload(err, tooLarge)
-}
-
-func (r *UploadREST) commit(ctx context.Context, upload *v1alpha1.SandboxSnapshot, archive snapshotapi.Archive) error {
-	// Others may have finished meanwhile, also with the same files.
-	present, err := r.isPresent(ctx, upload.Spec.AgentRuntimeUID, upload.Spec.Files)
-	if err != nil {
-		return err
+	upload.Status = v1alpha1.SandboxSnapshotStatus{
+		Phase: v1alpha1.SnapshotReady, Reason: v1alpha1.ReasonStored, Bytes: archive.Bytes, Hash: archive.SHA256,
+		ExpiresAt: keptUntil,
 	}
-	if present {
-		return r.snapshots.Remove(ctx, upload, nil)
-	}
-	limit, tooLarge, err := r.limit(ctx)
-	if err != nil {
-		return err
-	}
-	if archive.Bytes > limit {
-		return tooLarge
-	}
-	upload.Status.Phase = v1alpha1.SnapshotReady
-	upload.Status.Reason = v1alpha1.ReasonStored
-	upload.Status.Bytes = archive.Bytes
-	upload.Status.Hash = archive.SHA256
 	return r.snapshots.Replace(ctx, upload)
 }
 
-// limit returns how large an upload may be now, and the refusal of a larger one.
-func (r *UploadREST) limit(ctx context.Context) (_ int64, tooLarge, err error) {
-	used, err := r.snapshots.Bytes(ctx)
-	largest := min(snapshotapi.MaxUpload, r.Limits.MaxBytes)
-	if left := r.Limits.NamespaceBytes - used; left < largest {
-		return left, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the snapshots and uploads of a namespace may "+
-			"take %s (the server's --snapshot-namespace-size), and %s are left: delete snapshots, or copy fewer files",
-			units.FormatSize(r.Limits.NamespaceBytes), units.FormatSize(max(left, 0)))), err
-	}
-	return largest, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the files of a build may take %s: list those "+
-		"that it does not need in .dockerignore, or download them with RUN", units.FormatSize(largest))), err
+// discard deletes an upload. That takes a while, so it first frees what the store does not hold. If either write fails,
+// the upload expires.
+func (r *UploadREST) discard(ctx context.Context, upload *v1alpha1.SandboxSnapshot, stored snapshotapi.Archive) {
+	upload.Status.Bytes = stored.Bytes
+	_ = r.snapshots.Replace(ctx, upload)
+	_ = r.snapshots.Remove(ctx, upload, nil)
 }
 
-func explainUpload(err, tooLarge error) error {
+func explainUpload(err error) error {
 	switch snapshotapi.CauseOf(err) {
 	case "":
 		return err
-	case snapshotapi.TooLarge:
-		return tooLarge
+	case snapshotapi.TimedOut:
+		return refusal.New(v1alpha1.StatusReasonSnapshotsUnavailable, "",
+			"%v: copy fewer files, or raise the server's --snapshot-timeout", err)
 	case snapshotapi.RefusedByPod:
 		return apierrors.NewBadRequest("the body is empty: send a tar archive")
 	case snapshotapi.Busy:

@@ -25,7 +25,7 @@ import (
 // TestRevocation tries the table in docs/operate/access.md. The tests of pkg/gateway check the time that it takes.
 func TestRevocation(t *testing.T) {
 	t.Parallel()
-	ns := harness.NewNamespace(t)
+	ns := harness.NewNamespace(t, "--snapshots")
 	ns.Run(startEndlessServer)
 	api, valid := ns.API(), time.Now().Add(time.Hour)
 	account := func(name string, expiry time.Time) string {
@@ -44,6 +44,8 @@ func TestRevocation(t *testing.T) {
 		"a token that has expired":        openAll(t, ns, expired),
 		"a token that cannot be reviewed": openAll(t, ns, unreviewed),
 	}
+
+	ns.Run(`until [ $(kubectl get sbsnap -n $NS -o name | wc -l) = 6 ]; do sleep 0.1; done`) // the uploads for builds
 
 	api.Refuse(expired)
 	api.FailReviews(unreviewed)
@@ -116,9 +118,11 @@ func awaitEnds(t *testing.T, byCredential map[string]openConnections) {
 func openAll(t *testing.T, ns *harness.Namespace, credential string) openConnections {
 	t.Helper()
 	route, bearer := "/"+ns.Name+"/my-agent/shared", "Bearer "+credential
-	var granted, link struct{ Token, URL string }
+	var granted, link, files struct{ Token, URL string }
 	decode(t, request(t, "POST /api/acquire"+route, `{"issueToken": true}`, "Authorization", bearer), &granted)
 	decode(t, request(t, "POST /api/link"+route, `{"port": 3000}`, "Authorization", bearer), &link)
+	hash := `{"hash": "` + strings.Repeat("a", 64) + `"}`
+	decode(t, request(t, "POST /api/find-upload/"+ns.Name+"/my-agent", hash, "Authorization", bearer), &files)
 	address, err := url.Parse(link.URL)
 	require.NoError(t, err)
 	visit := func(token string, headers ...string) *http.Request {
@@ -136,6 +140,7 @@ func openAll(t *testing.T, ns *harness.Namespace, credential string) openConnect
 		"a terminal": follow(t, request(t, "POST /process.Process/Start", framed,
 			"X-Access-Token", granted.Token, "Content-Type", "application/connect+json"), "pid"),
 		"an upload":                          upload(t, request(t, "POST /files?path=upload", "", "X-Access-Token", granted.Token)),
+		"an upload for a build":              upload(t, request(t, "PUT /api/upload?token="+files.Token, "")),
 		"a preview by the sandbox's token":   follow(t, visit(granted.Token), "begun"),
 		"a WebSocket by the sandbox's token": follow(t, visit(granted.Token, upgrade...), "begun"),
 		"a preview by link":                  follow(t, visit(link.Token), "begun"),

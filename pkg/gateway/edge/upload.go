@@ -2,9 +2,11 @@ package edge
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -62,9 +64,31 @@ func (c *Callers) upload(w http.ResponseWriter, r *http.Request, g *core.Gateway
 	ctx, cancel := context.WithTimeout(core.WithToken(r.Context(), token), uploadTimeout)
 	defer cancel()
 	runtime := core.Runtime{Gateway: g, Route: core.Route{Namespace: grant.Namespace, Runtime: grant.Runtime}}
-	if err = runtime.Upload(ctx, grant.Files, io.NopCloser(r.Body)); err != nil {
-		_ = connection.SetReadDeadline(time.Now().Add(drainTimeout))
+	body := &uploadBody{body: r.Body, connection: connection}
+	if err = runtime.Upload(ctx, grant.Files, body); err != nil {
+		_ = body.Close()
 		_, _ = io.Copy(io.Discard, r.Body)
 	}
 	return err
+}
+
+// uploadBody is the body of an upload that is being passed on.
+type uploadBody struct {
+	body       io.Reader
+	connection *http.ResponseController
+	end        sync.Once
+}
+
+func (b *uploadBody) Read(into []byte) (int, error) {
+	n, err := b.body.Read(into)
+	if errors.Is(err, io.EOF) {
+		b.end.Do(func() {}) // from now on, a deadline would cancel the request
+	}
+	return n, err
+}
+
+// Close leaves drainTimeout for the rest. The transport returns the server's refusal only once its read has ended.
+func (b *uploadBody) Close() error {
+	b.end.Do(func() { _ = b.connection.SetReadDeadline(time.Now().Add(drainTimeout)) })
+	return nil
 }
