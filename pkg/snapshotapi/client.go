@@ -34,7 +34,7 @@ type Client struct {
 // Take returns once the archive is durable. It calls progress with the bytes that have arrived.
 func (c Client) Take(ctx context.Context, order Take, progress func(bytes int64)) (Archive, error) {
 	last, err := c.send(ctx, TakePath, order, progress)
-	return Archive{Bytes: last.Bytes, SHA256: last.SHA256}, err
+	return Archive{Bytes: last.Bytes, SHA256: last.SHA256, Omitted: last.Omitted}, err
 }
 
 // Restore returns once the pod has unpacked the whole archive. It calls progress with the bytes that were sent.

@@ -52,6 +52,8 @@ func (p Pod) URL(path string, query url.Values) string {
 type Archive struct {
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"`
+	// Omitted is the pod's OmittedTrailer. Only the Take that has fetched the archive returns it.
+	Omitted string `json:"-"`
 }
 
 // Take orders the store to fetch an archive from a pod. It stores all of it or nothing.
@@ -94,8 +96,9 @@ type Report struct {
 	Bytes int64  `json:"bytes,omitempty"`
 	Done  bool   `json:"done,omitempty"`
 	Error *Error `json:"error,omitempty"`
-	// SHA256 is set when a Take is done.
-	SHA256 string `json:"sha256,omitempty"`
+	// SHA256 and Omitted are set when a Take is done.
+	SHA256  string `json:"sha256,omitempty"`
+	Omitted string `json:"omitted,omitempty"`
 }
 
 // Cause is why an order has failed.
@@ -148,8 +151,9 @@ const ArchivePath = "/snapshot"
 // that it works while the store is down.
 //
 // After a GET of ArchivePath with SuspensionParameter, the sandbox's processes stay stopped and its calls wait, however
-// that GET ends. A DELETE lets them continue. A PUT stops the processes, serves downloads, and refuses all other calls
-// with the text of its body. Both answer 204, also if they come after a later suspension and so have no effect.
+// that GET ends. A DELETE lets them continue. A PUT stops the processes, serves the calls that read or remove files,
+// and refuses all others with the text of its body. Both answer 204, also if they come after a later suspension and so
+// have no effect.
 const SuspensionPath = "/suspension"
 
 // The query parameters of the tool server's routes.
@@ -170,4 +174,7 @@ const (
 	ResultComplete = "complete"
 	// ResultContinued means that the archive of a suspension may be out of date, so that it must be taken again.
 	ResultContinued = "a process has run while the snapshot was being taken"
+	// OmittedTrailer lists, for a person, the paths whose changes a complete archive lacks. It has the same limits as
+	// ResultTrailer, and is empty if there are none.
+	OmittedTrailer = "Omnia-Snapshot-Omitted"
 )

@@ -16,7 +16,7 @@ const templateFile = stateFolder + "/.sandbox-template"
 
 // notInSnapshots has the tool server's own files, among them the claim's variables. /dev is usually a mount anyway.
 // The settings of sudo and apt follow from the new sandbox's class and Connections, and not from the snapshot's.
-var notInSnapshots = []string{"/dev", stateFolder, savedOutputFolder, sudoersFile, aptSettingsOfImage}
+var notInSnapshots = []string{"/dev", stateFolder, sudoersFile, aptSettingsOfImage}
 
 // newSnapshots returns nil for a sandbox without snapshots.
 func (o Options) newSnapshots(template snapshot.Template) (*snapshot.Service, error) {

@@ -99,7 +99,7 @@ peer.sendall(peer.makefile("rb").readline().upper())'`})
 	} {
 		t.Run(name, func(t *testing.T) {
 			if *runsc != "" {
-				check(t, startGVisor(t))
+				check(t, startGVisor(t, gVisorContainer{}))
 			} else {
 				check(t, startContainer(t, limits{}))
 			}

@@ -28,6 +28,10 @@ type pod struct {
 	t           *testing.T
 	uid         int
 	shm, volume string
+	// build continues snapshotImage.
+	build string
+	// server is the tool server of the latest container.
+	server *os.Process
 }
 
 func newPod(t *testing.T, uid int) *pod {
@@ -43,25 +47,40 @@ func (p *pod) start(flags ...string) caller {
 			case $dir in dev | etc | proc) continue ;; esac
 			if [ -d $dir -a ! -L $dir ]; then mount --bind -o ro /$dir $dir; fi
 		done
-		mkdir data memory; mount -t tmpfs tmpfs memory
+		mkdir data memory; mount -t tmpfs tmpfs memory; touch ../hosts etc/hosts; mount --bind ../hosts etc/hosts
 		mount --bind ` + p.volume + ` data; mount --bind ` + p.shm + ` dev/shm`
 	flags = append(flags, "--snapshots=uid", "--snapshot-volume=/data", "--workdir=/app")
-	return startFullRoot(p.t, image{build: snapshotImage, mounts: mounts, uid: p.uid}, flags...).as("")
+	started := startFullRoot(p.t, image{build: snapshotImage + "\n" + p.build, mounts: mounts, uid: p.uid}, flags...)
+	p.server = started.server
+	return started.as("")
+}
+
+// attempt is an archive with its trailers.
+type attempt struct{ archive, result, omitted string }
+
+func (c caller) trySnapshot(query string) attempt {
+	c.t.Helper()
+	response := c.open("GET "+archiveURL+query, "", nil)
+	archive, err := io.ReadAll(response.Body)
+	require.NoError(c.t, err)
+	return attempt{
+		archive: string(archive),
+		result:  response.Trailer.Get(snapshotapi.ResultTrailer),
+		omitted: response.Trailer.Get(snapshotapi.OmittedTrailer),
+	}
 }
 
 func (c caller) takeSnapshot() string {
 	c.t.Helper()
-	response := c.open("GET "+archiveURL, "", nil)
-	archive, err := io.ReadAll(response.Body)
-	require.NoError(c.t, err)
-	require.Equal(c.t, snapshotapi.ResultComplete, response.Trailer.Get(snapshotapi.ResultTrailer))
-	return string(archive)
+	taken := c.trySnapshot("")
+	require.Equal(c.t, snapshotapi.ResultComplete, taken.result)
+	return taken.archive
 }
 
 func TestSnapshot_AForkHasTheFiles_AlsoAfterARestart(t *testing.T) {
 	const changes = `echo new >edited; rm -r gone; mv tree moved; ln same link; ln -s edited symlink; mkfifo fifo
 		mkdir -p cache/module; echo text >cache/module/file; chmod -R a-w cache; echo first >/data/file
-		echo temporary >/tmp/file; mkdir /tmp/sandbox-output; touch /memory/file /dev/shm/file`
+		echo temporary >/tmp/file; touch /memory/file /dev/shm/file`
 	for name, c := range map[string]struct {
 		uid     int
 		changes string
@@ -83,7 +102,7 @@ func TestSnapshot_AForkHasTheFiles_AlsoAfterARestart(t *testing.T) {
 			fork.mustRequest("PUT "+archiveURL+"&snapshot=a", archive)
 			assert.Equal(t, want, fork.sh(listFiles))
 			assert.Equal(t, "temporary", fork.sh("cat /tmp/file; echo -n $SECRET"))
-			fork.sh("! test -e /memory/file -o -e /dev/shm/file -o -e /tmp/sandbox-output")
+			fork.sh("! test -e /memory/file -o -e /dev/shm/file")
 
 			second := newPod(t, c.uid).start("--await-snapshot")
 			second.mustRequest("PUT "+archiveURL+"&snapshot=b", fork.takeSnapshot())
@@ -116,4 +135,29 @@ func TestSnapshot_ADaemonKeepsWriting_TheArchiveHasOneMoment(t *testing.T) {
 	fork.mustRequest("PUT "+archiveURL+"&snapshot=a", source.takeSnapshot())
 	assert.Contains(t, []string{"0", "1"}, fork.sh("echo $(($(wc -c <a) - $(wc -c <c)))"))
 	source.eventually("test $(wc -c <a) -gt " + fork.sh("wc -c <a"))
+}
+
+func TestSnapshot_KeepsSavedOutput_WhichStillCountsAgainstItsLimit(t *testing.T) {
+	flags := []string{"--max-output-bytes=1000", "--max-saved-bytes=200000"}
+	for _, uid := range []int{0, 1001} {
+		source := newPod(t, uid).start(flags...)
+		source.run("seq 10000")
+		fork := newPod(t, uid).start(flags...)
+		fork.mustRequest("PUT "+archiveURL+"&snapshot=a", source.takeSnapshot())
+		assert.Equal(t, "10000", fork.sh("tail -n1 /tmp/sandbox-output/*"))
+		for range 4 {
+			fork.run("seq 9999")
+		}
+		assert.Equal(t, "9999", fork.sh("tail -qn1 /tmp/sandbox-output/* | sort -u"))
+	}
+}
+
+func TestSnapshot_NamesThePathsWhoseChangesItLacks(t *testing.T) {
+	source := newPod(t, 0).start()
+	source.mustRequest("PUT /variables", `{"SECRET": "sealed"}`)
+	source.sh("touch /tmp/file /data/file")
+	assert.Empty(t, source.trySnapshot("").omitted)
+
+	source.sh("touch /memory/file /dev/shm/file; echo '127.0.0.1 db' >>/etc/hosts")
+	assert.Equal(t, `"/dev/shm", "/etc/hosts", "/memory"`, source.trySnapshot("").omitted)
 }

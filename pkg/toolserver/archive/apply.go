@@ -85,7 +85,7 @@ func (t *Tree) applyAll(entries *tar.Reader, options ApplyOptions) error {
 		return err
 	}
 	a := &applier{options: options, buffer: make([]byte, bufferSize)}
-	a.open = []*openDirectory{{handle: itself(root), fd: root, areas: areas}}
+	a.open = []*openDirectory{{handle: itself(root), fd: root, areas: areas, relock: func() {}}}
 	defer a.close()
 	for {
 		header, err := entries.Next()
@@ -119,11 +119,17 @@ type openDirectory struct {
 	metadata *metadata
 	// surplus has the names in a volume's directory that the archive has not mentioned so far.
 	surplus map[string]bool
+	relock  func()
+}
+
+func (d *openDirectory) close() {
+	d.relock()
+	closeDirectory(d.fd)
 }
 
 func (a *applier) close() {
 	for _, dir := range a.open {
-		closeDirectory(dir.fd)
+		dir.close()
 	}
 }
 
@@ -167,7 +173,7 @@ func (a *applier) applyAt(names []string, header *tar.Header, content io.Reader)
 	to := destination{handle: handle{dir: parent.fd, name: name}, areas: parent.areas.child(name), metadata: m}
 	switch header.Typeflag {
 	case typeRemoved:
-		return to.remove(to.areas)
+		return to.clear()
 	case tar.TypeDir:
 		return a.applyDirectory(to, where)
 	case tar.TypeReg, typeSparse:
@@ -210,6 +216,7 @@ func (a *applier) enter(name string) error {
 		return err
 	}
 	dir := &openDirectory{handle: h, fd: fd, at: parent.at.child(name), areas: parent.areas.child(name)}
+	dir.relock = h.unlock() // one that leads to a volume already has its final mode
 	a.open = append(a.open, dir)
 	return nil
 }
@@ -247,7 +254,7 @@ func (a *applier) leaveUntil(count int) error {
 		if err := dir.finish(); err != nil {
 			return failedAt(dir.at, err)
 		}
-		closeDirectory(dir.fd)
+		dir.close()
 		a.open = a.open[:len(a.open)-1]
 	}
 	return nil

@@ -117,6 +117,20 @@ func TestRestore_WithoutCapabilities_WorksAmongTheFilesOfRoot(t *testing.T) {
 		fork.sh("stat -c '%n %u %a' tmp volume/cwd work/shared work/moved"))
 }
 
+func TestRestore_WithoutCapabilities_ADirectoryOfRootWasRenamed_FreesItsName(t *testing.T) {
+	const image = "mkdir -m 777 work; mkdir work/{a,b,c}; touch work/{a,b,c}/file"
+	roots := []string{buildImage(t, image), buildImage(t, image), buildImage(t, image)}
+	becomeUser(t)
+	source := startAt(t, roots[0])
+	source.sh("cd work; mv a x; mv b y; mv c z; mkdir b; touch b/new c")
+	for _, root := range roots[1:] {
+		fork := startAt(t, root)
+		fork.restore(source.take())
+		assert.Equal(t, source.sh("ls -RF work"), fork.sh("ls -RF work"))
+		source = fork
+	}
+}
+
 func TestRestore_WithoutCapabilities_AnACLForbidsWriting_KeepsTheAttributes(t *testing.T) {
 	parent := newFolder(t)
 	becomeUser(t)
@@ -135,15 +149,13 @@ func TestRestore_WithoutCapabilities_AnACLForbidsWriting_KeepsTheAttributes(t *t
 
 func TestWrite_AFileCannotBeKept_FailsByItsName(t *testing.T) {
 	for name, c := range map[string]struct{ change, want string }{
-		"unreadable file":      {`install -m 0 /dev/null $'volume/a\nb'`, `"/volume/a\nb": the sandbox's user may not`},
-		"unreadable directory": {"mkdir -m 300 volume/ü", `"/volume/\u00fc": the sandbox's user may not read`},
+		"root's file":      {`install -m 0 /dev/null $'volume/a\nb'`, `"/volume/a\nb": the sandbox's user may not`},
+		"root's directory": {"mkdir -m 300 volume/ü", `"/volume/\u00fc": the sandbox's user may not read`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			source := start(t, "")
-			if os.Getuid() == 0 {
-				becomeUser(t)
-			}
 			source.sh(c.change)
+			becomeUser(t)
 			var part bytes.Buffer
 			assert.ErrorContains(t, source.baseline.Write(t.Context(), &part), c.want)
 			assert.ErrorIs(t, source.tree.Apply(&part, ApplyOptions{}), ErrIncomplete)

@@ -89,6 +89,8 @@ type Baseline struct {
 	tree *Tree
 	root listed
 	size atomic.Int64
+	// excluded has the stamps of the paths that no archive has. A pointer keeps the struct comparable.
+	excluded *map[string]stamp
 }
 
 // Size returns about how many bytes of memory the Baseline takes.
@@ -116,6 +118,7 @@ func (t *Tree) List() (*Baseline, error) {
 	if err := errors.Join(err, l.group.Wait()); err != nil {
 		return nil, err
 	}
+	l.baseline.excluded = new(stampExcluded(root, areas))
 	awaitFileClock(start)
 	return l.baseline, nil
 }

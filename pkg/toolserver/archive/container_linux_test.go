@@ -48,6 +48,13 @@ func becomeUser(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, errors.Join(syscall.Seteuid(0), syscall.Setegid(0))) })
 }
 
+// regainRoot undoes becomeUser, if that is in effect, until its result is called.
+func regainRoot(t *testing.T) (giveUp func()) {
+	user := os.Geteuid()
+	require.NoError(t, syscall.Seteuid(os.Getuid()))
+	return func() { require.NoError(t, syscall.Seteuid(user)) }
+}
+
 // buildImage runs a script in a new root folder, which has an empty volume.
 func buildImage(t *testing.T, script string) (root string) {
 	root = newFolder(t)
@@ -58,14 +65,15 @@ func buildImage(t *testing.T, script string) (root string) {
 
 // resetTimes makes two builds of an image equal.
 func resetTimes(t *testing.T, root string) {
+	defer regainRoot(t)()
 	at := unix.NsecToTimespec(1e18)
 	require.NoError(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, _ error) error {
 		return unix.UtimesNanoAt(unix.AT_FDCWD, path, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
 	}))
 }
 
-func startAt(t *testing.T, root string) *container {
-	tree, err := NewTree(root, []string{volume}, []string{ignored})
+func startAt(t *testing.T, root string, moreVolumes ...string) *container {
+	tree, err := NewTree(root, append(moreVolumes, volume), []string{ignored})
 	require.NoError(t, err)
 	baseline, err := tree.List()
 	require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 
 // describe returns a line for each file of a tree, except for sockets. It shares no code with the package.
 func describe(t *testing.T, root string) map[string]string {
+	defer regainRoot(t)()
 	d := &describer{t: t, lines: map[string]string{}, firstNames: map[uint64]string{}}
 	d.add(root, "/")
 	return d.lines

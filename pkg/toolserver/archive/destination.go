@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"strconv"
 
@@ -25,10 +26,21 @@ func (d destination) replace(create func() error) error {
 	if !errors.Is(err, unix.EEXIST) {
 		return err
 	}
-	if err := d.remove(d.areas); err != nil {
+	if err := d.clear(); err != nil {
 		return err
 	}
 	return create()
+}
+
+// clear frees the name. Another user's directory that cannot be emptied is renamed, as it must have been in the source.
+// It gets the name of an unfinished upload, which later archives leave out.
+func (d destination) clear() error {
+	err := d.remove(d.areas)
+	if errors.Is(err, fs.ErrPermission) && d.areas == nil &&
+		unix.Renameat(d.dir, d.name, d.dir, fmt.Sprint(".sandbox-tools-", rand.Uint32())) == nil {
+		return nil
+	}
+	return err
 }
 
 // create is replace for a file without content.
@@ -45,7 +57,9 @@ func (d destination) makeDirectory() (existed bool, _ error) {
 	existed = err == nil && s.isDirectory()
 	// Without capabilities, the only way to become a directory's owner is to make it anew, as the source has done.
 	if existed && !s.isOwn() && d.metadata.uid == os.Geteuid() && !d.areas.isMount() {
-		existed = d.removeEmptyDirectory() != nil
+		// The source cannot have emptied one that it may not write, so it has renamed it.
+		renamed := d.areas == nil && errors.Is(unix.Faccessat(d.dir, d.name, unix.W_OK, unix.AT_EACCESS), unix.EACCES)
+		existed = !renamed && d.removeEmptyDirectory() != nil
 	}
 	if !existed {
 		if err := d.replace(func() error { return unix.Mkdirat(d.dir, d.name, 0o700) }); err != nil {
@@ -115,11 +129,11 @@ func (d destination) link(root int, path string) error {
 	if len(names) == 0 {
 		return errors.New("the archive links it to the root directory")
 	}
-	target, err := resolve(root, names)
+	target, release, err := resolve(root, names)
 	if err != nil {
 		return fmt.Errorf("finding the file to which it is linked: %w", err)
 	}
-	defer closeDirectory(target.dir)
+	defer release()
 	s, err := target.stat()
 	if err != nil {
 		return fmt.Errorf("finding the file to which it is linked: %w", err)
@@ -131,7 +145,9 @@ func (d destination) link(root int, path string) error {
 	if s.kind() != unix.S_IFREG || !errors.Is(err, fs.ErrPermission) && !errors.Is(err, unix.EXDEV) {
 		return err
 	}
+	relock := target.unlock()
 	original, err := target.openFile(unix.O_RDONLY)
+	relock()
 	if err != nil {
 		return err
 	}

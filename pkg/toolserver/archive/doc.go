@@ -38,18 +38,24 @@
 // ctime and mode. A path has changed if that hash differs. A restore comes after this listing, so the snapshot of a
 // restored sandbox is complete by itself.
 //
-// An archive leaves out:
-//   - sockets and /dev
-//   - mounts, except those named by --snapshot-volume and those that containerd makes for a Dockerfile's VOLUME
-//   - /tmp/sandbox-output, unfinished uploads, and the tool server's settings for sudo and apt
-//   - directories of the image that the user could not read at startup and still cannot
+// Without full root, a mode binds the file's owner too. The package therefore gives the owner permission for as long as
+// it reads the file or directory, and then restores the mode.
 //
-// A snapshot fails if a changed file cannot be read, or if a device is new or has changed. A restore fails if an entry
+// An archive leaves out sockets, unfinished uploads, /proc, /sys, /dev and /.omnia. It also leaves out the following,
+// which Take reports if they may have changes:
+//   - mounts, except those named by --snapshot-volume, those that containerd makes for a Dockerfile's VOLUME, and
+//     gVisor's own /tmp
+//   - /dev/shm, and the tool server's settings for sudo and apt
+//   - other users' directories of the image that the user cannot list
+//   - in a suspension, other users' changed files that the user cannot read, and may be unable to remove
+//
+// Any other snapshot fails at such a file, and all fail if a device is new or has changed. A restore fails if an entry
 // is at a path where the new sandbox has one of the mounts that are left out. These errors name the path.
 //
 // Without full root, the following are not restored:
 //   - the modification time of another user's file or directory
 //   - the owner, setuid bit and capabilities of another user's file that was moved
+//   - the removal of another user's directory that was renamed: it stays under the hidden name .sandbox-tools-NUMBER
 //   - a hard link that the user may not create, which becomes a copy
 //
 // # Taking and restoring

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"strconv"
 
@@ -25,11 +26,16 @@ func newEntryWriter(ctx context.Context, out io.Writer, links *links) *entryWrit
 }
 
 func (w *entryWriter) writeFile(h handle, at *location, s *status) error {
+	target := w.links.target(s)
+	// A link shares its target's attributes. Unlocking it would change the stamp of a target in the image.
+	if target == nil && s.permissions()&unix.S_IRUSR == 0 {
+		defer h.unlock()()
+	}
 	m, err := h.readMetadata(s)
-	if err != nil {
+	if err != nil && (target == nil || !errors.Is(err, fs.ErrPermission)) {
 		return err
 	}
-	if target := w.links.target(s); target != nil {
+	if target != nil {
 		header := newHeader(tar.TypeLink, at, m)
 		header.Linkname = target.path()
 		return w.tar.WriteHeader(header)

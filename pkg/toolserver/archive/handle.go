@@ -23,20 +23,35 @@ func (t *Tree) openRoot() (int, error) {
 	return handle{dir: unix.AT_FDCWD, name: t.root}.open(openForSearch)
 }
 
-// resolve returns the handle of a path below a directory. The caller closes the handle's directory.
-func resolve(dir int, names []string) (handle, error) {
+// resolve returns the handle of a path below a directory. It stays usable until release is called.
+func resolve(dir int, names []string) (_ handle, release func(), _ error) {
 	h := itself(dir)
-	for i, name := range names {
+	release = func() {}
+	for _, name := range names {
+		relock := h.unlock()
 		next, err := h.open(openForSearch)
-		if i > 0 {
-			closeDirectory(h.dir)
-		}
+		release()
 		if err != nil {
-			return handle{}, err
+			relock()
+			return handle{}, nil, err
 		}
 		h = handle{dir: next, name: name}
+		release = func() {
+			closeDirectory(next)
+			relock()
+		}
 	}
-	return h, nil
+	return h, release, nil
+}
+
+// statBelow returns the status of a path below a directory.
+func statBelow(dir int, names []string) (status, error) {
+	h, release, err := resolve(dir, names)
+	if err != nil {
+		return status{}, err
+	}
+	defer release()
+	return h.stat()
 }
 
 func closeDirectory(dir int) { _ = unix.Close(dir) } // nothing can be lost
@@ -83,18 +98,22 @@ func (h handle) readLink() (string, error) {
 
 // contents is an open directory with its sorted names.
 type contents struct {
-	file  *os.File
-	fd    int
-	names []string
+	file   *os.File
+	fd     int
+	names  []string
+	relock func()
 }
 
-// readDirectory also fails for a directory that may be read but not searched. The caller closes the result.
+// readDirectory unlocks a directory until the caller closes the result. It also fails for another user's directory that
+// may be read but not searched.
 func (h handle) readDirectory() (*contents, error) {
+	relock := h.unlock()
 	file, err := h.openFile(unix.O_RDONLY | unix.O_DIRECTORY)
 	if err != nil {
+		relock()
 		return nil, err
 	}
-	c := &contents{file: file, fd: int(file.Fd())}
+	c := &contents{file: file, fd: int(file.Fd()), relock: relock}
 	if _, err = itself(c.fd).stat(); err == nil {
 		c.names, err = file.Readdirnames(0)
 	}
@@ -106,7 +125,10 @@ func (h handle) readDirectory() (*contents, error) {
 	return c, nil
 }
 
-func (c *contents) close() { _ = c.file.Close() } // nothing can be lost
+func (c *contents) close() {
+	c.relock()
+	_ = c.file.Close() // nothing can be lost
+}
 
 // allowOwner adds permissions for the owner to one's own file. Without capabilities, its mode applies to the owner too.
 func (h handle) allowOwner(s *status, permissions uint32) {

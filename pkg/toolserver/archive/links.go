@@ -80,12 +80,7 @@ func (l *links) unchangedName(wanted stamp) *location {
 	files := l.ofImage()
 	i, _ := slices.BinarySearchFunc(files, wanted, func(f imageFile, s stamp) int { return cmp.Compare(f.stamp, s) })
 	for ; i < len(files) && files[i].stamp == wanted; i++ {
-		h, err := resolve(l.root, files[i].at.names())
-		if err != nil {
-			continue
-		}
-		s, err := h.stat()
-		closeDirectory(h.dir)
+		s, err := statBelow(l.root, files[i].at.names())
 		if err == nil && stampOf(&s) == wanted {
 			return &files[i].at
 		}

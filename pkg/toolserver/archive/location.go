@@ -64,14 +64,16 @@ func failedAt(at *location, err error) error {
 	return &fileError{names: at.names(), err: err}
 }
 
-// Error shortens the path, so that the cause fits into snapshotapi.ResultTrailer even if every byte needs an escape.
-func (e *fileError) Error() string {
+func (e *fileError) Error() string { return fmt.Sprintf("%s: %v", quotePath(e.names), e.err) }
+
+func (e *fileError) Unwrap() error { return e.err }
+
+// quotePath shortens a path, so that it fits into a trailer with its cause even if every byte needs an escape.
+func quotePath(names []string) string {
 	const kept = 100
-	path := "/" + strings.Join(e.names, "/")
+	path := "/" + strings.Join(names, "/")
 	if len(path) > 2*kept {
 		path = path[:kept] + "..." + path[len(path)-kept:]
 	}
-	return fmt.Sprintf("%+q: %v", path, e.err)
+	return fmt.Sprintf("%+q", path)
 }
-
-func (e *fileError) Unwrap() error { return e.err }

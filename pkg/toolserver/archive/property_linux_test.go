@@ -131,7 +131,13 @@ var changes = map[string]func(c *changer) error{
 		err = writeAt(path, c.bytes(int(info.Size())), 0)
 		return errors.Join(err, os.Chtimes(path, info.ModTime(), info.ModTime()))
 	},
-	"chmod": func(c *changer) error { return unix.Chmod(c.fileOrDirectory(), c.random.Uint32N(0o10000)|0o500) },
+	"chmod": func(c *changer) error {
+		path, mode := c.fileOrDirectory(), c.random.Uint32N(0o10000)
+		if path == c.root || os.Getuid() != 0 { // only root can describe a tree with any modes
+			mode |= 0o500
+		}
+		return unix.Chmod(path, mode)
+	},
 	"chown": func(c *changer) error { return os.Lchown(pick(c, c.all), c.random.IntN(3), 3_000_000*c.random.IntN(2)) },
 	"touch": func(c *changer) error {
 		at := unix.NsecToTimespec(c.random.Int64N(5e18) - 1e18)
@@ -216,7 +222,7 @@ func (c *changer) newPath() string {
 		if c.random.IntN(4) == 0 {
 			path = fmt.Sprint(filepath.Dir(path), "/", c.random.IntN(1000))
 		}
-		if !slices.Contains(c.all, path) {
+		if _, err := os.Lstat(path); err != nil {
 			return path
 		}
 	}

@@ -31,9 +31,11 @@ func NewTree(root string, volumes, ignored []string) (*Tree, error) {
 		// The container runtime has followed the image's links to the mount point.
 		resolved, err := filepath.EvalSymlinks(filepath.Join(root, volume))
 		if errors.Is(err, fs.ErrPermission) {
-			continue // no command can reach it either
-		}
-		if err != nil {
+			resolved = filepath.Join(root, volume)
+			if !t.canUnlock(resolved) {
+				continue // no command can reach it either
+			}
+		} else if err != nil {
 			return nil, err
 		}
 		names, isBelow := t.namesOf(resolved)
@@ -50,6 +52,18 @@ func NewTree(root string, volumes, ignored []string) (*Tree, error) {
 		}
 	}
 	return t, nil
+}
+
+// canUnlock reports whether only this user's own modes keep it from a path.
+func (t *Tree) canUnlock(path string) bool {
+	root, err := t.openRoot()
+	if err != nil {
+		return false
+	}
+	defer closeDirectory(root)
+	names, _ := t.namesOf(path)
+	_, err = statBelow(root, names)
+	return err == nil
 }
 
 // namesOf splits the part of a clean path that follows the root.
@@ -105,7 +119,11 @@ var octalEscape = regexp.MustCompile(`\\[0-3][0-7][0-7]`)
 // purposes: it begins as a copy of the image's files, and is lost with its container.
 var imageVolume = regexp.MustCompile(`/containers/[0-9a-f]{64}/volumes/[0-9a-f]{64}$`)
 
-// mountPoints parses the format of proc_pid_mountinfo(5), and leaves out the image's volumes.
+// gVisorTmp matches the line of the mount that gVisor adds if the image's /tmp is empty and has no volume. It is a part
+// of the image for the same reasons. Linux writes a mode without the leading zero.
+var gVisorTmp = regexp.MustCompile(` /tmp .* - tmpfs none \S*\bmode=01777\b`)
+
+// mountPoints parses the format of proc_pid_mountinfo(5), and leaves out the mounts that are a part of the image.
 func mountPoints(table string) (paths []string) {
 	const sourceColumn, column = 3, 4
 	unescape := func(escape string) string {
@@ -113,7 +131,8 @@ func mountPoints(table string) (paths []string) {
 		return string([]byte{byte(code)})
 	}
 	for line := range strings.Lines(table) {
-		if fields := strings.Split(line, " "); len(fields) > column && !imageVolume.MatchString(fields[sourceColumn]) {
+		fields := strings.Split(line, " ")
+		if len(fields) > column && !imageVolume.MatchString(fields[sourceColumn]) && !gVisorTmp.MatchString(line) {
 			paths = append(paths, octalEscape.ReplaceAllStringFunc(fields[column], unescape))
 		}
 	}

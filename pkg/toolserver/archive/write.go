@@ -15,12 +15,33 @@ import (
 
 var (
 	errDevice     = errors.New("a snapshot cannot keep a device: remove it")
-	errUnreadable = errors.New("the sandbox's user may not read it: change its mode, or remove it")
+	errUnreadable = errors.New("the sandbox's user may not read it, and cannot change its mode: " +
+		"remove it, or move it back to where the image has it")
 )
 
-// Write writes an archive of the volumes, and of all that differs from the Baseline. After an error, the output lacks
-// its end, so that Apply refuses it.
+// TakeOptions are the choices of Take.
+type TakeOptions struct {
+	// OmitUnreadable leaves out other users' files that this one may not read. Otherwise they are an error.
+	OmitUnreadable bool
+}
+
+// Take writes an archive of the volumes, and of all that differs from the Baseline. After an error, the output lacks
+// its end, so that Apply refuses it. omitted is the text of snapshotapi.OmittedTrailer.
+func (b *Baseline) Take(ctx context.Context, out io.Writer, options TakeOptions) (omitted string, _ error) {
+	w := &walker{ctx: ctx, options: options}
+	if err := w.write(b, out); err != nil {
+		return "", err
+	}
+	return w.omitted.String(), nil
+}
+
+// Write is Take with the default options, for a caller that does not report what was omitted.
 func (b *Baseline) Write(ctx context.Context, out io.Writer) error {
+	_, err := b.Take(ctx, out, TakeOptions{})
+	return err
+}
+
+func (w *walker) write(b *Baseline, out io.Writer) error {
 	areas, err := b.tree.readLayout()
 	if err != nil {
 		return err
@@ -36,7 +57,12 @@ func (b *Baseline) Write(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	defer compressor.Reset(io.Discard) // this waits for its goroutines, which may be writing
-	w := &walker{ctx: ctx, entries: newEntryWriter(ctx, compressor, newLinks(root, b.root.listing))}
+	for _, at := range areas.excluded(nil) {
+		if mayHaveChanges(root, at, (*b.excluded)[at.path()]) {
+			w.omitted.add(at)
+		}
+	}
+	w.entries = newEntryWriter(w.ctx, compressor, newLinks(root, b.root.listing))
 	if err := w.entries.tar.WriteHeader(globalHeader(b.Template)); err != nil {
 		return err
 	}
@@ -57,7 +83,9 @@ func (b *Baseline) Write(ctx context.Context, out io.Writer) error {
 // walker compares the files with a Baseline.
 type walker struct {
 	ctx     context.Context
+	options TakeOptions
 	entries *entryWriter
+	omitted omissions
 	// pending are the directories above the current file that are not in the archive yet.
 	pending []pendingDirectory
 }
@@ -70,11 +98,11 @@ type pendingDirectory struct {
 
 func (w *walker) visitVolume(root int, names []string, areas *layout) error {
 	at := locationOf(names)
-	h, err := resolve(root, names)
+	h, release, err := resolve(root, names)
 	if err != nil {
 		return failedAt(at, err)
 	}
-	defer closeDirectory(h.dir)
+	defer release()
 	for _, name := range names {
 		areas = areas.child(name)
 	}
@@ -89,6 +117,9 @@ func (w *walker) visit(h handle, at *location, areas *layout, old listed) error 
 	case fromBelow:
 	case errors.Is(err, fs.ErrNotExist):
 		err = w.remove(at, old)
+	case errors.Is(err, fs.ErrPermission) && w.options.OmitUnreadable:
+		w.omitted.add(at)
+		return nil
 	case errors.Is(err, fs.ErrPermission):
 		err = errUnreadable
 	}
@@ -117,6 +148,9 @@ func (w *walker) compareDirectory(h handle, at *location, areas *layout, old lis
 	wasInaccessible := old.listing != nil && old.listing.inaccessible
 	dir, err := h.readDirectory()
 	if wasInaccessible && errors.Is(err, fs.ErrPermission) {
+		if h.mayHideChanges() {
+			w.omitted.add(at)
+		}
 		return nil
 	}
 	if err != nil {

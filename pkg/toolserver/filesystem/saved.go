@@ -24,6 +24,7 @@ type SavedOutputs struct {
 	// owner is the only user who can read them. It is nil in a sandbox that has no other.
 	owner *users.User
 
+	counted  sync.Once
 	mu       sync.Mutex
 	used     int64
 	finished []savedFile // oldest first
@@ -34,20 +35,23 @@ type savedFile struct {
 	size int64
 }
 
-// NewSavedOutputs counts the files that are left from before a restart of the container.
+// NewSavedOutputs does not touch the folder until the first output is saved.
 func NewSavedOutputs(folder string, limit int64, owner *users.User) *SavedOutputs {
-	s := &SavedOutputs{folder: folder, limit: limit, owner: owner}
-	if owner != nil && !s.hasPrivateFolder() {
-		return s
+	return &SavedOutputs{folder: folder, limit: limit, owner: owner}
+}
+
+// countEarlier counts the files that are from a snapshot, or from before a restart of the container.
+func (s *SavedOutputs) countEarlier() {
+	if s.owner != nil && !s.hasPrivateFolder() {
+		return
 	}
-	entries, _ := os.ReadDir(folder) // usually there is no such folder
+	entries, _ := os.ReadDir(s.folder) // usually there is no such folder
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil {
 			s.used += info.Size()
-			s.finished = append(s.finished, savedFile{filepath.Join(folder, entry.Name()), info.Size()})
+			s.finished = append(s.finished, savedFile{filepath.Join(s.folder, entry.Name()), info.Size()})
 		}
 	}
-	return s
 }
 
 func (s *SavedOutputs) hasPrivateFolder() bool {
@@ -57,6 +61,7 @@ func (s *SavedOutputs) hasPrivateFolder() bool {
 
 // create makes a new file. Any user can take the folder's name in /tmp, so whatever else has it is removed first.
 func (s *SavedOutputs) create(pattern string) (*os.File, error) {
+	s.counted.Do(s.countEarlier)
 	if s.owner == nil {
 		if err := os.MkdirAll(s.folder, 0o755); err != nil {
 			return nil, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/archive"
 )
 
 func (s *Service) take(w http.ResponseWriter, r *http.Request) {
@@ -36,33 +37,37 @@ func (s *Service) take(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.finish()
 	w.Header().Set("Content-Type", "application/zstd")
-	w.Header().Set("Trailer", snapshotapi.ResultTrailer)
+	w.Header().Set("Trailer", snapshotapi.ResultTrailer+", "+snapshotapi.OmittedTrailer)
 	out := &pacedWriter{writer: w, timeout: s.config.StallTimeout}
 	w.WriteHeader(http.StatusOK)
 	_ = http.NewResponseController(w).Flush() // a later write fails too
 	result := snapshotapi.ResultComplete
-	if err := s.writeFrozen(r.Context(), out); err != nil {
+	// A suspension must not cost all files because of some that the user can neither read nor remove.
+	omitted, err := s.writeFrozen(r.Context(), out, archive.TakeOptions{OmitUnreadable: id != 0})
+	if err != nil {
 		result = printable(err)
 	} else if id != 0 && s.stopped.processes.Continued() {
 		result = snapshotapi.ResultContinued
 	}
 	out.extendDeadline()
 	w.Header().Set(snapshotapi.ResultTrailer, result)
+	w.Header().Set(snapshotapi.OmittedTrailer, omitted)
 }
 
 // writeFrozen writes the archive while neither a process nor an earlier request changes the files.
-func (s *Service) writeFrozen(ctx context.Context, out io.Writer) error {
+func (s *Service) writeFrozen(ctx context.Context, out io.Writer,
+	options archive.TakeOptions) (omitted string, _ error) {
 	if s.listErr != nil {
-		return fmt.Errorf("listing the image's files: %w", s.listErr)
+		return "", fmt.Errorf("listing the image's files: %w", s.listErr)
 	}
 	if err := s.stopped.freeze(); err != nil {
-		return err
+		return "", err
 	}
 	s.stopped.pauseFiles()
 	if s.config.Template != nil {
 		s.baseline.Template = s.config.Template.Encoded()
 	}
-	return s.baseline.Write(ctx, out)
+	return s.baseline.Take(ctx, out, options)
 }
 
 // pacedWriter fails when its reader stalls, so that the processes do not stay stopped.
