@@ -27,7 +27,7 @@ func Saving(claim *v1alpha1.SandboxClaim) bool {
 	return claim.Status.Suspension != nil && claim.Status.Suspension.AttemptAt != nil
 }
 
-// Overdue reports whether a claim's due suspension has failed, so that its sandbox only serves downloads.
+// Overdue reports whether a claim's due suspension has failed, so that its sandbox only lets files be read or removed.
 func Overdue(claim *v1alpha1.SandboxClaim) bool {
 	return claim.Status.Suspension != nil && claim.Status.Suspension.Deadline != nil
 }
@@ -196,7 +196,8 @@ func (f SuspensionFacts) fail(claim *v1alpha1.SandboxClaim, reason, cause string
 		}
 		suspension.AttemptAt = after(min(minRetryDelay<<min(suspension.Failures-1, 10), maxRetryDelay, left))
 		outcome = fmt.Sprintf("The sandbox was idle or has reached its endAt, so it runs no more commands. Download the "+
-			"files that you need: it ends at %s unless a retry succeeds", suspension.Deadline.UTC().Format(time.RFC3339))
+			"files that you need, and remove any that are the cause with files.remove or the tool remove_file: "+
+			"it ends at %s unless a retry succeeds", suspension.Deadline.UTC().Format(time.RFC3339))
 	}
 	message := fmt.Sprintf("the suspension has failed. %s. The cause (%s): %s", outcome, reason, cause)
 	setWarning(claim, v1alpha1.ConditionSuspensionFailed, reason, message, f.Now)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
@@ -68,13 +69,16 @@ type call struct {
 	ending func() bool
 }
 
+// toolsWhileOverdue still work after a due suspension has failed.
+var toolsWhileOverdue = []string{"read_file", "list_files", "remove_file"}
+
 // toolFunc is what a tool does.
 type toolFunc[In, Out any] = func(context.Context, call, In) (Out, error)
 
 // tool makes a handler of run. Its context ends with the HTTP request, which the SDK arranges for the newest revision only.
 func tool[In, Out any](serving context.Context, s *server, run toolFunc[In, Out]) mcp.ToolHandlerFor[In, Out] {
 	return func(ctx context.Context, req *mcp.CallToolRequest, in In) (_ *mcp.CallToolResult, out Out, err error) {
-		if s.snapshots != nil && req.Params.Name != "read_file" && req.Params.Name != "list_files" {
+		if s.snapshots != nil && !slices.Contains(toolsWhileOverdue, req.Params.Name) {
 			if err := s.snapshots.Refusal(); err != nil {
 				return nil, out, err
 			}

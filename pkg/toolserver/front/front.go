@@ -110,6 +110,11 @@ func IsDownload(r *http.Request) bool {
 	return false
 }
 
+// IsRemoval reports whether a request removes a file or a folder.
+func IsRemoval(r *http.Request) bool {
+	return r.Method == http.MethodPost && (r.URL.Path == fileService+"Remove" || r.URL.Path == fileService+"Delete")
+}
+
 // answeringItself adapts a handler that writes its own errors.
 func answeringItself(h http.Handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {

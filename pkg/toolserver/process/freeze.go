@@ -76,6 +76,14 @@ func (f *Frozen) Thaw() {
 	starting.Unlock()
 }
 
+// KillAll kills all other processes of the sandbox in one step, so that none escapes by forking. It does nothing unless
+// this process is PID 1.
+func KillAll() {
+	if os.Getpid() == 1 {
+		_ = syscall.Kill(-1, syscall.SIGKILL) // there may be none
+	}
+}
+
 func (f *Frozen) stopAll() error {
 	for range maxFreezeRounds {
 		before := len(f.order)

@@ -136,11 +136,12 @@ func (g *gate) current() *state {
 	return new(g.state)
 }
 
-// hold passes requests on once the gate is open, and downloads also after a suspension has failed.
+// hold passes requests on once the gate is open. After a suspension has failed, it passes on downloads, and the
+// removals with which a retry can succeed.
 func (g *gate) hold(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		passes := func(s *state) (bool, error) {
-			if front.IsDownload(r) || r.URL.Path == "/mcp" { // see Refusal
+			if front.IsDownload(r) || front.IsRemoval(r) || r.URL.Path == "/mcp" { // see Refusal
 				return s.isReadable(), s.restoreFailure()
 			}
 			return s.isOpen(), s.refusal()

@@ -23,15 +23,15 @@ type suspension struct {
 	id int64
 	// saving is true from the start of a take until the server reports its failure.
 	saving bool
-	// refusal is the answer to all calls but downloads; empty while they wait.
+	// refusal is the answer to all calls but downloads and removals; empty while they wait.
 	refusal string
 }
 
 // Suspending reports whether the sandbox's processes are being kept stopped.
 func (s *Service) Suspending() bool { return s.gate.current().suspension.id != 0 }
 
-// Refusal returns an error if the sandbox only serves downloads. Requests to /mcp pass the gate then, so that a model can
-// still read files, and gets this as the error of any other tool.
+// Refusal returns an error if the sandbox only serves downloads and removals. Requests to /mcp pass the gate then, so
+// that a model can still read and remove files, and gets this as the error of any other tool.
 func (s *Service) Refusal() error { return s.gate.current().refusal() }
 
 // suspensionOf returns a request's snapshotapi.SuspensionParameter; zero if it has no valid one.
@@ -69,10 +69,8 @@ func (s *Service) reportFailure(w http.ResponseWriter, r *http.Request) {
 			now.suspension = suspension{id: id, refusal: string(refusal)}
 		}
 	})
-	if s.Suspending() && s.stopped.processes == nil { // The store has never called, or this is a new container.
-		if err := s.stopped.freeze(); err != nil {
-			log.Print(err)
-		}
+	if s.gate.current().suspension.refusal != "" {
+		s.stopped.stopForGood()
 	}
 	w.WriteHeader(http.StatusNoContent)
 }
@@ -105,6 +103,20 @@ func (s *stopped) freeze() (err error) {
 		return fmt.Errorf("stopping the sandbox's processes: %w", err)
 	}
 	return nil
+}
+
+// stopForGood is for processes that will never continue. It kills them all if one does not stay stopped, because that
+// would fail every retry, and no caller can end it any more.
+func (s *stopped) stopForGood() {
+	if s.processes == nil { // The store has never called, the last freeze has failed, or this is a new container.
+		if err := s.freeze(); err != nil {
+			log.Print(err)
+		}
+	}
+	if s.processes == nil || s.processes.Continued() {
+		log.Print("killing the sandbox's processes, because they do not stay stopped for its suspension")
+		process.KillAll()
+	}
 }
 
 func (s *stopped) thaw() {

@@ -67,7 +67,7 @@ func TestSuspension_KeepsEverythingStopped_UntilTheServerAbortsIt(t *testing.T) 
 	assert.True(t, c.isOpen())
 }
 
-func TestSuspension_ThatIsOverdue_ServesOnlyDownloads_AlsoIfNoTakeHasArrived(t *testing.T) {
+func TestSuspension_ThatIsOverdue_ServesDownloadsButNoCommands_AlsoIfNoTakeHasArrived(t *testing.T) {
 	c := suspendable(t)
 	c.write("file", "wanted")
 	isStopped := startProcess(t)
@@ -78,7 +78,7 @@ func TestSuspension_ThatIsOverdue_ServesOnlyDownloads_AlsoIfNoTakeHasArrived(t *
 
 	assert.Equal(t, "wanted", c.call(http.MethodGet, "/files", nil).Body.String())
 	assert.Equal(t, http.StatusOK, c.call(http.MethodPost, "/filesystem.Filesystem/ListDir", nil).Code)
-	for _, url := range []string{"/files", "/execute", "/process.Process/Start", "/filesystem.Filesystem/Remove"} {
+	for _, url := range []string{"/files", "/execute", "/process.Process/Start", "/filesystem.Filesystem/Move"} {
 		answer := c.call(http.MethodPost, url, nil)
 		assert.GreaterOrEqual(t, answer.Code, http.StatusBadRequest, url)
 		assert.Contains(t, answer.Body.String(), "it is overdue", url)
