@@ -138,6 +138,8 @@ type Transfer struct {
 	// These are set when a snapshot has been taken.
 	SHA256, ImageID string
 	StartedAt       time.Time
+	// Warning is a sentence that names what the snapshot lacks; empty if it lacks nothing.
+	Warning string
 	// Steps is set when the steps of a build have ended, or its time is over.
 	Steps snapshotapi.BuildState
 }
@@ -179,7 +181,7 @@ func (f SnapshotFacts) NextStatus() v1alpha1.SandboxSnapshotStatus {
 			units.FormatSize(f.Limits.NamespaceBytes), units.FormatSize(f.OtherBytes)))
 	case transfer.Done:
 		return v1alpha1.SandboxSnapshotStatus{
-			Phase: v1alpha1.SnapshotReady, Reason: v1alpha1.ReasonStored,
+			Phase: v1alpha1.SnapshotReady, Reason: v1alpha1.ReasonStored, Message: clipped(transfer.Warning),
 			ImageID: transfer.ImageID, Bytes: transfer.Bytes, Hash: transfer.SHA256,
 			TakenAt: &metav1.Time{Time: transfer.StartedAt}, ExpiresAt: f.expiry(0),
 		}

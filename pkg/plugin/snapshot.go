@@ -60,6 +60,9 @@ func (p *plugin) snapshot(ctx context.Context, source string, spec v1alpha1.Snap
 		return withTimeoutHint(err)
 	}
 	fmt.Fprintln(p.Out, info.ID)
+	if info.Message != "" {
+		fmt.Fprintln(p.ErrOut, "Warning:", escaped(info.Message))
+	}
 	lifetime := "is kept until you delete it"
 	if info.ExpiresAt != nil {
 		lifetime = "expires " + p.expiry(info) + " unless it is used"

@@ -96,6 +96,10 @@ func TestSnapshotCommands(t *testing.T) {
 				v1alpha1.SnapshotInfo{Phase: "Running", Reason: v1alpha1.ReasonArchiving, Bytes: 2048}),
 			0, take + "; " + take + "; " + take, `^.*the store is busy\n.*2.0 KiB so far\nsnap-1\n`,
 		},
+		"snapshot a partial": {
+			unready(v1alpha1.SnapshotInfo{ID: "snap-1", Phase: "Ready", Message: "/a\x1b was not saved."}),
+			0, take, `^snap-1\nWarning: /a\^\[ was not saved.\n`,
+		},
 		"snapshot a failing": {
 			unready(v1alpha1.SnapshotInfo{ID: "snap-1", Phase: "Failed", Reason: "ArchiveFailed", Message: "/a\x1b"}),
 			1, take, `^error: snapshot snap-1 failed \(ArchiveFailed\): /a\^\[\n$`,

@@ -50,7 +50,7 @@ var snapshotKind = kind[*sandbox.SandboxSnapshot]{
 		printing.AgeColumn,
 		{Name: "Expires", Type: "string", Priority: 1, Description: "When it is deleted, unless it is used."},
 		{Name: "Image", Type: "string", Priority: 1, Description: "The image that it fits."},
-		{Name: "Message", Type: "string", Priority: 1, Description: "What it waits for, or why it failed."},
+		{Name: "Message", Type: "string", Priority: 1, Description: "What it waits for or lacks, or why it failed."},
 	},
 	cells: func(s *sandbox.SandboxSnapshot, age string) []any {
 		expires := "<never>"

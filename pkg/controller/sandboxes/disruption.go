@@ -2,6 +2,7 @@ package sandboxes
 
 import (
 	"context"
+	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 // noteRestarts counts the restarts of a pod from when it is first ready. Those of a free Sandbox cost nobody anything.
@@ -38,6 +40,25 @@ func (r *Reconciler) noteLoss(ctx context.Context, w *work, lost *corev1.Pod) {
 	}
 	s.Status.Restarts = nil
 	s.Status.Restored = nil
+}
+
+// noteSuspension records that the pod has gone for a suspension, and what the snapshot of that lacks.
+func (r *Reconciler) noteSuspension(ctx context.Context, w *work) error {
+	s := w.sandbox
+	disruption := lifecycle.Suspended(s, r.Clock.Now())
+	if w.saved {
+		snapshot, err := r.ReadSnapshot(ctx, s.Namespace, *w.snapshot)
+		if err != nil {
+			return fmt.Errorf("reading the snapshot that has suspended Sandbox %s/%s: %w", s.Namespace, s.Name, err)
+		}
+		if snapshot != nil && snapshot.Status.Message != "" {
+			disruption.Message += " " + snapshot.Status.Message
+		}
+	}
+	s.Status.LastDisruption = disruption
+	s.Status.Restarts = nil
+	s.Status.Restored = nil
+	return nil
 }
 
 // awaitsFirstRestore reports whether the Sandbox's pod has never had its claim's snapshot, so that nobody has used it.

@@ -178,8 +178,9 @@ func TestRestore_ThatCannotSucceed_FailsTheSandbox(t *testing.T) {
 }
 
 // resumingWorld has a Sandbox that was suspended with the snapshot, and has a new pod.
-func resumingWorld(t *testing.T) restoreWorld {
+func resumingWorld(t *testing.T, snapshotMessage string) restoreWorld {
 	w := newRestoreWorld(t)
+	w.snapshot.Status.Message = snapshotMessage
 	w.settle()
 	w.runs("-0", setuptest.ImageID, 0)
 	w.settle()
@@ -208,7 +209,7 @@ func resumingWorld(t *testing.T) restoreWorld {
 }
 
 func TestResume_RestoresTheSnapshotOfTheSuspension(t *testing.T) {
-	w := resumingWorld(t)
+	w := resumingWorld(t, "")
 	assert.Contains(t, w.container("-1").Command, "--await-snapshot")
 	order := w.restores(restored)
 	assert.EqualValues(t, w.snapshot.UID, order.Key.UID)
@@ -219,9 +220,14 @@ func TestResume_RestoresTheSnapshotOfTheSuspension(t *testing.T) {
 }
 
 func TestResume_FromADamagedArchive_DoesNotFailTheSandbox(t *testing.T) {
-	w := resumingWorld(t)
+	w := resumingWorld(t, "")
 	w.restores(snapshotapi.Report{Error: snapshotapi.Errorf(snapshotapi.Damaged, "it is damaged")})
 	assert.Equal(t, v1alpha1.SandboxPending, w.status().Phase)
 	assert.Equal(t, v1alpha1.ReasonResumeFailed, w.ready().Reason)
 	assert.Contains(t, w.ready().Message, "it is damaged")
+}
+
+func TestResume_TheSnapshotHasOmittedPaths_TheNoticeNamesThem(t *testing.T) {
+	const omitted = `Any changes to these paths were not saved: "/cache".`
+	assert.Contains(t, resumingWorld(t, omitted).status().LastDisruption.Notice(), omitted)
 }

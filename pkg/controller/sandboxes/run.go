@@ -150,8 +150,9 @@ func (r *Reconciler) suspend(ctx context.Context, w *work) error {
 		s.Status.PodName, s.Status.PodUID, s.Status.NodeName = hostobjects.NextPodName(s), "", ""
 		s.Status.EgressAddress = "" // its proxy may go meanwhile, and need not come back at this address
 		if !s.RunsOnce() {
-			s.Status.LastDisruption, s.Status.Restarts = lifecycle.Suspended(s, r.Clock.Now()), nil
-			s.Status.Restored = nil
+			if err := r.noteSuspension(ctx, w); err != nil {
+				return err
+			}
 		}
 	}
 	r.report(w, lifecycle.Suspension(gone))

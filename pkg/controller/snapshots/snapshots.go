@@ -13,8 +13,10 @@ import (
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	expiring "k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -40,6 +42,8 @@ const (
 	// bySnapshot indexes claims by the IDs of the snapshots that they need, and byName snapshots by their name.
 	bySnapshot = "snapshot"
 	byName     = "name"
+
+	reasonPathsOmitted = "PathsOmitted"
 )
 
 // Reconciler reconciles SandboxSnapshots.
@@ -73,7 +77,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	if err != nil {
 		return fmt.Errorf("building the controller of snapshots: %w", err)
 	}
-	return nil
+	return to.Manager.Add(gauges.CountedBy(r.collect))
 }
 
 func addIndexes(ctx context.Context, to setup.Clusters) error {
@@ -131,6 +135,8 @@ func (r *Reconciler) advance(ctx context.Context, snapshot *v1alpha1.SandboxSnap
 	switch phase := snapshot.Status.Phase; {
 	case phase == v1alpha1.SnapshotRunning && before != phase:
 		r.transfers.Run(key, snapshot.UID, r.take(snapshot))
+	case phase == v1alpha1.SnapshotReady && snapshot.Status.Message != "":
+		r.recordOmitted(snapshot)
 	case phase == v1alpha1.SnapshotFailed && before == v1alpha1.SnapshotRunning:
 		r.transfers.Forget(key)
 		if err := r.removeArchive(ctx, snapshot); err != nil { // its expiry tries again
@@ -138,6 +144,16 @@ func (r *Reconciler) advance(ctx context.Context, snapshot *v1alpha1.SandboxSnap
 		}
 	}
 	return nil
+}
+
+// recordOmitted records an Event on the origin's claim, because the snapshot of a fork is deleted at once.
+func (r *Reconciler) recordOmitted(snapshot *v1alpha1.SandboxSnapshot) {
+	origin := snapshot.Spec.Origin
+	claim := metav1.ObjectMeta{Namespace: snapshot.Namespace, Name: origin.ClaimName, UID: origin.ClaimUID}
+	r.Events.Tell(setup.Event{
+		Regarding: setup.Ref(&v1alpha1.SandboxClaim{ObjectMeta: claim}), Type: corev1.EventTypeWarning,
+		Reason: reasonPathsOmitted, Action: setup.ActionReconcile, Note: snapshot.Status.Message,
+	})
 }
 
 // account writes the status of an unfinished snapshot, which depends on the size of the others.

@@ -100,3 +100,18 @@ func TestTake_OfASuspendedSandbox_CopiesItsArchive(t *testing.T) {
 	assert.Equal(t, saved.Status.ImageID, status.ImageID)
 	assert.True(t, saved.Status.TakenAt.Equal(status.TakenAt))
 }
+
+func TestTake_ThePodHasOmittedPaths_TheSnapshotAndItsCopyNameThem(t *testing.T) {
+	const want = `Any changes to these paths were not saved: "/cache".`
+	w := newWorld(t, setuptest.Snapshot("new"))
+	status, _ := w.takes(snapshotapi.Report{Done: true, Bytes: 42, Omitted: `"/cache"`})
+	assert.Equal(t, want, status.Message)
+	assert.Regexp(t, `Warning PathsOmitted .*/cache`, w.Told())
+
+	original := setuptest.ReadySnapshot("saved")
+	original.Status = status
+	copied := setuptest.Snapshot("new")
+	copied.Spec.CopyOf = lifecycle.ReferenceTo(original)
+	status, _ = newWorld(t, original, copied).takes(snapshotapi.Report{Done: true, Bytes: 42})
+	assert.Equal(t, want, status.Message)
+}

@@ -63,7 +63,13 @@ func (r *Reconciler) order(ctx context.Context, snapshot *v1alpha1.SandboxSnapsh
 		Key: setup.ArchiveOf(snapshot), Pod: from.pod, Restarts: from.restarts, Suspension: from.suspension,
 		CopyOf: from.original, MaxBytes: r.Snapshots.MaxBytes, TimeoutSeconds: int64(timeout.Seconds()) + 1,
 	}, progress)
-	return lifecycle.Transfer{Bytes: archive.Bytes, SHA256: archive.SHA256, ImageID: from.imageID, StartedAt: from.at}, err
+	taken := lifecycle.Transfer{
+		Bytes: archive.Bytes, SHA256: archive.SHA256, ImageID: from.imageID, StartedAt: from.at, Warning: from.warning,
+	}
+	if archive.Omitted != "" {
+		taken.Warning = "Any changes to these paths were not saved: " + archive.Omitted + "."
+	}
+	return taken, err
 }
 
 // source is where an archive comes from: a pod, or another archive.
@@ -72,6 +78,8 @@ type source struct {
 	restarts   int32
 	suspension int64
 	original   *snapshotapi.Original
+	// warning is the original's message.
+	warning string
 
 	imageID string
 	// at is the moment whose files it has.
@@ -94,6 +102,7 @@ func (r *Reconciler) findOriginal(ctx context.Context, snapshot *v1alpha1.Sandbo
 	archive := snapshotapi.Archive{Bytes: original.Status.Bytes, SHA256: original.Status.Hash}
 	return source{
 		original: &snapshotapi.Original{UID: string(ref.UID), Archive: archive}, imageID: ref.ImageID, at: ref.TakenAt.Time,
+		warning: original.Status.Message,
 	}, nil
 }
 

@@ -8,7 +8,11 @@ from store import archives
 from support import RUNTIME, kubectl, output_of
 from test_forks import START, query
 
-KEPT = "The sandbox was suspended. All processes from before are gone. The files on its disk were kept."
+# PostgreSQL has its shared memory in /dev/shm.
+KEPT = (
+    'The sandbox was suspended. Any changes to these paths were not saved: "/dev/shm". '
+    "All processes from before are gone. The files on its disk were kept."
+)
 
 
 def claim_of(sandbox: Sandbox) -> str:

@@ -4,7 +4,7 @@ import unittest
 
 from omnia_sandboxes import Sandbox, SandboxError, SnapshotFailed
 from support import RUNTIME, kubectl, output_of
-from test_suspensions import claim_of
+from test_suspensions import await_suspension, claim_of
 
 REFUSAL = r"runs no more commands. Download .* it ends at 20.*\(TooLarge\)"
 
@@ -38,3 +38,16 @@ class TooLargeTest(unittest.TestCase):
         self.assertEqual(Sandbox.connect(RUNTIME, sandbox.session).files.read("/out/result"), "wanted\n")
 
         kubectl("wait", claim, "--for=delete", "--timeout=3m")
+
+    def test_a_retry_succeeds_once_the_large_file_is_removed(self) -> None:
+        sandbox = Sandbox.create(RUNTIME, suspend_at_end=True)
+        self.addCleanup(sandbox.kill, now=True)
+        output_of(sandbox, "head -c 70m /dev/urandom >/large; echo wanted >/result; touch /dev/shm/lost")
+        sandbox.end_after(1)
+        kubectl("wait", claim_of(sandbox), "--for=jsonpath={.status.suspension.deadline}", "--timeout=2m")
+
+        sandbox.files.remove("/large")
+        await_suspension(sandbox)
+        result = sandbox.commands.run("cat /result")
+        self.assertEqual(result.stdout, "wanted\n")
+        self.assertIn('Any changes to these paths were not saved: "/dev/shm".', result.notice)

@@ -1,0 +1,37 @@
+package snapshots
+
+import (
+	"context"
+
+	"k8s.io/component-base/metrics"
+	"k8s.io/klog/v2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+)
+
+var (
+	fullestDesc = metrics.NewDesc("sandbox_omnia_snapshot_namespace_max_usage_ratio",
+		"The share of --snapshot-namespace-size that the snapshots of the fullest namespace take.",
+		nil, nil, metrics.ALPHA, "")
+
+	gauges = setup.NewGauges(fullestDesc)
+)
+
+// collect finds the fullest namespace.
+func (r *Reconciler) collect(set setup.SetGauge) {
+	var all v1alpha1.SandboxSnapshotList
+	err := r.Own.List(context.Background(), &all, client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency)
+	if err != nil {
+		klog.Background().Error(err, "Listing snapshots for the metrics")
+		return
+	}
+	used := map[string]int64{}
+	var fullest int64
+	for _, snapshot := range setup.Pointers(all.Items) {
+		used[snapshot.Namespace] += snapshot.Status.Bytes
+		fullest = max(fullest, used[snapshot.Namespace])
+	}
+	set(fullestDesc, float64(fullest)/float64(r.Snapshots.NamespaceBytes))
+}
