@@ -3,6 +3,8 @@ package monitoring
 import (
 	"fmt"
 	"slices"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 // scenario is what an alert is tried with: series, a sample a minute, as promtool's tests write them.
@@ -61,6 +63,9 @@ const (
 	overdue    = "sandbox_omnia_workspace_overdue"
 	proposals  = "sandbox_omnia_proposals_pending"
 	unowned    = "sandbox_omnia_workspace_unowned_directories"
+	unsaved    = "sandbox_omnia_claims_suspension_overdue"
+	snapshots  = "sandbox_omnia_snapshots_total"
+	fullest    = "sandbox_omnia_snapshot_namespace_max_usage_ratio"
 	acquires   = "sandbox_omnia_acquire_duration_seconds"
 	ended      = "sandbox_omnia_claims_ended_total"
 	requests   = `apiserver_request_total{` + server + `, group="sandbox.omnia", resource="sandboxclaims", subresource="acquire", verb="POST", code="%s"}`
@@ -184,6 +189,29 @@ var scenarios = map[string]scenario{
 	"SandboxPoolsEmpty": {
 		fires: []string{steady("sandbox_omnia_pools_empty", server, 1)},
 		quiet: []string{fmt.Sprintf("sandbox_omnia_pools_empty{%s} 0x%d 1x8", server, at-9)}, // not for long
+	},
+	"SandboxSuspensionsOverdue": {
+		fires: []string{steady(unsaved, server, 1)},
+		quiet: []string{unsaved + `{` + server + `} 0x117 1x2`}, // an early retry may succeed
+	},
+	"SandboxFilesLost": {
+		fires: []string{ended + `{` + server + `, cause="SuspensionFailed"} 0x70 1x50`},
+		quiet: []string{ended + `{` + server + `, cause="SuspensionFailed"} 0x50 1x70`}, // more than an hour ago
+	},
+	"SandboxSnapshotsFail": {
+		fires: []string{growing(snapshots, server+`, reason="StoreUnavailable"`, 0.2)},
+		quiet: []string{
+			growing(snapshots, server+`, reason="TooLarge"`, 0.05), growing(snapshots, server+`, reason="Stored"`, 9),
+			growing(snapshots, server+`, reason="OriginLost"`, 9),
+		},
+	},
+	"SandboxSnapshotStoreFilling": {
+		fires: volume("a", snapshotapi.StoreName, 24, 50, 100),
+		quiet: slices.Concat(volume("a", snapshotapi.StoreName, 26, 50, 100), volume("a", content, 0, 50, 100)),
+	},
+	"SandboxSnapshotsNearLimit": {
+		fires: []string{steady(fullest, server, 0.81)},
+		quiet: []string{steady(fullest, server, 0.79)},
 	},
 	"SandboxWorkspaceVolumeFull": {
 		fires: volume("a", content, 9, 50, 100),

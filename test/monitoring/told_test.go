@@ -21,6 +21,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 // Where metrics are told. The server's two are told apart by the label metrics_path.
@@ -150,11 +151,12 @@ func (k told) addRare() error {
 
 const volumeStats = "kubelet_volume_stats_"
 
-// addVolumeStats adds what a kubelet reports of a workspace volume. The local cluster's cannot be asked, because a kubelet has no
-// figures for a hostPath volume.
+// addVolumeStats adds what a kubelet reports of our volumes. The local cluster's cannot be asked, because a kubelet
+// has no figures for a hostPath volume.
 func (k told) addVolumeStats() {
+	volumes := sets.New(lifecycle.VolumeName("agents"), snapshotapi.StoreName)
 	for _, name := range []string{"available_bytes", "capacity_bytes", "inodes_free", "inodes"} {
-		k.at(kubelet, volumeStats+name, false).values["persistentvolumeclaim"] = sets.New(lifecycle.VolumeName("agents"))
+		k.at(kubelet, volumeStats+name, false).values["persistentvolumeclaim"] = volumes
 	}
 }
 

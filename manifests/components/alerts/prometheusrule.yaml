@@ -5,8 +5,8 @@ metadata:
   namespace: sandbox-system
   labels:
     app.kubernetes.io/part-of: omnia-sandboxes
-# severity is critical where agents get no sandboxes, or sandboxes are not what their class promises: somebody should look
-# now. warning is for the day, info for whoever looks at the dashboard.
+# severity is critical where agents get no sandboxes, sandboxes are not what their class promises, or files are about to
+# be lost: somebody should look now. warning is for the day, info for whoever looks at the dashboard.
 spec:
   groups:
     - name: sandbox-omnia.availability
@@ -236,6 +236,63 @@ spec:
             description: >-
               New conversations wait until a sandbox has started for them. kubectl get sbp -A shows the pools with READY 0, and the
               reason; with -o wide, the message says what to do: docs/use/classes.md, "Pools".
+
+    - name: sandbox-omnia.snapshots
+      rules:
+        - alert: SandboxSuspensionsOverdue
+          expr: sum(sandbox_omnia_claims_suspension_overdue) > 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} sandboxes cannot be suspended, and are about to lose their files"
+            description: >-
+              They end after --suspension-retry-time unless a retry succeeds. kubectl sandbox ls -A shows them with the
+              warning SuspensionFailed: docs/troubleshooting.md, "A snapshot or a suspension fails".
+        - alert: SandboxFilesLost
+          expr: sum(increase(sandbox_omnia_claims_ended_total{cause="SuspensionFailed"}[1h])) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value | humanize }} sandboxes ended in the last hour because they could not be suspended"
+            description: >-
+              Their files are lost. The Event Reaped on each one's runtime names the claim and the cause:
+              docs/troubleshooting.md, "A snapshot or a suspension fails".
+        - alert: SandboxSnapshotsFail
+          # OriginLost only means that the sandbox ended first.
+          expr: sum by (reason) (increase(sandbox_omnia_snapshots_total{reason!~"Stored|OriginLost"}[30m])) > 3
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value | humanize }} snapshots failed in half an hour: {{ $labels.reason }}"
+            description: >-
+              Forks, builds and suspensions fail with them. kubectl get sandboxsnapshots -A -o wide shows the recent
+              ones: docs/troubleshooting.md, "A snapshot or a suspension fails".
+        - alert: SandboxSnapshotStoreFilling
+          # With the default sizes, the largest snapshot takes a quarter of the volume.
+          expr: |-
+            min(
+              kubelet_volume_stats_available_bytes{persistentvolumeclaim="sandbox-snapshot-store"}
+                / kubelet_volume_stats_capacity_bytes{persistentvolumeclaim="sandbox-snapshot-store"}
+            ) < 0.25
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The snapshot store's volume has {{ $value | humanizePercentage }} of its space left
+            description: >-
+              When it is full, snapshots and suspensions fail in every namespace. Enlarge it, or delete snapshots:
+              docs/troubleshooting.md, "The snapshot store fills up".
+        - alert: SandboxSnapshotsNearLimit
+          expr: max(sandbox_omnia_snapshot_namespace_max_usage_ratio) > 0.8
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: The snapshots of a namespace take {{ $value | humanizePercentage }} of its limit
+            description: >-
+              At the limit, its snapshots and suspensions fail. Delete some, or raise --snapshot-namespace-size:
+              docs/troubleshooting.md, "The snapshot store fills up".
 
     - name: sandbox-omnia.workspaces
       rules:

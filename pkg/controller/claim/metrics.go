@@ -58,11 +58,14 @@ var (
 		nil, nil, metrics.ALPHA, "")
 	unresolvedDesc = metrics.NewDesc(metricsNamespace+"_claims_egress_unresolved", "Claims whose class allows egress that cannot be resolved, so that their sandboxes lack it.",
 		nil, nil, metrics.ALPHA, "")
+	overdueDesc = metrics.NewDesc(metricsNamespace+"_claims_suspension_overdue",
+		"Claims whose due suspension has failed, and which lose their files unless a retry succeeds.",
+		nil, nil, metrics.ALPHA, "")
 	queueDepthDesc = metrics.NewDesc(metricsNamespace+"_queue_depth", "Claims that are Queued.", nil, nil, metrics.ALPHA, "")
 	queueAgeDesc   = metrics.NewDesc(metricsNamespace+"_queue_oldest_age_seconds", "How long ago the oldest Queued claim was created; 0 if there is none.",
 		nil, nil, metrics.ALPHA, "")
 
-	gauges = setup.NewGauges(claimsDesc, weakenedDesc, unresolvedDesc, queueDepthDesc, queueAgeDesc)
+	gauges = setup.NewGauges(claimsDesc, weakenedDesc, unresolvedDesc, overdueDesc, queueDepthDesc, queueAgeDesc)
 )
 
 // collect counts the claims.
@@ -75,7 +78,7 @@ func (r *Reconciler) collect(set setup.SetGauge) {
 	type key struct{ phase, reason string }
 	counts := map[key]int{}
 	var oldest time.Duration
-	queued, weakened, unresolved := 0, 0, 0
+	var queued, weakened, unresolved, overdue int
 	for i := range claims.Items {
 		status := &claims.Items[i].Status
 		counts[key{string(status.Phase), v1alpha1.ReadyCondition(status.Conditions).Reason}]++
@@ -84,6 +87,9 @@ func (r *Reconciler) collect(set setup.SetGauge) {
 		}
 		if apimeta.IsStatusConditionFalse(status.Conditions, v1alpha1.ConditionEgressResolved) {
 			unresolved++
+		}
+		if lifecycle.Overdue(&claims.Items[i]) {
+			overdue++
 		}
 		if status.Phase == v1alpha1.PhaseQueued {
 			queued++
@@ -97,6 +103,7 @@ func (r *Reconciler) collect(set setup.SetGauge) {
 	}
 	set(weakenedDesc, float64(weakened))
 	set(unresolvedDesc, float64(unresolved))
+	set(overdueDesc, float64(overdue))
 	set(queueDepthDesc, float64(queued))
 	set(queueAgeDesc, oldest.Seconds())
 }

@@ -57,6 +57,7 @@ func TestGauges(t *testing.T) {
 	w := newWorld(t, func(c *v1alpha1.SandboxClaim) {
 		c.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionIsolationWeakened, Status: metav1.ConditionTrue},
 			{Type: v1alpha1.ConditionEgressResolved, Status: metav1.ConditionFalse}}
+		c.Status.Suspension = &v1alpha1.Suspension{Due: true, Deadline: &metav1.MicroTime{Time: setuptest.Began}}
 	})
 	queued := setuptest.Claim("b")
 	queued.Status.Phase = v1alpha1.PhaseQueued
@@ -67,7 +68,11 @@ func TestGauges(t *testing.T) {
 	source, done := gauges.CountedBy((&Reconciler{Clusters: w.Clusters}).collect), make(chan error)
 	go func() { done <- source.Start(ctx) }()
 	require.Eventually(t, func() bool { return len(gathered(t, "claims")) == 2 }, time.Minute, time.Millisecond)
-	for name, want := range map[string]float64{"queue_depth": 1, "queue_oldest_age_seconds": 60, "claims_weakened": 1, "claims_egress_unresolved": 1} {
+	for name, want := range map[string]float64{
+		"queue_depth": 1, "queue_oldest_age_seconds": 60, "claims_weakened": 1, "claims_egress_unresolved": 1,
+		"claims_suspension_overdue": 1,
+	} {
+		require.NotEmpty(t, gathered(t, name), name)
 		assert.InDelta(t, want, gathered(t, name)[0].GetGauge().GetValue(), 0, name)
 	}
 	end()
