@@ -130,7 +130,7 @@ test-webapps: ## Test Next.js, Django and Starlette in Chromium behind a preview
 test-gvisor: ## Test the tool server under gVisor, without a cluster
 	hack/install-interpreters.sh
 	hack/install-runsc.sh bin/runsc
-	$(SUITE) ./test/toolserver -run='^TestRuntime$$' -runsc=$(abspath bin/runsc)
+	$(SUITE) ./test/toolserver -run='^TestRuntime' -runsc=$(abspath bin/runsc)
 
 .PHONY: integration
 integration: test-cluster ## Test the server behind a real aggregator, with fake nodes

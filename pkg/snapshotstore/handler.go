@@ -182,7 +182,7 @@ func (s *store) execute(ctx context.Context, j job, progress *atomic.Int64) snap
 	}
 	log.Info("An order is done", "bytes", moved)
 	s.metrics.orders.WithLabelValues(j.order, "Done").Inc()
-	return snapshotapi.Report{Bytes: moved, Done: true, SHA256: archive.SHA256}
+	return snapshotapi.Report{Bytes: moved, Done: true, SHA256: archive.SHA256, Omitted: archive.Omitted}
 }
 
 // report ignores errors, because net/http cancels a request whose connection has failed.

@@ -99,6 +99,9 @@ func (s *store) fetch(
 	if archive.Bytes == 0 {
 		return snapshotapi.Archive{}, snapshotapi.Errorf(snapshotapi.RefusedByPod, "the sandbox sent an empty archive")
 	}
+	if pod, isPod := source.(*podArchive); isPod {
+		archive.Omitted = quote(pod.response.Trailer.Get(snapshotapi.OmittedTrailer))
+	}
 	return archive, target.commit()
 }
 
