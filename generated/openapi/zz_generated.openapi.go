@@ -5966,7 +5966,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildStatus(ref common.
 					},
 					"log": {
 						SchemaProps: spec.SchemaProps{
-							Description: "log is the last 16 KiB of the log, once the steps have ended.",
+							Description: "log is the last 16 KiB or 1,000 lines of the log, once the steps have ended.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.BuildLog{}.OpenAPIModelName()),
 						},
@@ -8908,7 +8908,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotStatus(ref comm
 					},
 					"bytes": {
 						SchemaProps: spec.SchemaProps{
-							Description: "bytes is the size of the compressed archive. While the snapshot is Running, it is how much has arrived.",
+							Description: "bytes is the size of the compressed archive. While it is Running, it is how much has arrived or is reserved.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},
@@ -11118,7 +11118,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Suspension(ref common.Referenc
 					},
 					"deadline": {
 						SchemaProps: spec.SchemaProps{
-							Description: "deadline is set if a due suspension has failed, and is when its last attempt begins. Meanwhile, the sandbox only serves downloads.",
+							Description: "deadline is set if a due suspension has failed, and is when its last attempt begins. Meanwhile, the sandbox only serves downloads and removals.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},

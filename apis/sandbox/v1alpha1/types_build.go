@@ -177,7 +177,7 @@ type SandboxBuildStatus struct {
 	// failedStep is the number of the step that has failed, counted from 1.
 	// +optional
 	FailedStep int32 `json:"failedStep,omitempty"`
-	// log is the last 16 KiB of the log, once the steps have ended.
+	// log is the last 16 KiB or 1,000 lines of the log, once the steps have ended.
 	// +optional
 	Log BuildLog `json:"log,omitempty"`
 	// snapshotID is the ID of the template. With several names, it is the first one's.

@@ -388,7 +388,7 @@ type Suspension struct {
 	// +k8s:opaqueType
 	AttemptAt *metav1.MicroTime `json:"attemptAt,omitempty"`
 	// deadline is set if a due suspension has failed, and is when its last attempt begins. Meanwhile, the sandbox only
-	// serves downloads.
+	// serves downloads and removals.
 	// +optional
 	// +k8s:opaqueType
 	Deadline *metav1.MicroTime `json:"deadline,omitempty"`

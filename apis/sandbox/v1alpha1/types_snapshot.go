@@ -140,7 +140,7 @@ type SandboxSnapshotStatus struct {
 	// imageID is the image of the origin's container, as the kubelet reported it.
 	// +optional
 	ImageID string `json:"imageID,omitempty"`
-	// bytes is the size of the compressed archive. While the snapshot is Running, it is how much has arrived.
+	// bytes is the size of the compressed archive. While it is Running, it is how much has arrived or is reserved.
 	// +optional
 	Bytes int64 `json:"bytes,omitempty"`
 	// hash is the SHA-256 of the archive, as 64 hexadecimal digits.

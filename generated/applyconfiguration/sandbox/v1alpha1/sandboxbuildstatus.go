@@ -39,7 +39,7 @@ type SandboxBuildStatusApplyConfiguration struct {
 	StepsDone *bool `json:"stepsDone,omitempty"`
 	// failedStep is the number of the step that has failed, counted from 1.
 	FailedStep *int32 `json:"failedStep,omitempty"`
-	// log is the last 16 KiB of the log, once the steps have ended.
+	// log is the last 16 KiB or 1,000 lines of the log, once the steps have ended.
 	Log *BuildLogApplyConfiguration `json:"log,omitempty"`
 	// snapshotID is the ID of the template. With several names, it is the first one's.
 	SnapshotID *string `json:"snapshotID,omitempty"`

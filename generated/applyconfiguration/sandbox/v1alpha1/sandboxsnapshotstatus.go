@@ -23,7 +23,7 @@ type SandboxSnapshotStatusApplyConfiguration struct {
 	Message *string `json:"message,omitempty"`
 	// imageID is the image of the origin's container, as the kubelet reported it.
 	ImageID *string `json:"imageID,omitempty"`
-	// bytes is the size of the compressed archive. While the snapshot is Running, it is how much has arrived.
+	// bytes is the size of the compressed archive. While it is Running, it is how much has arrived or is reserved.
 	Bytes *int64 `json:"bytes,omitempty"`
 	// hash is the SHA-256 of the archive, as 64 hexadecimal digits.
 	Hash *string `json:"hash,omitempty"`

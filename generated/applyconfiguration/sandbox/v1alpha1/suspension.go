@@ -25,7 +25,7 @@ type SuspensionApplyConfiguration struct {
 	// attemptAt is when the current or the next attempt begins. It is unset once the last one has failed.
 	AttemptAt *v1.MicroTime `json:"attemptAt,omitempty"`
 	// deadline is set if a due suspension has failed, and is when its last attempt begins. Meanwhile, the sandbox only
-	// serves downloads.
+	// serves downloads and removals.
 	Deadline *v1.MicroTime `json:"deadline,omitempty"`
 }
 
