@@ -19,17 +19,24 @@ def say(text):
 """
 
 
-def start(code):
-    command = [sys.executable, "-W", "error::RuntimeWarning", "-c", START + textwrap.dedent(code)]
+def start(code, prelude=""):
+    command = [sys.executable, "-W", "error::RuntimeWarning", "-c", prelude + START + textwrap.dedent(code)]
     return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
-class Programs(unittest.TestCase):
+class Case(unittest.TestCase):
+    prelude = ""
+
     def check(self, code, expected):
         """The output includes warnings and what asyncio logs."""
-        with start(code) as program:
-            self.assertEqual((program.communicate(timeout=120)[0], program.returncode), (expected, 0))
+        with start(code, self.prelude) as program:
+            try:
+                self.assertEqual((program.communicate(timeout=120)[0], program.returncode), (expected, 0))
+            finally:
+                program.kill()
 
+
+class Programs(Case):
     def test_in_an_exit_handler(self):
         self.check("atexit.register(say, 'late')", "late\n")
 

@@ -16,13 +16,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import cache
-from queue import Empty, SimpleQueue
+from queue import Empty
 from typing import Any, TypeVar, cast
 
 from ._errors import SandboxError
+from ._threads import THREAD_NAME, Inbox, new_inbox, start_loop
 
 T = TypeVar("T")
-THREAD_NAME = "omnia-sandboxes"
 # How long a call that is cancelled may take to kill its command or to release its sandbox.
 CLEANUP_SECONDS = 5
 MAX_WORKERS = 32
@@ -32,7 +32,7 @@ class _Caller:
     """The thread that waits for a blocking call, and runs its jobs. A job of None marks the end of the call."""
 
     def __init__(self, cancel: Callable[[], object]) -> None:
-        self.jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+        self.jobs = new_inbox()
         self.interrupted = False
         self._cancel = cancel
 
@@ -52,11 +52,10 @@ def _background_loop() -> asyncio.AbstractEventLoop | None:
     if sys.is_finalizing():
         return None
     # A forked process needs a loop of its own. So does a __del__ that the garbage collector runs in the loop.
-    key = (os.getpid(), threading.current_thread().name == THREAD_NAME)
+    key = (os.getpid(), asyncio._get_running_loop() in list(_LOOPS.values()))
     if key not in _LOOPS:
-        loop = asyncio.SelectorEventLoop()
         try:
-            threading.Thread(target=loop.run_forever, name=THREAD_NAME, daemon=True).start()
+            loop = start_loop()
         except RuntimeError:
             return None
         if _LOOPS.setdefault(key, loop) is not loop:  # Another thread was faster.
@@ -64,9 +63,9 @@ def _background_loop() -> asyncio.AbstractEventLoop | None:
     return _LOOPS[key]
 
 
-def wait(call: Coroutine[Any, Any, T]) -> T:
+def wait(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop | None = None) -> T:
     """Runs a call and returns its result. If the wait is interrupted, as by Ctrl-C, it cancels the call."""
-    loop = _background_loop()
+    loop = loop or _background_loop()
     if loop is None:
         return asyncio.SelectorEventLoop().run_until_complete(call)
     caller = _Caller(lambda: loop.call_soon_threadsafe(cancel))
@@ -96,7 +95,7 @@ def wait(call: Coroutine[Any, Any, T]) -> T:
     return task.result()
 
 
-def _next_job(jobs: SimpleQueue[T]) -> T:
+def _next_job(jobs: Inbox) -> Any:
     """An endless wait would miss a signal that arrives just before it or at another thread, and any on Windows."""
     while True:
         with suppress(Empty):

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import IO, Any, Literal, overload
 
 from . import _archive, _fallback
-from ._blocking import in_thread
+from ._blocking import in_thread, wait
 from ._errors import Interrupted, SandboxError, ToolError
 from ._front import Front, Stream, retry
 from ._http import PIECE_BYTES, Response, after
@@ -273,7 +273,7 @@ async def _pieces(read: Callable[[], str | bytes]) -> AsyncIterator[bytes]:
 
 async def _unpack(response: Response, target: Path, max_bytes: int, max_entries: int) -> list[str]:
     loop = asyncio.get_running_loop()
-    source = _archive.Pieces(lambda: asyncio.run_coroutine_threadsafe(response.read(), loop).result())
+    source = _archive.Pieces(lambda: wait(response.read(), loop))
     unpack = partial(_archive.unpack, source, target, max_bytes, max_entries)
     unpacking = asyncio.create_task(in_thread(unpack, uses_loop=True))
     try:
