@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import _code, _gateway, _info, _mcp, _proposals, _settings, _snapshots
 from ._acquire import Acquisition, discard, end_all
-from ._blocking import clean_up
+from ._blocking import CLEANUP_SECONDS, clean_up
 from ._build import BUILD_SECONDS, Build, Template
 from ._client import Client
 from ._code import AsyncCodeContexts, Execution, Result
@@ -104,7 +104,7 @@ class AsyncSandbox:
         except BaseException as error:
             if session is None:  # Nobody else knows this session, so nobody else could release it.
                 broken_off = isinstance(error, (asyncio.CancelledError, NotReady))
-                await clean_up(discard(front, broken_off))
+                await clean_up(lambda: discard(front, broken_off))
             raise
         # Once the sandbox has ended, a call to the plain URL would create one without these options.
         return cls(_Acquired(front, name, _gateway.must_exist(url) if chosen or fail_on_loss else url))
@@ -277,16 +277,25 @@ class AsyncSandbox:
 
     async def kill(self, now: bool = False) -> None:
         """Releases the sandbox, which is deleted after a grace period. With now, it ends for good."""
+        try:
+            await self._release(now)
+        except asyncio.CancelledError:
+            await clean_up(lambda: self._release(now, after(CLEANUP_SECONDS)))
+            raise
+
+    async def _release(self, now: bool, deadline: float = math.inf) -> None:
         if now:
-            await self._api("end")
+            await retry(lambda: self._front.api("end", {}, deadline=deadline), deadline)
         else:
-            await retry(lambda: _mcp.release(self._front.client, self._front.url))
+            await retry(lambda: _mcp.release(self._front.client, self._front.url), deadline)
         self._front.forget_token()
 
     async def __aenter__(self: Self) -> Self:
         return self
 
     async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
+        if isinstance(error, asyncio.CancelledError):
+            return await clean_up(self.kill)
         try:
             await self.kill()
         except SandboxError:

@@ -11,9 +11,10 @@ import inspect
 import os
 import sys
 import threading
+import time
 from collections.abc import Awaitable, Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from contextvars import ContextVar
 from functools import cache
 from queue import Empty
@@ -37,7 +38,6 @@ class _Caller:
         self._cancel = cancel
 
     def interrupt(self) -> None:
-        """Cancels the call only once, because a second cancellation would end it before it has cleaned up."""
         if not self.interrupted:
             self.interrupted = True
             self._cancel()
@@ -45,6 +45,7 @@ class _Caller:
 
 _CALLER: ContextVar[_Caller] = ContextVar("caller")
 _LOOPS: dict[tuple[int, bool], asyncio.AbstractEventLoop] = {}
+_CLEANUPS: set[asyncio.Task[None]] = set()
 
 
 def _background_loop() -> asyncio.AbstractEventLoop | None:
@@ -79,7 +80,7 @@ def wait(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop | None = 
         task.add_done_callback(lambda _: jobs.put(None))
 
     def cancel() -> None:
-        task.cancel()
+        loop.call_soon(task.cancel)  # A task that is cancelled before its first step cannot clean up.
         task.add_done_callback(_ignore_error)
 
     loop.call_soon_threadsafe(start)
@@ -88,9 +89,7 @@ def wait(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop | None = 
             job()
     except BaseException:
         caller.interrupt()
-        with suppress(Empty):
-            while job := jobs.get(timeout=CLEANUP_SECONDS):
-                job()
+        _serve_cleanup(jobs)
         raise
     return task.result()
 
@@ -100,6 +99,23 @@ def _next_job(jobs: Inbox) -> Any:
     while True:
         with suppress(Empty):
             return jobs.get(timeout=0.5)
+
+
+def _serve_cleanup(jobs: Inbox) -> None:
+    """Runs the jobs of a cancelled call, for at most CLEANUP_SECONDS. Another interruption is raised only then."""
+    deadline = time.monotonic() + CLEANUP_SECONDS
+    interruption = None
+    while (remaining := deadline - time.monotonic()) > 0:
+        try:
+            if not (job := jobs.get(timeout=remaining)):
+                break
+            job()
+        except Empty:
+            break
+        except BaseException as error:
+            interruption = error
+    if interruption is not None:
+        raise interruption
 
 
 def _ignore_error(task: asyncio.Future[Any]) -> None:
@@ -114,8 +130,12 @@ def _workers(_pid: int) -> ThreadPoolExecutor:
     return ThreadPoolExecutor(MAX_WORKERS, THREAD_NAME + "-worker")
 
 
-async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
-    """Runs what would block the event loop. An action that itself waits for the loop takes none of the workers."""
+async def in_thread(action: Callable[[], T], *, abort: Callable[[], object] | None = None) -> T:
+    """Runs what would block the event loop.
+
+    An action that itself waits for the loop needs abort, which makes it end. Such an action takes none of the workers,
+    and a cancellation waits for its end.
+    """
     # This is asyncio's future, because the other kind has a lock. Ctrl-C could leave that held, and so block the loop.
     loop = asyncio.get_running_loop()
     outcome: asyncio.Future[tuple[Any, BaseException | None]] = loop.create_future()
@@ -138,7 +158,7 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
             # StopIteration cannot pass through a coroutine, and KeyboardInterrupt or SystemExit would stop the loop.
             passes = isinstance(error, Exception) and not isinstance(error, StopIteration)
             if caller and not passes:
-                caller.interrupt()  # Any later, and it could hit the cleanup that the next line starts.
+                caller.interrupt()
                 finish(None, asyncio.CancelledError())
                 raise
             finish(None, error)
@@ -147,7 +167,7 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
 
     if caller:
         caller.jobs.put(job)
-    elif uses_loop:
+    elif abort:
         if sys.is_finalizing():
             raise SandboxError("this call needs a thread: make it before the interpreter exits", "BadRequest")
         threading.Thread(target=job, daemon=True).start()
@@ -156,7 +176,13 @@ async def in_thread(action: Callable[[], T], *, uses_loop: bool = False) -> T:
             _workers(os.getpid()).submit(job)
         except RuntimeError:  # Executors stop with the main thread, before the exit handlers run.
             job()
-    result, error = await outcome
+    try:
+        result, error = await (asyncio.shield(outcome) if abort else outcome)
+    except asyncio.CancelledError:
+        if abort:
+            abort()
+            await clean_up(lambda: asyncio.shield(outcome))
+        raise
     if error is not None:
         raise error
     return cast(T, result)
@@ -167,17 +193,46 @@ async def notify(callback: Callable[[T], object] | None, value: T) -> None:
     if callback is None:
         return
     if caller := _CALLER.get(None):
-        # After an interruption, the callback could raise again, and so end the wait for the cleanup.
+        # After an interruption, the callback could raise again, or delay the cleanup.
         await in_thread(lambda: None if caller.interrupted else callback(value))
     elif inspect.isawaitable(result := callback(value)):
         await result
 
 
-async def clean_up(action: Awaitable[object]) -> None:
-    """Tries to undo a call that has failed or was cancelled. A second cancellation does not stop it."""
+async def clean_up(action: Callable[[], Awaitable[object]]) -> None:
+    """Tries to undo a call that has failed or was cancelled, and waits up to CLEANUP_SECONDS for that.
 
+    A cancellation is raised only after that wait, because the event loop may end as soon as the caller does. The action
+    must be safe to repeat: it starts again if its own task is cancelled, as asyncio.run does to all tasks at its end.
+    """
+    if asyncio.current_task() in _CLEANUPS:
+        return  # The action of another clean_up was cancelled, which decides whether to repeat it.
+    deadline = time.monotonic() + CLEANUP_SECONDS
+    cancellation = None
+    task = _start_cleanup(action)
+    with ExitStack() as shields:
+        while (remaining := deadline - time.monotonic()) > 0:
+            if task.cancelled():
+                task = _start_cleanup(action)
+            elif task.done():
+                break
+            try:
+                await asyncio.wait([task], timeout=remaining)
+            except asyncio.CancelledError as error:
+                # anyio would cancel each new wait at once, and so keep a core busy.
+                if cancellation is None and "anyio" in sys.modules and not _CALLER.get(None):
+                    shields.enter_context(sys.modules["anyio"].CancelScope(shield=True))
+                cancellation = error
+    if cancellation is not None:
+        raise cancellation
+
+
+def _start_cleanup(action: Callable[[], Awaitable[object]]) -> asyncio.Task[None]:
     async def quietly() -> None:
         with suppress(SandboxError):
-            await action
+            await action()
 
-    await asyncio.wait([asyncio.create_task(quietly())], timeout=CLEANUP_SECONDS)
+    task = asyncio.create_task(quietly())
+    _CLEANUPS.add(task)
+    task.add_done_callback(_CLEANUPS.discard)
+    return task

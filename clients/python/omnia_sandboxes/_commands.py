@@ -19,6 +19,7 @@ from ._output import KEPT_BYTES, OnText, Transcript
 from ._process import SERVICE, AsyncCommandHandle, Follower, Process
 from ._refusals import ReadError, basic_error, tool_error
 from ._results import CommandResult, ProcessInfo
+from ._wait import IN_FLIGHT_SECONDS
 
 # A call gets this long beyond its own work, for example to resume its sandbox.
 SLACK_SECONDS = 120
@@ -98,7 +99,7 @@ class AsyncCommands:
             # Without a time limit it may run for days, so it has to outlast a broken connection.
             result = await _wait_while_feeding(handle, Follower(process, stream=stream), data)
         except BaseException:
-            await clean_up(handle.kill())
+            await clean_up(handle.kill)
             raise
         needs_all_output = self._front.fail_on_loss or max_output_bytes > KEPT_BYTES
         if handle.missed_bytes and needs_all_output:
@@ -191,13 +192,24 @@ async def _start(
     on_stderr: OnText | None = None, kept_bytes: int = KEPT_BYTES, read_error: ReadError = tool_error,
 ) -> tuple[Process, Stream]:
     tag = str(uuid.uuid4())
-    stream = await front.as_user(user).stream(SERVICE + "Start", {**request, "tag": tag})
-    first = await stream.next(read_error)
+    try:
+        stream = await front.as_user(user).stream(SERVICE + "Start", {**request, "tag": tag})
+        first = await stream.next(read_error)
+    except asyncio.CancelledError:  # The process may have started, and the caller gets no handle for it.
+        await clean_up(lambda: _kill_starting(front, tag))
+        raise
     if first is None:
         raise interrupted("the stream ended early")
     process = Process(front, first["event"]["start"]["pid"], tag, on_stdout, on_stderr, kept_bytes)
     process.transcript.take(first)
     return process, stream
+
+
+async def _kill_starting(front: Front, tag: str) -> None:
+    handle = AsyncCommandHandle(Process(front, 0, tag))
+    if not await handle.kill():
+        await asyncio.sleep(IN_FLIGHT_SECONDS)  # A request that was broken off may yet start it.
+        await handle.kill()
 
 
 async def _feed(handle: AsyncCommandHandle, stdin: bytes) -> None:

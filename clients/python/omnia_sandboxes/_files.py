@@ -275,10 +275,4 @@ async def _unpack(response: Response, target: Path, max_bytes: int, max_entries:
     loop = asyncio.get_running_loop()
     source = _archive.Pieces(lambda: wait(response.read(), loop))
     unpack = partial(_archive.unpack, source, target, max_bytes, max_entries)
-    unpacking = asyncio.create_task(in_thread(unpack, uses_loop=True))
-    try:
-        return await asyncio.shield(unpacking)
-    except asyncio.CancelledError:
-        response.close()
-        await asyncio.gather(unpacking, return_exceptions=True)  # It removes the file that it was writing.
-        raise
+    return await in_thread(unpack, abort=response.close)  # It then removes the file that it was writing.

@@ -8,6 +8,7 @@ import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 
 from . import _snapshots
 from ._acquire import Acquisition, end_all
@@ -49,12 +50,13 @@ async def fork(source: Front, options: ForkOptions) -> dict[str, Front]:
     sessions = [str(uuid.uuid4()) for _ in range(options.count)]
     forks = {session: source.in_session(session) for session in sessions}
     fronts = list(forks.values())
+    delete_snapshot = partial(_snapshots.delete, source, snapshot.id)
     try:
         lifetime = await _lifetime(source, snapshot, options)
         await _acquire_all(fronts, snapshot, lifetime, options)
-        await clean_up(_snapshots.delete(source, snapshot.id))  # The server keeps its archive while the forks need it.
+        await clean_up(delete_snapshot)  # The server keeps its archive while the forks need it.
     except BaseException:
-        await asyncio.gather(clean_up(_snapshots.delete(source, snapshot.id)), clean_up(_discard(fronts)))
+        await clean_up(lambda: asyncio.gather(delete_snapshot(), _discard(fronts), return_exceptions=True))
         raise
     return forks
 

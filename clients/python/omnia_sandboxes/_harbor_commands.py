@@ -30,7 +30,7 @@ async def run(
     sandbox: AsyncSandbox, command: str, *, cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
     user: str | None, on_output: OnOutput | None,
 ) -> CommandResult:
-    """Unlike commands.run, it outlasts a broken connection despite its timeout, and kills nothing if it is cancelled.
+    """Unlike commands.run, it outlasts a broken connection despite its timeout, and once started also a cancellation.
 
     Harbor cancels an agent at its time limit and then grades its work, which may be a server that it has started.
     """

@@ -252,12 +252,12 @@ class Run:
                 self._logger.warning("The sandbox of %s has waited for %.0f s: %s", name, now - started, status())
 
 
-async def _shielded(call: Coroutine[Any, Any, None]) -> None:
-    """Waits for a call that goes on if the caller is cancelled, and that the program waits for before it exits."""
+def _shielded(call: Coroutine[Any, Any, None]) -> Awaitable[None]:
+    """Starts a call that goes on if the caller is cancelled, and that the program waits for before it exits."""
     running = _lease.in_background(call)
     _unfinished.add(running)
     running.add_done_callback(_unfinished.discard)
-    await asyncio.shield(asyncio.wrap_future(running))
+    return asyncio.shield(asyncio.wrap_future(running))
 
 
 _unfinished: set[futures.Future[None]] = set()

@@ -91,10 +91,10 @@ class Take:
             answer = await self._wait.repeat(lambda: self._poll(options))
         except BaseException as error:
             if self._latest or (self._sent and not _is_refusal(error)):
-                await clean_up(self._abandon())
+                await clean_up(self._abandon)
             raise
         if answer["phase"] == "Failed":
-            await clean_up(delete(self._front, answer["id"]))
+            await clean_up(lambda: delete(self._front, answer["id"]))
             reason = answer.get("reason", "Unknown")
             raise SnapshotFailed(f"the snapshot has failed: {answer.get('message', reason)}", reason)
         return _snapshot_of(answer)
