@@ -21,7 +21,7 @@ from queue import Empty
 from typing import Any, TypeVar, cast
 
 from ._errors import SandboxError
-from ._threads import THREAD_NAME, Inbox, new_inbox, start_loop
+from ._threads import THREAD_NAME, Inbox, open_inbox, start_loop
 
 T = TypeVar("T")
 # How long a call that is cancelled may take to kill its command or to release its sandbox.
@@ -32,8 +32,8 @@ MAX_WORKERS = 32
 class _Caller:
     """The thread that waits for a blocking call, and runs its jobs. A job of None marks the end of the call."""
 
-    def __init__(self, cancel: Callable[[], object]) -> None:
-        self.jobs = new_inbox()
+    def __init__(self, jobs: Inbox, cancel: Callable[[], object]) -> None:
+        self.jobs = jobs
         self.interrupted = False
         self._cancel = cancel
 
@@ -69,8 +69,12 @@ def wait(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop | None = 
     loop = loop or _background_loop()
     if loop is None:
         return asyncio.SelectorEventLoop().run_until_complete(call)
-    caller = _Caller(lambda: loop.call_soon_threadsafe(cancel))
-    jobs = caller.jobs
+    with open_inbox() as jobs:
+        return _serve(call, loop, jobs)
+
+
+def _serve(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop, jobs: Inbox) -> T:
+    caller = _Caller(jobs, lambda: loop.call_soon_threadsafe(cancel))
     task: asyncio.Task[T]
 
     def start() -> None:

@@ -14,7 +14,7 @@ import socket
 import sys
 import threading
 from collections import deque
-from contextlib import suppress
+from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from importlib import import_module
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any, Protocol
@@ -77,12 +77,12 @@ class Inbox(Protocol):
     def get(self, *, timeout: float) -> Any: ...
 
 
-def new_inbox() -> Inbox:
+def open_inbox() -> AbstractContextManager[Inbox]:
     if _uses_gevent():
-        return _GeventInbox()
+        return nullcontext(_GeventInbox())
     if _uses_eventlet():
-        return _SocketInbox()
-    return queue.SimpleQueue()
+        return closing(_SocketInbox())
+    return nullcontext(queue.SimpleQueue())
 
 
 class _GeventInbox:
@@ -102,12 +102,18 @@ class _SocketInbox:
 
     def __init__(self) -> None:
         self._items: deque[Any] = deque()
-        self._reader, self._writer = socket.socketpair()  # eventlet closes them once neither thread refers to them.
+        self._reader, self._writer = socket.socketpair()
         self._writer.setblocking(False)
+        self._writing = _original("_thread", "allocate_lock")()
+
+    def close(self) -> None:
+        with self._writing:
+            self._writer.close()
+        self._reader.close()
 
     def put(self, item: Any) -> None:
         self._items.append(item)
-        with suppress(OSError):  # The reader has enough bytes to wake up.
+        with self._writing, suppress(OSError):  # The reader has left, or has enough bytes to wake up.
             self._writer.send(b"\0")
 
     def get(self, *, timeout: float) -> Any:
