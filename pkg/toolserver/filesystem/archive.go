@@ -118,15 +118,12 @@ func (p packer) addFile(header *tar.Header, entry source) error {
 
 // Unpack writes the entries of a tar archive into a folder, which it makes if necessary. Each file replaces what has
 // its name, also a link or a read-only file, and an archive that breaks off leaves whole files only. Files and folders
-// get the archive's times.
+// get the archive's times. A folder that exists keeps its mode. A first entry "." has the mode of the folder itself.
 func (f *Files) Unpack(from io.Reader, folder string) error {
 	turn := awaitTurn(f.User)
 	defer turn.end()
 	folder = f.Resolve(folder)
-	if err := checkLinks(folder); err != nil {
-		return err
-	}
-	if err := makeFolders(folder); err != nil {
+	if err := checkPath(folder, f.User); err != nil {
 		return err
 	}
 	folderTimes := map[string]time.Time{} // set at the end, because each new entry changes the time of its folder
@@ -138,19 +135,21 @@ func (f *Files) Unpack(from io.Reader, folder string) error {
 			for path, modTime := range folderTimes {
 				setModTime(path, modTime, 0)
 			}
-			return nil
+			return makeFolders(folder) // the archive may be empty
 		case errors.Is(err, tar.ErrHeader):
 			return refuse("the body is not a tar archive: send one without compression, or set Content-Encoding")
 		case err != nil:
 			return err
 		case !filepath.IsLocal(header.Name):
 			return refuse("the archive has the path %.200q: use relative paths without ..", header.Name)
+		case filepath.Clean(header.Name) == "." && header.Typeflag != tar.TypeDir:
+			return refuse("%.200q in the archive is not a folder: give the entry a name", header.Name)
 		}
 		if header.ModTime.Unix() == 0 { // older packages send no times
 			header.ModTime = time.Time{}
 		}
 		path := filepath.Join(folder, header.Name)
-		if err := unpackEntry(path, header, archive); err != nil {
+		if err := f.unpackEntry(path, header, archive); err != nil {
 			return err
 		}
 		if header.Typeflag == tar.TypeDir {
@@ -159,9 +158,13 @@ func (f *Files) Unpack(from io.Reader, folder string) error {
 	}
 }
 
-func unpackEntry(path string, header *tar.Header, content io.Reader) error {
+func (f *Files) unpackEntry(path string, header *tar.Header, content io.Reader) error {
 	mode := header.FileInfo().Mode().Perm()
-	if err := checkLinks(filepath.Dir(path)); err != nil {
+	followed := filepath.Dir(path)
+	if header.Typeflag == tar.TypeDir { // any other entry replaces a link
+		followed = path
+	}
+	if err := checkPath(followed, f.User); err != nil {
 		return err
 	}
 	if err := makeFolders(filepath.Dir(path)); err != nil {
@@ -171,7 +174,8 @@ func unpackEntry(path string, header *tar.Header, content io.Reader) error {
 	case tar.TypeReg:
 		return replace(path, content, mode, header.ModTime, nil)
 	case tar.TypeDir:
-		return os.MkdirAll(path, mode|0o700)
+		_ = os.Mkdir(path, mode|0o700) // it may exist, and makeFolders reports any other error
+		return makeFolders(path)
 	case tar.TypeSymlink:
 		_ = syscall.Unlink(path) // what cannot be removed makes Symlink fail
 		return os.Symlink(header.Linkname, path)

@@ -18,7 +18,7 @@ const MaxListed = 10_000
 func (f *Files) Walk(path string, depth int, visit func(name string, info fs.FileInfo) bool) error {
 	defer awaitTurn(f.User).end()
 	root := f.Resolve(path)
-	if err := checkLinks(root); err != nil {
+	if err := checkPath(root, f.User); err != nil {
 		return err
 	}
 	info, err := os.Stat(root)

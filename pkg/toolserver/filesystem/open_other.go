@@ -8,4 +8,7 @@ import "os"
 
 func openFile(path string, flags int) (*os.File, error) { return os.OpenFile(path, flags, 0) }
 
-func checkLinks(...string) error { return nil }
+// Locate opens a path.
+func Locate(path string) (*os.File, error) { return os.Open(path) }
+
+func checkLinks(string) error { return nil }

@@ -79,7 +79,11 @@ func checkRegular(path string, info fs.FileInfo) error {
 // CheckFolder refuses a path that does not lead to a folder.
 func (f *Files) CheckFolder(path string) error {
 	defer awaitTurn(f.User).end()
-	return checkFolder(f.Resolve(path), "")
+	path = f.Resolve(path)
+	if err := checkPath(path, f.User); err != nil {
+		return err
+	}
+	return checkFolder(path, "")
 }
 
 func checkFolder(path, remedy string) error {
@@ -96,14 +100,16 @@ func checkFolder(path, remedy string) error {
 // followLinks returns the path that a symbolic link leads to, even if nothing is there yet. A rename would replace the
 // link itself.
 func (f *Files) followLinks(path string) (string, error) {
+	if err := checkPath(path, f.User); err != nil {
+		return "", err
+	}
 	for range maxLinks {
 		info, err := os.Lstat(path)
 		if err != nil || info.Mode().Type() != fs.ModeSymlink {
 			break
 		}
-		if f.User != nil && isPlanted(path, info, f.User.UID) {
-			return "", refuseAs(syscall.EACCES, "%s is another user's symbolic link in a shared folder: "+
-				"remove it, or give the path that it leads to", path)
+		if err := checkOwner(path, info, f.User); err != nil { // it may be new
+			return "", err
 		}
 		target, err := os.Readlink(path)
 		if err != nil {
@@ -119,17 +125,6 @@ func (f *Files) followLinks(path string) (string, error) {
 		path = filepath.Join(folder, name)
 	}
 	return path, checkLinks(path)
-}
-
-// isPlanted applies the rule of Linux's fs.protected_symlinks, which followLinks would otherwise bypass: in a folder
-// such as /tmp, a user follows only its own links, and those of the folder's owner.
-func isPlanted(path string, link fs.FileInfo, follower uint32) bool {
-	const shared = fs.ModeSticky | 0o002
-	folder, err := os.Stat(filepath.Dir(path))
-	if err != nil {
-		return true
-	}
-	return folder.Mode()&shared == shared && ownerOf(link) != follower && ownerOf(link) != ownerOf(folder)
 }
 
 func ownerOf(info fs.FileInfo) uint32 { return info.Sys().(*syscall.Stat_t).Uid }

@@ -27,7 +27,7 @@ func (f *Files) Open(path string) (*File, error) {
 }
 
 func open(path string, reader *users.User) (*File, error) {
-	if err := checkLinks(path); err != nil {
+	if err := checkPath(path, reader); err != nil {
 		return nil, err
 	}
 	if err := statRegular(path); err != nil {

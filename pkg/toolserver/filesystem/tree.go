@@ -16,7 +16,7 @@ import (
 func (f *Files) MakeFolder(path string) error {
 	defer awaitTurn(f.User).end()
 	path = f.Resolve(path)
-	if err := checkLinks(path); err != nil {
+	if err := checkPath(path, f.User); err != nil {
 		return err
 	}
 	if checkFolder(path, "") == nil {
@@ -65,7 +65,7 @@ func (f *Files) checkRemovable(path string) error {
 	if path == "/" || strings.HasPrefix(f.Workdir+"/", path+"/") {
 		return refuse("removing %s would remove the working folder: name something in it", path)
 	}
-	return checkLinks(filepath.Dir(path))
+	return checkPath(filepath.Dir(path), f.User)
 }
 
 // removeTree tries again if a command adds files meanwhile, or changes their types.
@@ -107,7 +107,7 @@ func (f *Files) Move(from, to string) error {
 	if err := f.checkRemovable(from); err != nil {
 		return err
 	}
-	if err := checkLinks(filepath.Dir(to)); err != nil {
+	if err := checkPath(filepath.Dir(to), f.User); err != nil {
 		return err
 	}
 	info, err := os.Lstat(from)

@@ -28,6 +28,11 @@ func Started() <-chan struct{} { return started }
 // start starts the command in a new session, which leaves it no terminal to wait at unless it is given one.
 func (p *Process) start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr.Setsid = true
+	folder, err := pinFolder(cmd)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = folder.Close() }() // it may be nil
 	childEnd, err := p.pipeLongLine(cmd)
 	if err != nil {
 		return err
