@@ -58,6 +58,8 @@ type fixture struct {
 	found               v1alpha1.SandboxSearchStatus
 	onAcquire           func(context.Context, func(v1alpha1.SandboxAcquireStatus)) error
 	onTouch             func() error
+	// onSearch takes the place of found.
+	onSearch func(v1alpha1.SandboxSearchSpec) v1alpha1.SandboxSearchStatus
 
 	snapshots
 	builds
@@ -115,6 +117,9 @@ func (f *fixture) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec,
 
 func (f *fixture) Search(_ context.Context, spec v1alpha1.SandboxSearchSpec) (v1alpha1.SandboxSearchStatus, error) {
 	f.searches = append(f.searches, spec)
+	if f.onSearch != nil {
+		return f.onSearch(spec), nil
+	}
 	return f.found, f.searchErr
 }
 

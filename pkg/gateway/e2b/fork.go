@@ -1,6 +1,7 @@
 package e2b
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"net/http"
@@ -40,7 +41,12 @@ func (x exchange) fork() error {
 	if count < 1 || count > sandboxclient.MaxForks {
 		return refuse(http.StatusBadRequest, "count is %d: give a number from 1 to %d", count, sandboxclient.MaxForks)
 	}
-	snapshot, err := x.takeSnapshot(v1alpha1.SnapshotTakeSpec{TTLSeconds: sandboxclient.ForkTTLSeconds})
+	source, err := x.find()
+	if err != nil {
+		return err
+	}
+	take := v1alpha1.SnapshotTakeSpec{Name: forkName(source), TTLSeconds: sandboxclient.ForkTTLSeconds}
+	snapshot, err := x.takeSnapshot(source, take)
 	if err != nil {
 		return err
 	}
@@ -73,7 +79,7 @@ func (x exchange) startForks(snapshot v1alpha1.SnapshotInfo, count int32, timeou
 	concurrently(forks, func(f *fork) {
 		f.spec = v1alpha1.SandboxAcquireSpec{
 			SessionID: sessionFor(rand.Text()), Handle: handleFor(snapshot),
-			Settings: &v1alpha1.SandboxSettings{Snapshot: snapshot.ID}, Fork: true,
+			Settings: &v1alpha1.SandboxSettings{Snapshot: cmp.Or(snapshot.Name, snapshot.ID)}, Fork: true,
 		}
 		f.status, f.err = x.acquire(f.spec, max(timeout, x.Wait+cleanupTimeout))
 	})

@@ -31,7 +31,7 @@ func TestFork_ReturnsOneSandboxByDefault(t *testing.T) {
 	}}]`, response.Body.String())
 	assert.Equal(t, v1alpha1.SandboxAcquireSpec{
 		SessionID: f.acquires[0].SessionID, Handle: "origin/default", Fork: true,
-		Settings:   &v1alpha1.SandboxSettings{Snapshot: "snap-1"},
+		Settings:   &v1alpha1.SandboxSettings{Snapshot: f.takes[0].Name},
 		IssueToken: true, EndAt: after(5 * time.Minute), KeepUntil: after(5 * time.Minute),
 	}, f.acquires[0])
 }
@@ -50,7 +50,7 @@ func TestFork_StartsAllAtOnceFromOneSnapshot_AndTheirTimeoutsCountFromTheLast(t 
 
 	waittest.Call(t, func() { f.send(forkRoute, `{"count": 3, "timeout": 5}`, idempotencyHeader, "same") })
 
-	assert.Equal(t, []v1alpha1.SnapshotTakeSpec{{TTLSeconds: 3600}}, f.takes)
+	assert.Equal(t, []v1alpha1.SnapshotTakeSpec{{Name: f.takes[0].Name, TTLSeconds: 3600}}, f.takes)
 	assert.Equal(t, []string{"snap-1"}, f.deleted)
 	sessions := map[string]bool{}
 	for _, spec := range f.acquires {

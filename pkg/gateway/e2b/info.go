@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
-	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -38,8 +37,8 @@ type identity struct {
 
 func (x exchange) identify(info *v1alpha1.SandboxInfo) identity {
 	return identity{
-		SandboxID: callertoken.SandboxID(info.ClaimUID), TemplateID: path.Dir(info.Handle), ClientID: "omnia", EnvdVersion: envdVersion,
-		Domain: cmp.Or(x.PreviewHost, noPreviews),
+		SandboxID: callertoken.SandboxID(info.ClaimUID), TemplateID: templateOf(info), ClientID: "omnia",
+		EnvdVersion: envdVersion, Domain: cmp.Or(x.PreviewHost, noPreviews),
 	}
 }
 
@@ -112,15 +111,11 @@ func (x exchange) list() error {
 	if err != nil {
 		return err
 	}
-	sandboxes := []string{""}
-	if query.Has("template") {
-		sandboxes = sandboxesOf(query.Get("template"))
-	}
 	var page v1alpha1.SandboxSearchStatus
-	for _, spec.Sandbox = range sandboxes {
-		if page, err = x.runtime.Search(x.r.Context(), spec); !v1alpha1.IsUnknownSandbox(err) {
-			break
-		}
+	if query.Has("template") {
+		page, err = x.searchTemplate(spec, query.Get("template"))
+	} else {
+		page, err = x.runtime.Search(x.r.Context(), spec)
 	}
 	if err != nil {
 		return err

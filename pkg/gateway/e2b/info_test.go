@@ -51,7 +51,6 @@ func TestList_TranslatesFilters(t *testing.T) {
 		"state=running":                     {States: running},
 		"state=running,paused":              {States: all},
 		"state=running&state=paused":        {States: all},
-		"template=shell":                    {Sandbox: "shell"},
 		"startedAfter=2026-01-02T03:04:05Z": {CreatedAfter: after(0)},
 		"order=asc":                         {OldestFirst: true},
 		"order=desc":                        {},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,13 +14,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 )
 
-// explicitMemory is the first version of the JavaScript SDK that is known to ask for a pause with memory only if the program does.
-var explicitMemory = version.MajorMinor(2, 62)
+// explicitMemory is the first version of the Python and JavaScript SDKs that asks for a pause with memory only if the
+// program does.
+var explicitMemory = version.MajorMinor(2, 51)
 
 // checkMemory refuses a pause that is to keep processes. Older SDKs ask for that in every request, so there it says nothing about the program.
 func (x exchange) checkMemory(asked bool) error {
 	sdk, _ := version.ParseGeneric(x.r.Header.Get("package_version"))
-	if !asked || sdk == nil || !strings.EqualFold(x.r.Header.Get("lang"), "js") || sdk.LessThan(explicitMemory) {
+	if !asked || sdk == nil || sdk.LessThan(explicitMemory) {
 		return nil
 	}
 	return refuse(http.StatusBadRequest, "a pause keeps files, and cannot keep memory or processes: leave the mode out, or use 'filesystem'")

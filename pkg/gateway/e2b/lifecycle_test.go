@@ -165,9 +165,11 @@ func TestPause_MemoryIsRefusedOnlyIfTheProgramAskedForIt(t *testing.T) {
 		lang, version string
 		refused       bool
 	}{
-		{"js", "2.62.0", true},
+		{"js", "2.51.0", true},
+		{"python", "2.51.0", true},
+		{"python", "2.50.0", false},
 		{"JS", "3.0.0", true},
-		{"js", "2.45.0", false}, // it always asks for memory
+		{"js", "2.50.0", false}, // it always asks for memory
 		{"js", "", false},
 	} {
 		for route, body := range map[string]string{pause: `{"memory": true}`, create: `{"autoPauseMemory": true}`} {

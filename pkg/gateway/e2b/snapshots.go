@@ -70,7 +70,11 @@ func (x exchange) createSnapshot() error {
 		return refuse(http.StatusBadRequest, "the name %.140q is not valid: "+
 			"give at most 128 letters, digits, '_', '.', ':' and '-', beginning with a letter or a digit", in.Name)
 	}
-	snapshot, err := x.takeSnapshot(v1alpha1.SnapshotTakeSpec{Name: name, Keep: true})
+	source, err := x.find()
+	if err != nil {
+		return err
+	}
+	snapshot, err := x.takeSnapshot(source, v1alpha1.SnapshotTakeSpec{Name: name, Keep: true})
 	if err != nil {
 		return err
 	}
@@ -78,12 +82,8 @@ func (x exchange) createSnapshot() error {
 	return nil
 }
 
-// takeSnapshot takes a snapshot of the sandbox that the URL names.
-func (x exchange) takeSnapshot(spec v1alpha1.SnapshotTakeSpec) (v1alpha1.SnapshotInfo, error) {
-	source, err := x.find()
-	if err != nil {
-		return v1alpha1.SnapshotInfo{}, err
-	}
+func (x exchange) takeSnapshot(source *v1alpha1.SandboxInfo,
+	spec v1alpha1.SnapshotTakeSpec) (v1alpha1.SnapshotInfo, error) {
 	// The SDKs retry some statuses, and send no idempotency key by which the repeated request could be recognised.
 	x.w.Header().Set("Should-Retry", "false")
 	return x.runtime.AwaitSnapshot(x.r.Context(), source, spec)
@@ -173,14 +173,18 @@ func (x exchange) resultOf(buildID string) (*v1alpha1.SnapshotInfo, error) {
 
 func (x exchange) searchSnapshot(name string) (*v1alpha1.SnapshotInfo, error) {
 	page, err := x.runtime.SearchSnapshots(x.r.Context(), v1alpha1.SnapshotSearchSpec{Snapshot: name})
-	// An earlier release has no snapshots, and a Role that was written for it does not allow them.
-	if err != nil && core.Classify(err).Reason != core.ReasonUnsupported && !apierrors.IsForbidden(err) {
-		return nil, err
-	}
-	if len(page.Items) == 0 {
-		return nil, nil
+	if err != nil || len(page.Items) == 0 {
+		return nil, ignoreNoSnapshots(err)
 	}
 	return &page.Items[0], nil
+}
+
+// ignoreNoSnapshots drops the error of an earlier release, which has no snapshots, or of a Role that was written for it.
+func ignoreNoSnapshots(err error) error {
+	if err == nil || core.Classify(err).Reason == core.ReasonUnsupported || apierrors.IsForbidden(err) {
+		return nil
+	}
+	return err
 }
 
 // sandboxOf returns the name that a snapshot's origin has in the ToolRegistry.

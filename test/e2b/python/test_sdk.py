@@ -230,6 +230,11 @@ def test_get_metrics(sdk, sandbox):
 REFUSED = {
     "create_snapshot": (lambda sdk, sandbox: sandbox.create_snapshot(), "snapshots"),
     "fork": (lambda sdk, sandbox: sandbox.fork(), "snapshots"),
+    "pause": (lambda sdk, sandbox: sandbox.pause(mode="full"), "cannot keep memory"),
+    "on_timeout": (
+        lambda sdk, _: sdk.Sandbox.create(lifecycle={"on_timeout": {"action": "pause", "mode": "full"}}),
+        "cannot keep memory",
+    ),
     "update_network": (lambda sdk, sandbox: sandbox.update_network({"deny_out": ["0.0.0.0/0"]}), "sandbox allow"),
     "set_paused_retention": (lambda sdk, sandbox: sandbox.set_paused_retention(3600), "--session-retention"),
     "paused_retention": (lambda sdk, _: sdk.Sandbox.create(lifecycle={"paused_retention": 3600}), "--session-retention"),

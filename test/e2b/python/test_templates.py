@@ -53,3 +53,32 @@ def test_a_failed_build_names_its_step_and_can_be_deleted(sdk):
         sdk.Template.build(e2b.Template().from_base_image().run_cmd("exit 3"), "failing")
     assert not sdk.Template.exists("failing")
     assert sdk.Template.delete("failing")
+
+
+def test_sandboxes_and_their_forks_are_listed_under_their_own_template(sdk):
+    name = f"Listed_{sdk.is_async}"
+    metadata = {"test": name}
+
+    def listed(template):
+        pages = sdk.Sandbox.list(e2b.SandboxQuery(template=template, metadata=metadata))
+        return {info.sandbox_id for info in pages.next_items()}
+
+    def create(template):
+        return sdk.Sandbox.create(template, metadata=metadata, request_timeout=PATIENCE)
+
+    def with_a_fork(sandbox):
+        return {each.sandbox_id for each in (sandbox, *sandbox.fork(request_timeout=PATIENCE))}
+
+    build = sdk.Template.build(e2b.Template().from_base_image().run_cmd("true"), name)
+    plain = with_a_fork(create("base"))
+    own = with_a_fork(create(name))
+    pinned = {create(f"{name}:{build.build_id}").sandbox_id}
+
+    assert listed("base") == plain
+    assert listed(name) == own | pinned
+    assert listed(f"{name}:{build.build_id}") == pinned
+    assert {sdk.Sandbox.get_info(each).template_id for each in own} == {build.template_id}
+    assert sdk.Template.delete(name)
+    assert listed(name) == own
+    for each in plain | own | pinned:
+        sdk.Sandbox.kill(each)
