@@ -41,12 +41,7 @@ func (x exchange) fork() error {
 	if count < 1 || count > sandboxclient.MaxForks {
 		return refuse(http.StatusBadRequest, "count is %d: give a number from 1 to %d", count, sandboxclient.MaxForks)
 	}
-	source, err := x.find()
-	if err != nil {
-		return err
-	}
-	take := v1alpha1.SnapshotTakeSpec{Name: forkName(source), TTLSeconds: sandboxclient.ForkTTLSeconds}
-	snapshot, err := x.takeSnapshot(source, take)
+	snapshot, err := x.snapshotToFork()
 	if err != nil {
 		return err
 	}
@@ -70,6 +65,22 @@ func (x exchange) fork() error {
 	}
 	edge.WriteJSON(x.w, http.StatusCreated, results)
 	return nil
+}
+
+// snapshotToFork takes a temporary snapshot of the sandbox that the URL names.
+func (x exchange) snapshotToFork() (v1alpha1.SnapshotInfo, error) {
+	source, err := x.find()
+	if err != nil {
+		return v1alpha1.SnapshotInfo{}, err
+	}
+	take := v1alpha1.SnapshotTakeSpec{Name: forkName(source), TTLSeconds: sandboxclient.ForkTTLSeconds}
+	snapshot, err := x.takeSnapshot(source, take)
+	if err != nil && take.Name != "" { // AwaitSnapshot keeps one that has a name and has just become Ready.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), cleanupTimeout)
+		defer cancel()
+		_, _ = x.runtime.DeleteSnapshot(ctx, take.Name) // If this fails, it expires.
+	}
+	return snapshot, err
 }
 
 // startForks waits until each fork runs or has failed. The timeouts count from then, so that no fork ends while the

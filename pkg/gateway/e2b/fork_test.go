@@ -112,3 +112,10 @@ func TestFork_BadInput_TakesNoSnapshot(t *testing.T) {
 		assert.Empty(t, f.takes, body)
 	}
 }
+
+func TestFork_InterruptedSnapshot_IsDeletedByItsName(t *testing.T) {
+	f := newFixture(t, sandboxIn(v1alpha1.StateRunning))
+	f.snapshotErr = context.Canceled
+	f.send(forkRoute, "{}")
+	assert.Equal(t, []string{f.takes[0].Name}, f.deleted)
+}

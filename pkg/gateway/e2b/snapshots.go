@@ -179,7 +179,7 @@ func (x exchange) searchSnapshot(name string) (*v1alpha1.SnapshotInfo, error) {
 	return &page.Items[0], nil
 }
 
-// ignoreNoSnapshots drops the error of an earlier release, which has no snapshots, or of a Role that was written for it.
+// ignoreNoSnapshots drops the error of an earlier release, which has no snapshots, or of a Role written for it.
 func ignoreNoSnapshots(err error) error {
 	if err == nil || core.Classify(err).Reason == core.ReasonUnsupported || apierrors.IsForbidden(err) {
 		return nil
