@@ -137,7 +137,8 @@ class Cancellation(Case):
                 finally:
                     self.assertEqual(os.listdir(folder), [])
 
-        self.check(download, {"filesystem.Filesystem": [ok(entry={"type": "FILE_TYPE_DIRECTORY"})]}, {})
+        stat = ok(entry={"type": "FILE_TYPE_DIRECTORY", "mode": 0o755})
+        self.check(download, {"filesystem.Filesystem": [stat]}, {})
 
     def test_a_release_that_hangs_is_given_up(self):
         unblock = threading.Event()

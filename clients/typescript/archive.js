@@ -113,6 +113,14 @@ export async function* pack(folder) {
   yield Buffer.concat([...pending, Buffer.alloc(2 * block)]);
 }
 
+/** Like pack, but begins with an entry that gives a new target the folder's mode. @param {string} folder */
+export async function* packWithMode(folder) {
+  // Windows reports no folder as searchable.
+  const mode = process.platform === "win32" ? 0o755 : fs.statSync(folder).mode & 0o777;
+  yield encode({ path: ".", type: "Directory", size: 0, mode, mtime: new Date(0) });
+  yield* pack(folder);
+}
+
 /**
  * Reads the records of an extended header. Each is its own length, a space, KEY=VALUE and a line break. Pax.parse
  * would drop SANDBOX.error, and every value that has a line break.
@@ -184,8 +192,8 @@ async function* contentOf({ name, size }, response) {
  * Writes an archive into a folder, and returns the names that it has left out.
  * @param {Response} response @param {string} folder @param {number} maxBytes @param {number} maxEntries
  */
-export async function unpack(response, folder, maxBytes, maxEntries) {
-  const target = new Target(folder);
+export async function unpack(response, folder, maxBytes, maxEntries, mode = 0o755) {
+  const target = new Target(folder, mode);
   let total = 0;
   for (let count = 1, entry; (entry = await readEntry(response)); count++) {
     total += entry.size + entry.name.length;

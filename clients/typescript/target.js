@@ -101,6 +101,9 @@ function staysInside({ name, link }) {
  */
 const identity = (file, info) => (info.ino ? `${info.dev}:${info.ino}` : file.toLowerCase());
 
+/** A folder that exists keeps its mode. @param {string} folder @param {number} mode */
+const makeFolder = (folder, mode) => fs.mkdirSync(folder, { recursive: true, mode: (mode & 0o755) | 0o700 });
+
 /** The local folder that the entries of one archive are written to. */
 export class Target {
   #root;
@@ -113,10 +116,12 @@ export class Target {
   #skipped = [];
   #namesLength = 0;
 
-  /** @param {string} root */
-  constructor(root) {
+  /** @param {string} root @param {number} mode */
+  constructor(root, mode) {
     this.#root = root;
-    fs.mkdirSync(root, { recursive: true });
+    const parent = path.dirname(root);
+    if (!fs.existsSync(parent)) fs.mkdirSync(parent, { recursive: true });
+    makeFolder(root, mode);
   }
 
   /** Writes an entry, or records that it was left out. @param {Entry} entry @param {Content} content */
@@ -163,7 +168,7 @@ export class Target {
       const message = `${file} is a link here and a folder in the sandbox: remove it, or download elsewhere`;
       throw new SandboxError(message, "UnsafeArchive");
     } else {
-      fs.mkdirSync(file, { recursive: true });
+      makeFolder(file, entry.mode);
       this.#folders.set(entry.name, entry.modified);
     }
     this.#written.add(identity(file, fs.lstatSync(file, { bigint: true })));

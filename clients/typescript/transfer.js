@@ -54,7 +54,7 @@ export async function* read(front, path, maxBytes, options) {
 export async function upload(front, local, path, signal) {
   const info = await fs.promises.stat(local);
   if (info.isDirectory()) {
-    const body = (await loadArchive()).pack(local);
+    const body = (await loadArchive()).packWithMode(local);
     await (await front.open("POST", "/archive", { query: { path }, body, type: "application/x-tar", signal })).json();
     return;
   }
@@ -81,7 +81,7 @@ export async function download(front, path, local, { maxBytes, maxEntries, signa
   const { unpack } = await loadArchive();
   const response = await front.open("GET", "/archive", { query: { path }, signal });
   try {
-    return await unpack(response, local, maxBytes, maxEntries);
+    return await unpack(response, local, maxBytes, maxEntries, entry.mode);
   } finally {
     response.close();
   }

@@ -42,6 +42,14 @@ NAME_ERRORS = (errno.ENAMETOOLONG, errno.EILSEQ, errno.EINVAL)
 LINK_ERRORS = (*NAME_ERRORS, errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS)
 
 
+def root_entry(folder: Path) -> bytes:
+    """Returns the entry that precedes an upload, so that a new target gets the folder's mode. It has no time."""
+    header = tarfile.TarInfo(".")
+    header.type = tarfile.DIRTYPE
+    header.mode = stat.S_IMODE(folder.stat().st_mode)
+    return header.tobuf()
+
+
 def pack(folder: Path) -> Iterator[bytes]:
     """Yields an archive of what is in a folder. It follows no link within it.
 
@@ -197,9 +205,9 @@ def _entries(source: IO[bytes]) -> Iterator[tuple[tarfile.TarInfo, tarfile.TarFi
         raise _hostile("a malformed header") from error
 
 
-def unpack(source: IO[bytes], target: Path, max_bytes: int, max_entries: int) -> list[str]:
-    """Writes an archive into a folder, and returns the entries that it has skipped."""
-    target.mkdir(parents=True, exist_ok=True)
+def unpack(source: IO[bytes], target: Path, max_bytes: int, max_entries: int, mode: int = 0o755) -> list[str]:
+    """Writes an archive into a folder, which gets the mode if it is new, and returns the skipped entries."""
+    target.mkdir(_folder_mode(mode), parents=True, exist_ok=True)
     skipped: list[str] = []
     # The times of the folders, which are known not to be links; None for one that was skipped. As bytes the names are
     # smallest: one wide character widens a whole str.
@@ -226,6 +234,10 @@ def unpack(source: IO[bytes], target: Path, max_bytes: int, max_entries: int) ->
     for name, modified in folders.items():  # Their content has changed their times.
         _set_time(target / name.decode(errors="surrogateescape"), modified)
     return skipped
+
+
+def _folder_mode(mode: int) -> int:
+    return mode & 0o755 | 0o700
 
 
 def _check(header: tarfile.TarInfo, parent_is_known: bool) -> None:
@@ -268,7 +280,7 @@ def _write(path: Path, header: tarfile.TarInfo, archive: tarfile.TarFile) -> Non
         if path.is_symlink():
             message = f"{path} is a link here and a folder in the sandbox: remove it, or download elsewhere"
             raise SandboxError(message, "UnsafeArchive")
-        path.mkdir(exist_ok=True)
+        path.mkdir(_folder_mode(header.mode), exist_ok=True)
     elif header.issym():
         staged = path.with_name(STAGED_PREFIX + uuid.uuid4().hex)
         staged.symlink_to(header.linkname)

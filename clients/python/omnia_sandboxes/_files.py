@@ -11,6 +11,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import IO, Any, Literal, overload
 
@@ -103,7 +104,7 @@ class AsyncFiles:
         """Copies a local file to a path, or what is in a local folder into a folder. See Files.upload."""
         front = self._front.as_user(user)
         if os.path.isdir(local):
-            archive = _archive.pack(Path(local))
+            archive = chain([_archive.root_entry(Path(local))], _archive.pack(Path(local)))
             return await _post(front, "/archive", {"path": path}, _pieces(partial(next, archive, b"")))
         with await in_thread(lambda: open(local, "rb")) as file:
             info = os.fstat(file.fileno())
@@ -119,7 +120,7 @@ class AsyncFiles:
         entry = await _entry(front, "Stat", path=path)
         if TYPES.get(entry.get("type", "")) == "directory":
             with await front.open("GET", "/archive", {"path": path}, read_error=file_error) as response:
-                return await _unpack(response, Path(local), max_bytes, max_entries)
+                return await _unpack(response, Path(local), max_bytes, max_entries, entry["mode"])
         # Of a link, the entry describes the link itself.
         mode = 0o644 if entry.get("isSymlink") else entry["mode"]
         modified = None if entry.get("isSymlink") else _described(entry).modified.timestamp()
@@ -271,8 +272,8 @@ async def _pieces(read: Callable[[], str | bytes]) -> AsyncIterator[bytes]:
         yield piece.encode() if isinstance(piece, str) else piece
 
 
-async def _unpack(response: Response, target: Path, max_bytes: int, max_entries: int) -> list[str]:
+async def _unpack(response: Response, target: Path, max_bytes: int, max_entries: int, mode: int) -> list[str]:
     loop = asyncio.get_running_loop()
     source = _archive.Pieces(lambda: wait(response.read(), loop))
-    unpack = partial(_archive.unpack, source, target, max_bytes, max_entries)
+    unpack = partial(_archive.unpack, source, target, max_bytes, max_entries, mode)
     return await in_thread(unpack, abort=response.close)  # It then removes the file that it was writing.

@@ -67,6 +67,14 @@ test("a folder keeps modes and links", async () => {
   assert.ok(large.equals(await files.read(`folder/${name}`, { format: "bytes" })));
 });
 
+test("a private folder stays private", async () => {
+  fs.mkdirSync(`${local}/private/sub`, { recursive: true, mode: 0o700 });
+  await files.upload(`${local}/private`, "private");
+  assert.equal((await files.getInfo("private")).mode, "0700");
+  await files.download("private", `${local}/copy`);
+  assert.deepEqual(["copy", "copy/sub"].map((name) => fs.statSync(`${local}/${name}`).mode & 0o777), [0o700, 0o700]);
+});
+
 test("a folder keeps unusual names", async () => {
   const names = ["n".repeat(100), "line\nbreak é", "sub/日本", `sub/${"n".repeat(200)}`, "@at"];
   fs.mkdirSync(`${local}/names/sub`, { recursive: true });

@@ -57,6 +57,14 @@ class Package(unittest.TestCase):
         self.sandbox.files.write("large", large)
         self.assertEqual(self.sandbox.files.read("large", "bytes"), large)
 
+    def test_private_folder_stays_private(self):
+        (self.local / "private").mkdir(0o700)
+        (self.local / "private/sub").mkdir(0o700)
+        self.sandbox.files.upload(self.local / "private", "private")
+        self.assertEqual(self.sandbox.files.get_info("private").mode, "0700")
+        self.sandbox.files.download("private", self.local / "copy")
+        self.assertEqual([(self.local / name).stat().st_mode & 0o777 for name in ("copy", "copy/sub")], [0o700] * 2)
+
     def test_upload_that_breaks_off_leaves_the_old_file(self):
         class Failing:
             pieces = [bytes(200_000)] * 3
