@@ -49,6 +49,12 @@ func TestPython_OwnTests(t *testing.T) {
 	runPythonTests(t, newPackageNamespace(t), "cd clients/python; TEST_REAL_GATEWAY=1 python3 -m unittest -v")
 }
 
+func TestPython_GeventAndEventlet(t *testing.T) {
+	t.Parallel()
+	const script = "cd test/clients/testdata; PYTHONPATH+=:$ROOT/clients/python python3 -m unittest -v greenlets"
+	runPythonTests(t, newPackageNamespace(t), script)
+}
+
 func TestTypeScript_OwnTests(t *testing.T) {
 	t.Parallel()
 	const script = "cd clients/typescript; TEST_REAL_GATEWAY=1 node --test --test-reporter=spec *.test.js"

@@ -1,8 +1,5 @@
 """The blocking classes work in programs whose threads gevent or eventlet has replaced. Each test is a process."""
 
-import os
-import unittest
-
 import test_programs
 
 GEVENT = "from gevent import monkey, spawn, Timeout; monkey.patch_all()"
@@ -47,7 +44,6 @@ class Gevent(test_programs.Case):
                 print(sandbox.commands.run("while kill -0 $(cat pid); do sleep 0.02; done").timed_out)
         """, "False\n")
 
-    @unittest.skipUnless(os.environ.get("TEST_REAL_GATEWAY"), "the fake gateway has no streams")
     def test_a_folder_is_copied_both_ways(self):
         self.check("""
             import tempfile
