@@ -2,11 +2,9 @@ package edge
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -14,6 +12,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/paced"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
@@ -23,7 +22,7 @@ const (
 	UploadPath      = "/api/upload"
 	UploadParameter = "token"
 
-	// uploadTimeout is as long as that token lasts. The snapshot store ends an upload that stalls.
+	// uploadTimeout is as long as that token lasts.
 	uploadTimeout = time.Hour
 	// drainTimeout is how long the rest of a refused upload is read. Clients look for an answer only after they have sent it.
 	drainTimeout = 10 * time.Second
@@ -59,36 +58,18 @@ func (c *Callers) upload(w http.ResponseWriter, r *http.Request, g *core.Gateway
 		return ErrBusy
 	}
 	defer c.calls.Return(caller)
-	connection := http.NewResponseController(w)
-	_ = connection.SetReadDeadline(time.Now().Add(uploadTimeout)) // without deadlines, the server's own applies
 	ctx, cancel := context.WithTimeout(core.WithToken(r.Context(), token), uploadTimeout)
 	defer cancel()
 	runtime := core.Runtime{Gateway: g, Route: core.Route{Namespace: grant.Namespace, Runtime: grant.Runtime}}
-	body := &uploadBody{body: r.Body, connection: connection}
-	if err = runtime.Upload(ctx, grant.Files, body); err != nil {
-		_ = body.Close()
+	// The store also ends an upload that stalls, but kube-apiserver holds back that answer until another byte arrives.
+	body := paced.NewBody(w, r, drainTimeout)
+	err = runtime.Upload(ctx, grant.Files, body)
+	_ = body.Close()
+	if body.Stalled() {
+		return apierrors.NewBadRequest(fmt.Sprintf("the upload made no progress for %s: send it again", paced.SilenceTimeout))
+	}
+	if err != nil {
 		_, _ = io.Copy(io.Discard, r.Body)
 	}
 	return err
-}
-
-// uploadBody is the body of an upload that is being passed on.
-type uploadBody struct {
-	body       io.Reader
-	connection *http.ResponseController
-	end        sync.Once
-}
-
-func (b *uploadBody) Read(into []byte) (int, error) {
-	n, err := b.body.Read(into)
-	if errors.Is(err, io.EOF) {
-		b.end.Do(func() {}) // from now on, a deadline would cancel the request
-	}
-	return n, err
-}
-
-// Close leaves drainTimeout for the rest. The transport returns the server's refusal only once its read has ended.
-func (b *uploadBody) Close() error {
-	b.end.Do(func() { _ = b.connection.SetReadDeadline(time.Now().Add(drainTimeout)) })
-	return nil
 }

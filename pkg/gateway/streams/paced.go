@@ -2,22 +2,19 @@ package streams
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"net/http"
-	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/paced"
 )
 
-// A stream may last for any time, but its caller must keep sending, and keep reading. These two types set the deadlines for that.
+// A stream may last for any time, but its caller must keep sending, and keep reading.
 
 const (
-	// silenceTimeout ends an upload of which nothing arrives. Streams of input send a keep-alive more often.
-	silenceTimeout = 2 * time.Minute
 	// drainTimeout is how long the rest of a refused upload is read.
 	drainTimeout = 5 * time.Second
 	// A body of up to maxBuffered bytes is kept in memory, so that it can be sent again. A local gateway has only one
@@ -37,16 +34,6 @@ func (w pacedWriter) Write(data []byte) (int, error) {
 // Unwrap lets an http.ResponseController flush and hijack.
 func (w pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// pacedBody is the body of a request that is being passed on. A transport may still read it after the handler has returned, and after its end,
-// when a deadline would cancel the request. So it reaches the connection only until then.
-type pacedBody struct {
-	body       io.Reader
-	connection *http.ResponseController
-
-	mu    sync.Mutex
-	ended error
-}
-
 // paceBody prepares a request's body for being passed on, also by a second attempt if the first got no connection.
 // Call done before the handler returns.
 func (h *Handler) paceBody(w http.ResponseWriter, r *http.Request) (done func(), _ error) {
@@ -64,40 +51,11 @@ func (h *Handler) paceBody(w http.ResponseWriter, r *http.Request) (done func(),
 		r.Body, _ = r.GetBody()
 		return func() {}, nil
 	}
-	paced := &pacedBody{body: r.Body, connection: http.NewResponseController(w)}
-	_ = paced.connection.EnableFullDuplex() // a refusal may come before the end of the body
-	w.Header().Set("Connection", "close")   // and what is left of it must not be read as the next request
-	r.Body = io.NopCloser(paced)
-	return paced.abandon, nil
-}
-
-func (b *pacedBody) Read(into []byte) (int, error) {
-	b.mu.Lock()
-	ended := b.ended
-	if ended == nil {
-		_ = b.connection.SetReadDeadline(time.Now().Add(silenceTimeout))
-	}
-	b.mu.Unlock()
-	if ended != nil {
-		return 0, ended
-	}
-	n, err := b.body.Read(into)
-	if errors.Is(err, io.EOF) {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.ended = io.EOF
-	}
-	return n, err
-}
-
-// abandon interrupts a read that is waiting.
-func (b *pacedBody) abandon() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.ended == nil {
-		b.ended = http.ErrBodyReadAfterClose
-		_ = b.connection.SetReadDeadline(time.Now())
-	}
+	body := paced.NewBody(w, r, 0)
+	_ = http.NewResponseController(w).EnableFullDuplex() // a refusal may come before the end of the body
+	w.Header().Set("Connection", "close")                // and what is left of it must not be read as the next request
+	r.Body = io.NopCloser(body)
+	return func() { _ = body.Close() }, nil
 }
 
 // drain discards what is left of a body of known size. Otherwise the connection would be reset, and a client that is
