@@ -47,6 +47,8 @@ func TestUpgrade_FromFormat4_SnapshotsDisksAndProposalsAreKept_AndItsClientsWork
 	p := installsEarlier(t, format4)
 	p.does(awaitStore)
 	disks := p.in(t)
+	disks.does(`kubectl label --overwrite namespace $NS \
+		sandbox.omnia/full-root=allowed pod-security.kubernetes.io/enforce=baseline`)
 	disks.does("kubectl sandbox init -n $NS --snapshots --full-root --image $1 --apply", framework.BusyboxImage)
 	disks.writesDockerfile("FROM " + framework.BusyboxImage + "\nCOPY Dockerfile /\nENV KIND=template\n")
 	disks.does(buildsApp)
