@@ -27,7 +27,7 @@ func referenced(value reflect.Value) (size int) {
 		}
 		return int(value.Elem().Type().Size()) + referenced(value.Elem())
 	case reflect.Struct:
-		for i := range value.NumField() {
+		for i := range value.NumField() { //nolint:modernize // Fields would also build a description of each
 			size += referenced(value.Field(i))
 		}
 	case reflect.Slice:

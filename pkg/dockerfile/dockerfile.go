@@ -115,7 +115,7 @@ func (c *converter) add(node *parser.Node) error {
 func (c *converter) addSetting(node *parser.Node, instruction string, words []string) error {
 	switch instruction {
 	case "ARG":
-		return c.arg(node, words)
+		return c.arg(words)
 	case "ENV":
 		var pairs []string
 		for assignment := range slices.Chunk(words, 3) { // a name, a value, and what separates them
@@ -217,7 +217,7 @@ func (c *converter) from(node *parser.Node, words []string) (err error) {
 	return nil
 }
 
-func (c *converter) arg(node *parser.Node, words []string) error {
+func (c *converter) arg(words []string) error {
 	if len(words) > maxGlobals {
 		return fmt.Errorf("ARG has more than %d names: write several", maxGlobals)
 	}
