@@ -92,6 +92,16 @@ func TestPush_WithTheRecordOfFormat4_SendsOnlyWhatHasChangedSince(t *testing.T) 
 	assert.Empty(t, push.Changes)
 }
 
+func TestPush_GitFailsInAnyWay_IsRefused(t *testing.T) {
+	programs := checkout{t, t.TempDir()}
+	t.Setenv("PATH", programs.directory+string(os.PathListSeparator)+os.Getenv("PATH"))
+	for _, failure := range []string{"exit 128", "exit 129", "kill -9 $$"} {
+		programs.sh(`printf '#!/bin/sh\n` + failure + `' >git; chmod +x git`)
+		_, err := checkout{t, t.TempDir()}.open().NewPush(t.Context())
+		assert.ErrorContains(t, err, "git cannot tell what is ignored", failure)
+	}
+}
+
 func TestPull_WithTheRecordOfFormat4_KnowsWhichSideHasChanged(t *testing.T) {
 	c := pushedByFormat4(t)
 	c.sh("printf mine >same")

@@ -1,7 +1,9 @@
 package folder
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path"
@@ -130,7 +132,7 @@ var (
 
 // git returns the paths that a command prints; none if git is not installed, or if there is no repository.
 func (r *repository) git(ctx context.Context, input string, args ...string) (map[string]bool, error) {
-	const exitFatal = 128
+	const exitNoMatch = 1
 	// A repository's monitor can be any program.
 	git := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor="}, args...)...)
 	git.Dir = filepath.Join(r.folder.root.Name(), r.top)
@@ -141,9 +143,10 @@ func (r *repository) git(ctx context.Context, input string, args ...string) (map
 	var stderr strings.Builder
 	git.Stdin, git.Stderr = strings.NewReader(input), &stderr
 	out, err := git.Output()
-	if git.ProcessState.ExitCode() == exitFatal && !noRepository.MatchString(stderr.String()) {
+	failed := err != nil && !errors.Is(err, exec.ErrNotFound) && git.ProcessState.ExitCode() != exitNoMatch
+	if failed && ctx.Err() == nil && !noRepository.MatchString(stderr.String()) {
 		return nil, fmt.Errorf("git cannot tell what is ignored in %q (%q): make git status work there, and try again",
-			git.Dir, strings.TrimSpace(stderr.String()))
+			git.Dir, cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))
 	}
 	paths := map[string]bool{}
 	for at := range strings.SplitSeq(string(out), "\x00") {
