@@ -2,7 +2,6 @@ package snapshotstore_test
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"math"
 	"net"
@@ -53,25 +52,15 @@ func (c *slowConn) Read(into []byte) (int, error) {
 
 func TestUpload_OverASlowLink_IsStored(t *testing.T) {
 	t.Parallel()
-	options := snapshotstore.NewOptions()
-	options.Kubeconfig = storetest.Kubeconfig(t)
-	options.Dir = t.TempDir()
 	orders, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	status, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- options.Serve(ctx, slowLink{orders}, status) }()
-	store := storetest.NewClient(t, orders.Addr().String(), storetest.ServerToken)
+	store := storetest.StartOn(t.Context(), t, slowLink{orders}, newDirectory(t).Configure)
 	order := storetest.TakeOrder(storetest.Key, snapshotapi.Pod{})
 
-	archive, err := store.Upload(ctx, order, bytes.NewReader(storetest.Random(300<<10)))
+	archive, err := store.Upload(t.Context(), order, bytes.NewReader(storetest.Random(300<<10)))
 
 	assert.NoError(t, err)
 	assert.EqualValues(t, 300<<10, archive.Bytes)
-	stop()
-	assert.NoError(t, waittest.Receive(t, ended))
 }
 
 func TestUpload_SenderHangs_EndsByTheClock(t *testing.T) {

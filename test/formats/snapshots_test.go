@@ -19,7 +19,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -86,20 +85,10 @@ func (r restored) restoresArchives() {
 // startStore runs the real snapshot store in the test's process, behind the Service by which the server finds it.
 func (w *world) startStore() {
 	t := w.t
-	options := snapshotstore.NewOptions()
-	options.Dir = w.archives
-	options.Kubeconfig = storetest.Kubeconfig(t)
 	orders, err := net.Listen("tcp", net.JoinHostPort(w.Info.NodeIP, "0"))
 	require.NoError(t, err)
-	status, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
-	ended := make(chan error)
-	go func() { ended <- options.Serve(ctx, orders, status) }()
-	t.Cleanup(func() {
-		stop()
-		assert.NoError(t, <-ended)
-	})
+	ctx := context.WithoutCancel(t.Context()) // deleting the namespaces needs the store
+	storetest.StartOn(ctx, t, orders, storetest.Directory(w.archives).Configure)
 
 	port := int32(orders.Addr().(*net.TCPAddr).Port)
 	meta := metav1.ObjectMeta{Namespace: framework.SystemNamespace, Name: snapshotapi.StoreName}

@@ -46,19 +46,24 @@ type Store struct {
 // Start runs a store with the options that configure sets.
 func Start(t *testing.T, configure ...func(*snapshotstore.Options)) *Store {
 	t.Helper()
+	return StartOn(t.Context(), t, listen(t), configure...)
+}
+
+// StartOn is like Start, but takes orders on this listener, and also stops when ctx ends.
+func StartOn(ctx context.Context, t *testing.T, orders net.Listener, configure ...func(*snapshotstore.Options)) *Store {
+	t.Helper()
 	options := snapshotstore.NewOptions()
 	options.Kubeconfig = Kubeconfig(t)
 	for _, change := range configure {
 		change(options)
 	}
 	require.NoError(t, options.Validate())
-	orders := listen(t)
 	status := listen(t)
 	log := textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(io.Discard)))
 	if testing.Verbose() {
 		log = klog.Background().WithName(t.Name())
 	}
-	ctx, cancel := context.WithCancel(klog.NewContext(t.Context(), log))
+	ctx, cancel := context.WithCancel(klog.NewContext(ctx, log))
 	ended := make(chan error, 1)
 	go func() { ended <- options.Serve(ctx, orders, status) }()
 	store := &Store{
