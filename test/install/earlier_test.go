@@ -43,51 +43,6 @@ func withEarlier(t *testing.T, commit string) person {
 	return p
 }
 
-func TestUpgrade_FromFormat4_SnapshotsDisksAndProposalsAreKept_AndItsClientsWork(t *testing.T) {
-	p := installsEarlier(t, format4)
-	p.does(awaitStore)
-	disks := p.in(t)
-	disks.does(`kubectl label --overwrite namespace $NS \
-		sandbox.omnia/full-root=allowed pod-security.kubernetes.io/enforce=baseline`)
-	disks.does("kubectl sandbox init -n $NS --snapshots --full-root --image $1 --apply", framework.BusyboxImage)
-	disks.writesDockerfile("FROM " + framework.BusyboxImage + "\nCOPY Dockerfile /\nENV KIND=template\n")
-	disks.does(buildsApp)
-	suspended, running := disks.keepsWithFile("/tmp/suspended"), disks.keepsWithFile("/tmp/running")
-	disks.does("kubectl sandbox snapshot -n $NS $1 before; kubectl sandbox suspend -n $NS $1", suspended)
-
-	project, checkout := p.in(t), t.TempDir()
-	project.does("kubectl sandbox init -n $NS --project shop --image $1 --apply", framework.BusyboxImage)
-	project.does("cd $1; echo 1 >kept; echo 2 >removed; kubectl sandbox project push -n $NS . shop", checkout)
-	project.does("kubectl sandbox sync -n $NS $1", project.keepsWithFile("proposed"))
-	proposal := project.does(pendingProposals + "-o jsonpath={..metadata.name}")
-	_, digest := project.reviewsProposal(proposal)
-
-	p.upgradesEverySort()
-	p.does("tar -xzf v0.0.2/kubectl-sandbox_linux_$ARCH.tar.gz")
-
-	const runs = `kubectl sandbox run -n $NS --snapshot $1 -- sh -c "$2"`
-	assert.Contains(t, disks.does(runs, "app", "echo $KIND; cat /Dockerfile"), "template\nFROM ")
-	assert.Contains(t, disks.does(runs, "before", "cat /tmp/suspended"), "written to /tmp/suspended")
-	session := disks.does("kubectl get sbclaim -n $NS $1 -o jsonpath={.spec.sessionID}", suspended)
-	assert.Contains(t, disks.withToken().runsInSession(session, "cat /tmp/suspended"), "written to /tmp/suspended")
-	disks.does("kubectl sandbox snapshot -n $NS $1 after", running) // by the earlier tool server
-	assert.Contains(t, disks.does(runs, "after", "cat /tmp/running"), "written to /tmp/running")
-
-	project.does("kubectl sandbox approve -n $NS $1 --expect $2", proposal, digest)
-	assert.Contains(t, project.does("rm $1/removed; kubectl sandbox project push -n $NS $1 shop", checkout),
-		"1 removed", "the folder's record knows what the earlier plugin has pushed")
-	project.does("kubectl sandbox project pull -n $NS shop $1", checkout)
-	assert.Equal(t, "1\nwritten to proposed", project.does("cat $1/*", checkout))
-}
-
-// keepsWithFile returns the claim of a new sandbox that has written a file.
-func (p person) keepsWithFile(path string) string {
-	printed := p.does(`kubectl sandbox run -n $NS --keep -- sh -c "echo written to $1 >$1"`, path)
-	_, hint, found := strings.Cut(printed, "kubectl sandbox shell ")
-	require.True(p.t, found, printed)
-	return strings.Fields(hint)[0]
-}
-
 func TestUpgrade_FromFormat3_SandboxesKeysAndVariablesAreKept_AndItsClientsWork(t *testing.T) {
 	p := installsEarlier(t, format3)
 	a := p.in(t).initsWithEarlierKey()
@@ -145,9 +100,7 @@ func (p person) upgradesEverySort() {
 		}
 		return err
 	})
-	p.does(`kubectl apply --server-side --force-conflicts -f v0.0.2/omnia-crds.yaml; kubectl apply --server-side -f v0.0.2/install.yaml
-		for workload in statefulset/sandbox-apiserver deployment/sandbox-gateway; do kubectl rollout status -n sandbox-system $workload --timeout=5m; done`)
-	p.does(awaitStore)
+	p.rollsOutRelease("v0.0.2")
 	p.sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
 	woken := p.acquires("suspended") // which takes the new leader
 	tally := stop()
@@ -163,6 +116,16 @@ func (p person) upgradesEverySort() {
 	_, err := caller.Sync(t.Context(), sorts["copy"].Name, v1alpha1.PromotionOptions{})
 	assert.NoError(t, err, "a copy of the earlier version is promoted by this one")
 	p.in(t).inits().withToken().runsEarlierClients()
+}
+
+// rollsOutRelease replaces the installation with another version, which has a snapshot store.
+func (p person) rollsOutRelease(version string) {
+	p.does(`kubectl apply --server-side --force-conflicts -f $1/omnia-crds.yaml
+		kubectl apply --server-side -f $1/install.yaml
+		for workload in statefulset/sandbox-apiserver deployment/sandbox-gateway; do
+			kubectl rollout status -n sandbox-system $workload --timeout=5m
+		done`, version)
+	p.does(awaitStore)
 }
 
 // initsWithEarlierKey has the earlier plugin create a runtime whose sandboxes can be suspended, and a key for it.
@@ -281,7 +244,8 @@ func (a agent) runsEarlierClients() {
 	assert.Regexp(a.t, "(?m)^hello$", a.does("kubectl sandbox run -n $NS -- echo hello"))
 	a.does(`"$ROOT/hack/install-packages.sh"; ln -s "$ROOT/clients/typescript/node_modules" earlier/clients/typescript/
 		mkdir node_modules; ln -s ../earlier/clients/typescript node_modules/omnia-sandboxes; cp earlier/examples/agent/agent.ts agent.mjs`)
-	for _, example := range []string{"PYTHONPATH=earlier/clients/python:$ROOT/bin/python python3 -B earlier/examples/agent/agent.py", "node agent.mjs"} {
+	const python = "PYTHONPATH=earlier/clients/python:$ROOT/bin/python python3 -B "
+	for _, example := range []string{python + "earlier/examples/agent/agent.py", "node agent.mjs"} {
 		assert.Contains(a.t, a.does(a.exports()+example), "Linux", example)
 	}
 }

@@ -127,7 +127,13 @@ func (p person) inits() person {
 // keeps gets a sandbox that has a file, and gives its claim's name.
 func (p person) keeps() string {
 	p.t.Helper()
-	_, hint, _ := strings.Cut(p.does("kubectl sandbox run -n $NS --keep -- sh -c 'echo kept >file'"), "kubectl sandbox shell ")
+	return p.keepsAfter("echo kept >file")
+}
+
+// keepsAfter returns the claim of a new sandbox that has run a script.
+func (p person) keepsAfter(script string) string {
+	p.t.Helper()
+	_, hint, _ := strings.Cut(p.does(`kubectl sandbox run -n $NS --keep -- sh -c "$1"`, script), "kubectl sandbox shell ")
 	return strings.Fields(hint)[0]
 }
 
