@@ -38,7 +38,7 @@ func build(ctx context.Context, l layout, p *progress, with extras) error {
 	if err := installPackages(ctx, p); err != nil {
 		return err
 	}
-	if err := unpackRegistry(l, p); err != nil {
+	if err := image.UnpackDebianProgram(ctx, registryProgram, l.bin(registryProgram)); err != nil {
 		return err
 	}
 	for _, m := range with.toolModules() {

@@ -16,19 +16,6 @@ import (
 // registryProgram is also the name of its Debian package and of its certificate.
 const registryProgram = "docker-registry"
 
-// unpackRegistry takes the program from Debian's package. Installing that would start a service on all addresses.
-func unpackRegistry(l layout, p *progress) error {
-	if _, err := os.Stat(l.bin(registryProgram)); err == nil {
-		return nil
-	}
-	const script = `work=$(mktemp -d); trap 'rm -rf "$work"' EXIT; cd "$work"
-		apt-get download "$1" || { apt-get update && apt-get download "$1"; }
-		dpkg-deb --extract ./*.deb . && mv "usr/bin/$1" "$2"`
-	return p.step(registryProgram, func() error {
-		return runCommand("sh", "-ec", script, "sh", registryProgram, l.bin(registryProgram))
-	})
-}
-
 // registryHost is not on loopback, where containerd would accept any certificate.
 func (c *cluster) registryHost() string { return fmt.Sprintf("%s:%d", c.nodeIP, registryPort) }
 

@@ -18,8 +18,7 @@ import (
 	certutil "k8s.io/client-go/util/cert"
 	"sigs.k8s.io/yaml"
 
-	"github.com/altairalabs/omnia-sandboxes/hack/cluster/info"
-	"github.com/altairalabs/omnia-sandboxes/test/framework"
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
 )
 
 const annotationPrefix = "nginx.ingress.kubernetes.io/"
@@ -74,11 +73,8 @@ type Nginx struct {
 
 // installNginx unpacks the program, so that no service is started.
 func installNginx(ctx context.Context, root string) (string, error) {
-	repository := &framework.Cluster{Root: root, Info: &info.Cluster{Dir: filepath.Join(root, "bin", "debian")}}
-	if err := os.MkdirAll(repository.Info.Bin(""), 0o755); err != nil {
-		return "", err
-	}
-	return repository.DebianProgram(ctx, "nginx", "nginx")
+	program := filepath.Join(root, "bin", "debian", "bin", "nginx")
+	return program, image.UnpackDebianProgram(ctx, "nginx", program)
 }
 
 // ChartAnnotations returns the annotations that the chart gives an Ingress for ingress-nginx.
