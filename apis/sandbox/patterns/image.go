@@ -28,9 +28,9 @@ func ParseImage(text string) (Image, error) {
 	switch {
 	case strings.Contains(prefix, "*"), open && !hasPath:
 		return Image{}, errors.New("may have * only at its end, after the registry and a slash, " + imageExample +
-			hubHint(text))
+			hubHint(text, host))
 	case !strings.Contains(host, ".") && host != "localhost" && (!hasPort || !hasPath): // node:22 is no host and port
-		return Image{}, errors.New("must begin with a registry's host, " + imageExample + hubHint(text))
+		return Image{}, errors.New("must begin with a registry's host, " + imageExample + hubHint(text, host))
 	case !hasPath:
 		prefix += "/"
 		open = true
@@ -55,8 +55,11 @@ func ParseImage(text string) (Image, error) {
 }
 
 // hubHint says how to write a pattern that lacks only Docker Hub's host; empty for any other.
-func hubHint(text string) string {
+func hubHint(text, host string) string {
 	const hub = "docker.io"
+	if strings.Contains(host, ".") {
+		return ""
+	}
 	whole := text
 	if prefix, open := strings.CutSuffix(text, "*"); open {
 		whole = prefix + "x"

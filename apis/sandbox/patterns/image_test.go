@@ -73,3 +73,11 @@ func TestParseImage_WithoutAHost_SuggestsAPatternThatWorks(t *testing.T) {
 		assert.True(t, suggested.Matches(image), text)
 	}
 }
+
+func TestParseImage_HostWithoutASlash_DoesNotSuggestDockerHub(t *testing.T) {
+	for _, text := range []string{"docker.io*", "registry.example.com*", "registry.example.com:5000*"} {
+		_, err := ParseImage(text)
+		require.ErrorContains(t, err, "after the registry and a slash")
+		assert.NotContains(t, err.Error(), "Docker Hub")
+	}
+}
