@@ -109,21 +109,29 @@ func Write(file string, spec Spec) (v1.Hash, error) {
 	if err != nil {
 		return v1.Hash{}, err
 	}
+	if err := Save(file, img, append([]string{spec.Reference}, spec.Aliases...)...); err != nil {
+		return v1.Hash{}, err
+	}
+	return img.Digest()
+}
+
+// Save writes an image to file, as a tarball in which it has the given names.
+func Save(file string, img v1.Image, references ...string) error {
 	named := map[name.Reference]v1.Image{}
-	for _, reference := range append([]string{spec.Reference}, spec.Aliases...) {
+	for _, reference := range references {
 		tag, err := name.NewTag(reference, name.StrictValidation)
 		if err != nil {
-			return v1.Hash{}, fmt.Errorf("image reference %q: %w (give registry/name:tag)", reference, err)
+			return fmt.Errorf("image reference %q: %w (give registry/name:tag)", reference, err)
 		}
 		named[tag] = img
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		return v1.Hash{}, err
+		return err
 	}
 	if err := tarball.MultiRefWriteToFile(file, named); err != nil {
-		return v1.Hash{}, fmt.Errorf("writing image tarball %s: %w", file, err)
+		return fmt.Errorf("writing image tarball %s: %w", file, err)
 	}
-	return img.Digest()
+	return nil
 }
 
 // IDs returns the ID of each image in a tarball that Write has made, by one of its references.

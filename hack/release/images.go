@@ -66,11 +66,11 @@ func (r *release) writeDockerArchives(program string) (v1.ImageIndex, error) {
 		}
 		spec.Binary = r.binary(program, p)
 		spec.Arch = p.arch
-		if _, err := image.Write(r.dockerArchive(program, p.arch), spec); err != nil {
-			return nil, err
-		}
 		img, err := image.Build(spec)
 		if err != nil {
+			return nil, err
+		}
+		if err := image.Save(r.dockerArchive(program, p.arch), img, spec.Reference); err != nil {
 			return nil, err
 		}
 		images = append(images, mutate.IndexAddendum{Add: plainImage{img}, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: p.os, Architecture: p.arch}}})

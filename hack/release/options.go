@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -61,6 +62,11 @@ func (o options) complete() (*release, error) {
 	if !filepath.IsAbs(r.dist) {
 		r.dist = filepath.Join(r.root, r.dist)
 	}
+	license, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
+	if err != nil {
+		return nil, err
+	}
+	r.license = file{"LICENSE", 0o644, license}
 	return r, nil
 }
 

@@ -13,17 +13,17 @@ import (
 )
 
 // writePackages writes the Python and npm packages.
-func (r *release) writePackages(ctx context.Context, license []byte) error {
+func (r *release) writePackages(ctx context.Context) error {
 	readme, err := os.ReadFile(filepath.Join(r.root, "clients", "README.md"))
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.writeWheel(ctx, license, readme), r.writeNPMPackage(license, readme))
+	return errors.Join(r.writeWheel(ctx, readme), r.writeNPMPackage(readme))
 }
 
 // writeNPMPackage archives the source files, so a release needs no npm. It writes into a folder of its own, because the
 // chart has the same file name.
-func (r *release) writeNPMPackage(license, readme []byte) error {
+func (r *release) writeNPMPackage(readme []byte) error {
 	folder, version := filepath.Join(r.root, "clients", "typescript"), strings.TrimPrefix(r.version, "v")
 	manifest, err := os.ReadFile(filepath.Join(folder, "package.json"))
 	if err != nil {
@@ -44,7 +44,7 @@ func (r *release) writeNPMPackage(license, readme []byte) error {
 	if err != nil {
 		return err
 	}
-	files = append(files, file{"package.json", 0o644, manifest}, file{"LICENSE", 0o644, license}, file{"README.md", 0o644, readme})
+	files = append(files, file{"package.json", 0o644, manifest}, r.license, file{"README.md", 0o644, readme})
 	content, err := archive("package", files)
 	if err != nil {
 		return err

@@ -14,14 +14,14 @@ const (
 type object = map[string]any
 
 // writePlugin writes the plugin's archive for each platform, and the manifest by which krew installs them.
-func (r *release) writePlugin(license []byte) error {
+func (r *release) writePlugin() error {
 	var downloads []object
 	for _, p := range r.platforms {
 		binary, err := os.ReadFile(r.binary(plugin, p))
 		if err != nil {
 			return err
 		}
-		packed, err := archive(".", []file{{p.executable(plugin), 0o755, binary}, {"kubectl_complete-sandbox", 0o755, []byte(completion)}, {"LICENSE", 0o644, license}})
+		packed, err := archive(".", []file{{p.executable(plugin), 0o755, binary}, {"kubectl_complete-sandbox", 0o755, []byte(completion)}, r.license})
 		if err != nil {
 			return err
 		}

@@ -27,6 +27,7 @@ type release struct {
 	root, dist        string
 	version, registry string
 	platforms         []platform
+	license           file
 	// tagSuffix follows the version in the images' tag.
 	tagSuffix string
 	// work is a temporary folder. The release is written there and moved to dist when it is complete, so a failure leaves dist as it was.
@@ -97,8 +98,8 @@ func (r *release) compileProgram(ctx context.Context, program string, p platform
 	return image.CompileFor(ctx, target, r.root, "./cmd/"+program, out)
 }
 
-// packForCluster writes the images, the manifests and the chart, with further files for the chart.
-func (r *release) packForCluster(further ...file) error {
+// packForCluster writes the images, the manifests and the chart.
+func (r *release) packForCluster() error {
 	images, err := r.writeImages()
 	if err != nil {
 		return fmt.Errorf("writing the images: %w", err)
@@ -107,7 +108,7 @@ func (r *release) packForCluster(further ...file) error {
 	if err != nil {
 		return fmt.Errorf("writing the manifests: %w", err)
 	}
-	if err := r.writeChart(images, append(manifests, further...)); err != nil {
+	if err := r.writeChart(images, append(manifests, r.license)); err != nil {
 		return fmt.Errorf("writing the chart: %w", err)
 	}
 	return nil
@@ -115,17 +116,13 @@ func (r *release) packForCluster(further ...file) error {
 
 // pack writes the release's files from the compiled programs and the manifests.
 func (r *release) pack(ctx context.Context) error {
-	license, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
-	if err != nil {
+	if err := r.packForCluster(); err != nil {
 		return err
 	}
-	if err := r.packForCluster(file{"LICENSE", 0o644, license}); err != nil {
-		return err
-	}
-	if err := r.writePlugin(license); err != nil {
+	if err := r.writePlugin(); err != nil {
 		return fmt.Errorf("writing the plugin: %w", err)
 	}
-	if err := r.writePackages(ctx, license); err != nil {
+	if err := r.writePackages(ctx); err != nil {
 		return fmt.Errorf("writing the client packages: %w", err)
 	}
 	return writeChecksums(r.output("."))

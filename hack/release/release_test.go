@@ -115,7 +115,7 @@ func TestReplace_NotAnEarlierRelease_RefusedAndKept(t *testing.T) {
 
 func TestRun_WrongOptions_RefusedBeforeCompiling(t *testing.T) {
 	root := t.TempDir()
-	write(t, root+"/mine", "")
+	write(t, root+"/LICENSE", "")
 	for want, o := range map[string]options{
 		`VERSION ""`:                   {},
 		`VERSION "0.2.0"`:              {version: "0.2.0"},

@@ -35,7 +35,7 @@ func pythonVersion(version string) string {
 }
 
 // writeWheel builds the Python package from a copy that has the release's version, the README and the license.
-func (r *release) writeWheel(ctx context.Context, license, readme []byte) error {
+func (r *release) writeWheel(ctx context.Context, readme []byte) error {
 	files, err := readMatching(filepath.Join(r.root, "clients", "python"),
 		"pyproject.toml", "omnia_sandboxes/*.py", "omnia_sandboxes/py.typed")
 	if err != nil {
@@ -47,7 +47,7 @@ func (r *release) writeWheel(ctx context.Context, license, readme []byte) error 
 	if err := os.MkdirAll(filepath.Join(source, "omnia_sandboxes"), 0o755); err != nil {
 		return err
 	}
-	for _, f := range append(files, file{"LICENSE", 0o644, license}, file{"README.md", 0o644, readme}) {
+	for _, f := range append(files, r.license, file{"README.md", 0o644, readme}) {
 		if err := os.WriteFile(filepath.Join(source, f.name), f.content, 0o644); err != nil {
 			return err
 		}

@@ -52,7 +52,7 @@ func (c *Cluster) showWithInput(cmd *exec.Cmd, input any) error {
 	return c.show(cmd)
 }
 
-// output returns what a command has printed, even if it fails.
+// output returns what a command has printed. Its error includes the standard error.
 func output(cmd *exec.Cmd) ([]byte, error) {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
