@@ -71,8 +71,7 @@ func printable(text string) string {
 
 // Verify waits for the new pods, and has doctor test them. Doctor also finds out why they do not start.
 func (c *Cluster) Verify(ctx context.Context) error {
-	rolloutErr := c.show(c.kubectl(ctx, "rollout", "status", "statefulsets,deployments", "--namespace="+systemNamespace,
-		"--timeout=3m"))
+	rolloutErr := c.awaitRollout(ctx)
 	failed, _, err := c.doctor(ctx)
 	for _, name := range failed {
 		if !slices.Contains(optionalChecks, name) {

@@ -99,3 +99,15 @@ func TestVerify_GoesOnWithoutAFeature_ButNotWithoutIsolation(t *testing.T) {
 	t.Setenv("CHECK", "Isolation")
 	assert.ErrorContains(t, c.Verify(t.Context()), `"Isolation" has failed`)
 }
+
+func TestAwaitRollout_SlowPods_ShowsWhyAndKeepsWaiting(t *testing.T) {
+	o := withPrograms(t, map[string]string{"kubectl": `case "$*" in
+		"get pods"*) echo "no basic auth credentials"; : >"$0.explained";;
+		rollout*) [ -e "$0.explained" ] && echo "rolled out";;
+		esac`})
+	var out strings.Builder
+	c, err := Inspect(t.Context(), o, &out)
+	require.NoError(t, err)
+	require.NoError(t, c.awaitRollout(t.Context()))
+	assert.Regexp(t, "no basic auth credentials\n.*PULL_PASSWORD.*\nrolled out", out.String())
+}
