@@ -21,7 +21,11 @@ func (r *release) writePlugin() error {
 		if err != nil {
 			return err
 		}
-		packed, err := archive(".", []file{{p.executable(plugin), 0o755, binary}, {"kubectl_complete-sandbox", 0o755, []byte(completion)}, r.license})
+		packed, err := archive(".", []file{
+			{p.executable(plugin), 0o755, binary},
+			{"kubectl_complete-sandbox", 0o755, []byte(completion)},
+			r.license,
+		})
 		if err != nil {
 			return err
 		}

@@ -2,13 +2,12 @@ package framework
 
 import (
 	"context"
-	"path/filepath"
 
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
 )
 
 // DebianProgram returns the path of a program of a Debian package, which it unpacks into .cluster/bin the first time.
 func (c *Cluster) DebianProgram(ctx context.Context, debianPackage, program string) (string, error) {
-	file := filepath.Join(c.Info.Dir, "bin", program)
+	file := c.Info.Bin(program)
 	return file, image.UnpackDebianProgram(ctx, debianPackage, file)
 }
