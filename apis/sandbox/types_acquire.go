@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -51,6 +52,7 @@ type SandboxSettings struct {
 	Disk            *resource.Quantity
 	NoNetwork       bool
 	Snapshot        string
+	SharedMemory    *resource.Quantity
 }
 
 type Declaration struct {
@@ -84,6 +86,7 @@ type SandboxAcquireStatus struct {
 	RenewalToken       string
 	PodAddresses       map[string]string
 	ToolPort           string
+	Plan               *SandboxPlan
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
@@ -162,4 +165,15 @@ type ReleasedClaim struct {
 type SandboxProxyOptions struct {
 	metav1.TypeMeta
 	Path string
+}
+
+type SandboxPlan struct {
+	Image          string
+	Resources      corev1.ResourceRequirements
+	FullRoot       bool
+	Evaluations    bool
+	User           string
+	WorkingDir     string
+	Hosts          []string
+	AllPublicHosts bool
 }

@@ -29,18 +29,20 @@ type SandboxBuildSpec struct {
 	Keep            bool
 	Settings        SandboxSettings
 	Recipe          *BuildRecipe
+	Evictable       bool
 }
 
 type BuildRecipe struct {
-	Sandbox      string
-	Image        string
-	Snapshot     string
-	Architecture string
-	Steps        []BuildStep
-	Start        []string
-	Ready        []string
-	E2B          bool
-	SkipCache    bool
+	Sandbox        string
+	Image          string
+	Snapshot       string
+	Architecture   string
+	Steps          []BuildStep
+	Start          []string
+	Ready          []string
+	E2B            bool
+	SkipCache      bool
+	DockerDefaults bool
 }
 
 type BuildStep struct {
@@ -52,6 +54,7 @@ type BuildStep struct {
 	Content     string
 	Expand      bool
 	Title       string
+	Stage       int32
 }
 
 type SandboxBuildStatus struct {
@@ -69,6 +72,13 @@ type SandboxBuildStatus struct {
 	Log          BuildLog
 	SnapshotID   string
 	ExpiresAt    *metav1.Time
+	Stages       BuildStages
+}
+
+type BuildStages struct {
+	Index     int32
+	ImageKeys map[string]string
+	Without   []string
 }
 
 type BuildLog struct {
@@ -88,9 +98,19 @@ type BuildInfo struct {
 }
 
 type DockerfileInfo struct {
-	Sources    []string
-	Entrypoint []string
-	Cmd        []string
+	Sources            []string
+	Entrypoint         []string
+	Cmd                []string
+	InheritsEntrypoint bool
+	InheritsCmd        bool
+	Healthcheck        []string
+	HealthcheckOptions map[string]string
+	BaseImage          string
+	Images             []string
+	CopiedImages       []string
+	CacheMounts        bool
+	Shell              []string
+	Runs               bool
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
@@ -109,13 +129,17 @@ type BuildStartSpec struct {
 	Settings     SandboxSettings
 	Recipe       *BuildRecipe
 	Dockerfile   *Dockerfile
+	Evictable    bool
 }
 
 type Dockerfile struct {
-	Text    string
-	Args    map[string]string
-	Files   string
-	NoStart bool
+	Text           string
+	Args           map[string]string
+	Files          string
+	NoStart        bool
+	Target         string
+	DockerDefaults bool
+	ImageConfigs   map[string]ImageConfig
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
@@ -130,4 +154,10 @@ type BuildProgress struct {
 type BuildProgressSpec struct {
 	AgentRuntime string
 	LogOffset    int32
+}
+
+type ImageConfig struct {
+	User  string
+	Shell []string
+	Home  string
 }

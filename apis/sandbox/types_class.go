@@ -51,6 +51,7 @@ type SandboxClassSpec struct {
 	Env               []EnvVar
 	FullRoot          bool
 	Snapshots         bool
+	Evaluations       bool
 	AllowedSettings   *AllowedSettings
 	User              *ClassUser
 	UserNamespace     UserNamespaceMode

@@ -40,8 +40,9 @@ type SandboxSnapshotSpec struct {
 }
 
 type TemplateOrigin struct {
-	BuildID string
-	Key     string
+	BuildID   string
+	Key       string
+	Evictable bool
 }
 
 type SnapshotOrigin struct {

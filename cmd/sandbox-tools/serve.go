@@ -38,6 +38,8 @@ func serveCommand(flags *flag.FlagSet) func() error {
 		return err
 	})
 	flags.BoolVar(&o.Sudo, "sudo", false, "let the default user run sudo without a password; needs --full-root")
+	flags.BoolVar(&o.Evaluations, "evaluations", false,
+		"with --full-root, add no variables for convenience, and let tar unpack files of any owner")
 	flags.StringVar(&o.Snapshots, "snapshots", "", "UID of the Sandbox; enables taking and restoring snapshots")
 	flags.Func("snapshot-volume", "path of a volume that snapshots cover; may be repeated", func(path string) error {
 		o.SnapshotVolumes = append(o.SnapshotVolumes, path)

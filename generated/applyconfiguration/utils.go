@@ -57,6 +57,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.BuildLogApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("BuildRecipe"):
 		return &sandboxv1alpha1.BuildRecipeApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("BuildStages"):
+		return &sandboxv1alpha1.BuildStagesApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("BuildStep"):
 		return &sandboxv1alpha1.BuildStepApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClaimReference"):

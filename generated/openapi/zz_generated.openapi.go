@@ -49,6 +49,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.BuildProgress{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildProgress(ref),
 		v1alpha1.BuildProgressSpec{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildProgressSpec(ref),
 		v1alpha1.BuildRecipe{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildRecipe(ref),
+		v1alpha1.BuildStages{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStages(ref),
 		v1alpha1.BuildStart{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStart(ref),
 		v1alpha1.BuildStartSpec{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStartSpec(ref),
 		v1alpha1.BuildStep{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStep(ref),
@@ -84,6 +85,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.EnvVar{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_EnvVar(ref),
 		v1alpha1.Filesystem{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Filesystem(ref),
 		v1alpha1.HTTPGet{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref),
+		v1alpha1.ImageConfig{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_ImageConfig(ref),
 		v1alpha1.KeyReference{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref),
 		v1alpha1.PreviewLink{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLink(ref),
 		v1alpha1.PreviewLinkRequest{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLinkRequest(ref),
@@ -132,6 +134,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxKeyStatus{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeyStatus(ref),
 		v1alpha1.SandboxList{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxList(ref),
 		v1alpha1.SandboxMount{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxMount(ref),
+		v1alpha1.SandboxPlan{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPlan(ref),
 		v1alpha1.SandboxPool{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPool(ref),
 		v1alpha1.SandboxPoolList{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolList(ref),
 		v1alpha1.SandboxPoolSpec{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolSpec(ref),
@@ -1987,7 +1990,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildRecipe(ref common.Referen
 					},
 					"image": {
 						SchemaProps: spec.SchemaProps{
-							Description: "image is the image to start from. Defaults to the class's.",
+							Description: "image is the image that the first stage starts from. Defaults to the class's.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -2076,11 +2079,72 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildRecipe(ref common.Referen
 							Format:      "",
 						},
 					},
+					"dockerDefaults": {
+						SchemaProps: spec.SchemaProps{
+							Description: "dockerDefaults runs the steps as Docker does: in the image's own working directory, and without the user and the variables that a sandbox adds to its image. The class must have fullRoot.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
 			v1alpha1.BuildStep{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStages(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BuildStages is what a build keeps from one sandbox to the next.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"index": {
+						SchemaProps: spec.SchemaProps{
+							Description: "index is how many stages precede the one that claimName is for.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"imageKeys": {
+						SchemaProps: spec.SchemaProps{
+							Description: "imageKeys has a part of the key for each image of the recipe that a sandbox has started with.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"without": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "without lists the sandbox's own additions that a step has failed on: User or NPMPrefix. The build has then started again without them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -2138,7 +2202,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStartSpec(ref common.Refe
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "BuildStartSpec is a request for a build. Without a recipe or a dockerfile, the build waits for an hour for a second request that has one. Only the first request sets names, keep and settings.",
+				Description: "BuildStartSpec is a request for a build. Without a recipe or a dockerfile, the build waits for an hour for a second request that has one. Only the first request sets names, keep, evictable and settings.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"agentRuntime": {
@@ -2194,6 +2258,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStartSpec(ref common.Refe
 							Ref:         ref(v1alpha1.Dockerfile{}.OpenAPIModelName()),
 						},
 					},
+					"evictable": {
+						SchemaProps: spec.SchemaProps{
+							Description: "evictable is for a caller who can build the template again. While no sandbox uses it, the server deletes it when its namespace needs the space. It rules out names and keep.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"agentRuntime"},
 			},
@@ -2207,12 +2278,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStep(ref common.Reference
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "BuildStep is one step of a build. Except for the args of RUN, its args, user and mode are words of a Dockerfile: their quotes, backslashes and variables are evaluated when the step runs.",
+				Description: "BuildStep is one step of a build. Except for the args of RUN and FROM, its args, user and mode are words of a Dockerfile: their quotes, backslashes and variables are evaluated when the step runs.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"instruction": {
 						SchemaProps: spec.SchemaProps{
-							Description: "instruction is RUN, COPY, ENV, ARG, WORKDIR or USER. ARG sets variables for the build only.",
+							Description: "instruction is RUN, COPY, ADD, ENV, ARG, WORKDIR, USER or FROM. ARG sets variables for the build only. ADD is a COPY that unpacks tar archives. FROM begins another stage in a new sandbox. The last stage becomes the template.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -2225,7 +2296,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStep(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "args are a program and its arguments for RUN, the sources and then the destination for COPY, pairs of a name and a value for ENV and ARG, and one word for WORKDIR and USER.",
+							Description: "args are a program and its arguments for RUN, the sources and then the destination for COPY, pairs of a name and a value for ENV and ARG, and one word for WORKDIR and USER. For FROM they are an image, unless it has a stage.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -2277,6 +2348,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStep(ref common.Reference
 							Description: "title describes the step in the log and in errors. It does not count for the cache.",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+					"stage": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stage is an earlier stage, counted from 1. A FROM continues it, and a COPY takes its sources from it. One stage cannot be used in both ways.",
+							Type:        []string{"integer"},
+							Format:      "int32",
 						},
 					},
 				},
@@ -2740,6 +2818,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					"snapshots": {
 						SchemaProps: spec.SchemaProps{
 							Description: "snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"evaluations": {
+						SchemaProps: spec.SchemaProps{
+							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, commands get none of the tool server's variables for convenience, tar keeps no owners in a pod with only 65,536 user IDs, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3801,7 +3886,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Dockerfile(ref common.Referenc
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "Dockerfile is a Dockerfile with one stage, and what it needs.",
+				Description: "Dockerfile is a Dockerfile, and what it needs.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"text": {
@@ -3841,10 +3926,40 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Dockerfile(ref common.Referenc
 							Format:      "",
 						},
 					},
+					"target": {
+						SchemaProps: spec.SchemaProps{
+							Description: "target names the stage to build. Defaults to the last.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"dockerDefaults": {
+						SchemaProps: spec.SchemaProps{
+							Description: "dockerDefaults sets the recipe's field of this name.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"imageConfigs": {
+						SchemaProps: spec.SchemaProps{
+							Description: "imageConfigs has what the stages inherit, by the images that a dry run returns. The server reads no registry.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ImageConfig{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 				},
 				Required: []string{"text"},
 			},
 		},
+		Dependencies: []string{
+			v1alpha1.ImageConfig{}.OpenAPIModelName()},
 	}
 }
 
@@ -3910,6 +4025,132 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DockerfileInfo(ref common.Refe
 									},
 								},
 							},
+						},
+					},
+					"inheritsEntrypoint": {
+						SchemaProps: spec.SchemaProps{
+							Description: "inheritsEntrypoint is true if Docker would use the ENTRYPOINT of baseImage.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"inheritsCmd": {
+						SchemaProps: spec.SchemaProps{
+							Description: "inheritsCmd is true if Docker would use the CMD of baseImage.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"healthcheck": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "healthcheck is the test of its HEALTHCHECK, which begins with CMD, CMD-SHELL or NONE. A template does not run it.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"healthcheckOptions": {
+						SchemaProps: spec.SchemaProps{
+							Description: "healthcheckOptions are the flags of its HEALTHCHECK, such as interval.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"baseImage": {
+						SchemaProps: spec.SchemaProps{
+							Description: "baseImage is the image of the template.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"images": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "images are those that its stages start from, including baseImage.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"copiedImages": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "copiedImages are those that a COPY --from names.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"cacheMounts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cacheMounts is true if a RUN has --mount=type=cache, whose files then become part of the stage.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"shell": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "shell is the SHELL of the template's stage, which also runs a health check.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"runs": {
+						SchemaProps: spec.SchemaProps{
+							Description: "runs is true if the build has a RUN, and so may need a network.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},
@@ -4090,6 +4331,52 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref common.ReferenceCa
 					},
 				},
 				Required: []string{"path"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ImageConfig(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ImageConfig is the part of an image's configuration that affects a build, and that a sandbox cannot see.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is the image's USER.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"shell": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "shell is its SHELL.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"home": {
+						SchemaProps: spec.SchemaProps{
+							Description: "home is its variable HOME.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
 			},
 		},
 	}
@@ -5508,7 +5795,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings confirms the claim's image, cpu, memory, disk, noNetwork and snapshot, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
+							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork and snapshot, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
@@ -5608,12 +5895,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							Format:      "",
 						},
 					},
+					"plan": {
+						SchemaProps: spec.SchemaProps{
+							Description: "plan is set in the response to a dry run that would have created the claim, if its class exists.",
+							Ref:         ref(v1alpha1.SandboxPlan{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"created"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxInfo{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxInfo{}.OpenAPIModelName(), v1alpha1.SandboxMount{}.OpenAPIModelName(), v1alpha1.SandboxPlan{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
 	}
 }
 
@@ -5872,6 +6165,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildSpec(ref common.Re
 							Ref:         ref(v1alpha1.BuildRecipe{}.OpenAPIModelName()),
 						},
 					},
+					"evictable": {
+						SchemaProps: spec.SchemaProps{
+							Description: "evictable lets the server delete the template when its namespace needs the space.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"agentRuntimeRef", "agentRuntimeUID"},
 			},
@@ -5952,7 +6252,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildStatus(ref common.
 					},
 					"stepsDone": {
 						SchemaProps: spec.SchemaProps{
-							Description: "stepsDone is true once all steps have succeeded.",
+							Description: "stepsDone is true once all steps of the current stage have succeeded.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -5984,11 +6284,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildStatus(ref common.
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
+					"stages": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stages says how far a build has got that needs several sandboxes.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.BuildStages{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.BuildLog{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.BuildLog{}.OpenAPIModelName(), v1alpha1.BuildStages{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -6681,6 +6988,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					"snapshots": {
 						SchemaProps: spec.SchemaProps{
 							Description: "snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"evaluations": {
+						SchemaProps: spec.SchemaProps{
+							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, commands get none of the tool server's variables for convenience, tar keeps no owners in a pod with only 65,536 user IDs, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7728,6 +8042,92 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxMount(ref common.Refere
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPlan(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxPlan describes the sandbox that an acquire would get, for a caller who may not read its class.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image is its image.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"resources": {
+						SchemaProps: spec.SchemaProps{
+							Description: "resources are its requests and limits.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(corev1.ResourceRequirements{}.OpenAPIModelName()),
+						},
+					},
+					"fullRoot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fullRoot is the class's fullRoot.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"evaluations": {
+						SchemaProps: spec.SchemaProps{
+							Description: "evaluations is the class's evaluations.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is the name or ID of the user who runs its commands.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"workingDir": {
+						SchemaProps: spec.SchemaProps{
+							Description: "workingDir is the class's workingDir.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"hosts": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "hosts are the hosts of its Connections.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"allPublicHosts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allPublicHosts is true if one of its Connections allows all public hosts.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"image", "resources", "user"},
+			},
+		},
+		Dependencies: []string{
+			corev1.ResourceRequirements{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPool(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -8549,7 +8949,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image, cpu, memory, disk or noNetwork make the sandbox differ from the pool's. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
+				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image, cpu, memory, disk, sharedMemory or noNetwork make the sandbox differ from the pool's. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"variables": {
@@ -8619,7 +9019,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 					},
 					"cpu": {
 						SchemaProps: spec.SchemaProps{
-							Description: "cpu replaces the class's CPU limit, up to its allowedSettings.maxCPU. The request changes in proportion, as it does for memory and disk.",
+							Description: "cpu replaces the class's CPU limit, up to its allowedSettings.maxCPU. The request changes in proportion, as it does for memory and disk, unless the class has evaluations.",
 							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
 						},
 					},
@@ -8647,6 +9047,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 							Description: "snapshot is the name or ID of a snapshot of the runtime, whose files the sandbox starts with. The class must have snapshots. The sandbox gets the snapshot's image, and its cpu, memory and disk unless they are set here.",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+					"sharedMemory": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sharedMemory is the size of /dev/shm, whose content counts against the memory limit. The class must have fullRoot. A fork inherits it, and a snapshot does not.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
 						},
 					},
 				},
@@ -8857,7 +9263,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref common
 					},
 					"files": {
 						SchemaProps: spec.SchemaProps{
-							Description: "files is set if this is not a snapshot of a sandbox, but an upload for the COPY steps of builds. It is the hash that the caller gave it. No sandbox can start from an upload.",
+							Description: "files is set if this is not a snapshot of a sandbox, but has files for the COPY steps of builds. For an upload, it is the hash that the caller gave it. With an origin, it names a stage. No sandbox can start from either.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -11151,6 +11557,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TemplateOrigin(ref common.Refe
 							Description: "key is the build's status.key. A later build with the same key uses this snapshot, and runs no step.",
 							Default:     "",
 							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"evictable": {
+						SchemaProps: spec.SchemaProps{
+							Description: "evictable is the build's spec.evictable. A later build without that gets a copy of this snapshot.",
+							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},

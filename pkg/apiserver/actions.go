@@ -26,6 +26,8 @@ const (
 	maxTenantBody = 64 << 10
 	// maxSessionBody has room for a task and variables, and for the copy of them that kubectl apply sends.
 	maxSessionBody = 512 << 10
+	// maxBuildBody has room for a Dockerfile of 48 KiB, in which JSON escapes every byte as six.
+	maxBuildBody = 320 << 10
 	// maxWatches is how many watches may be open.
 	maxWatches = 2000
 )
@@ -99,6 +101,9 @@ func limitBody(r *http.Request, info *request.RequestInfo) error {
 	limit := maxTenantBody
 	if isOf(info, "agentsessions", "agents") && info.Subresource == "" {
 		limit = maxSessionBody
+	}
+	if isOf(info, "sandboxbuilds") && info.Subresource == "start" {
+		limit = maxBuildBody
 	}
 	body, err := io.ReadAll(io.LimitReader(r.Body, int64(limit)+1))
 	switch {

@@ -31,6 +31,7 @@ var bodiesWithUnits = map[[2]string]reflect.Type{
 	{"agentsessions"}:            reflect.TypeFor[v1alpha1.AgentSession](),
 	{"sandboxclaims"}:            reflect.TypeFor[v1alpha1.SandboxClaim](),
 	{"sandboxclaims", "acquire"}: reflect.TypeFor[v1alpha1.SandboxAcquire](),
+	{"sandboxbuilds", "start"}:   reflect.TypeFor[v1alpha1.BuildStart](),
 	{"sandboxclaims", "enrol"}:   reflect.TypeFor[v1alpha1.SandboxEnrol](),
 }
 

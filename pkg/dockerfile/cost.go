@@ -18,7 +18,7 @@ import (
 // A conversion therefore has a budget, and pays for the worst case of the lexer's work before that work begins.
 
 const (
-	// maxText is what fits into a request.
+	// maxText is more than our clients send.
 	maxText = 64 << 10
 	// maxWork is the budget. Its unit is a byte that the lexer copies.
 	maxWork = 1 << 20

@@ -1,10 +1,12 @@
-// Package dockerfile converts a Dockerfile with one stage into the recipe of a build, and refuses what a build cannot
-// honour. It leaves the variables in steps to the tool server, which alone knows those of the image.
+// Package dockerfile converts a Dockerfile into the recipe of a build, and refuses what a build cannot honour. It
+// leaves the variables in steps to the tool server, which alone knows those of the image.
 package dockerfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -30,36 +32,50 @@ var errTooManyGlobals = fmt.Errorf("there may be %d ARGs before FROM, of %d byte
 // platformArgs get their values from the node.
 var platformArgs = []string{"TARGETOS", "TARGETARCH", "TARGETPLATFORM", "BUILDOS", "BUILDARCH", "BUILDPLATFORM"}
 
-var goArchitectures = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64")
+var platformVariable = regexp.MustCompile(`\$\{?((TARGET|BUILD)(OS|ARCH))\b`)
 
 // converter has the state between two instructions.
 type converter struct {
 	file v1alpha1.Dockerfile
 	// globals are the ARGs before FROM.
 	globals map[string]string
-	shell   []string
+	// architecture is set once a global depends on it.
+	architecture string
 	// title describes the current instruction.
 	title string
-	// sources has those of info.
-	sources map[string]bool
 	// size is that of the steps and commands so far.
 	size int
 	work work
 
-	recipe v1alpha1.BuildRecipe
-	info   v1alpha1.DockerfileInfo
+	// stage is the last of stages; nil before the first FROM.
+	stage  *stage
+	stages []*stage
+	// named has the stages by their names in lower case, and copiedImages those that stand for the image of a COPY.
+	named, copiedImages map[string]*stage
 }
 
 // Convert returns the recipe of a Dockerfile. An error names the line.
 func Convert(file v1alpha1.Dockerfile) (v1alpha1.BuildRecipe, v1alpha1.DockerfileInfo, error) {
 	c := &converter{
-		file: file, shell: []string{"/bin/sh", "-c"}, globals: map[string]string{}, sources: map[string]bool{},
+		file: file, globals: map[string]string{}, named: map[string]*stage{}, copiedImages: map[string]*stage{},
 	}
 	err := c.convert()
-	if !file.NoStart {
-		c.recipe.Start = slices.Concat(c.info.Entrypoint, c.info.Cmd)
+	target := c.stage
+	if file.Target != "" {
+		target = c.named[strings.ToLower(file.Target)]
 	}
-	return c.recipe, c.info, err
+	if err == nil && target == nil {
+		err = fmt.Errorf("it has no stage %.100q: give a target that follows AS in a FROM", file.Target)
+	}
+	if err != nil {
+		return v1alpha1.BuildRecipe{}, v1alpha1.DockerfileInfo{}, err
+	}
+	recipe, info, err := link(target, c.architecture)
+	recipe.DockerDefaults = file.DockerDefaults
+	if !file.NoStart {
+		recipe.Start = slices.Concat(info.Entrypoint, info.Cmd)
+	}
+	return recipe, info, err
 }
 
 func (c *converter) convert() error {
@@ -78,11 +94,17 @@ func (c *converter) convert() error {
 	}
 	for _, node := range parsed.AST.Children {
 		c.title = fmt.Sprintf("line %d: %.*s", node.StartLine, maxTitle, strings.Join(strings.Fields(node.Original), " "))
-		if err := c.add(node); err != nil {
-			return fmt.Errorf("line %d: %w", node.StartLine, err)
+		err := c.add(node)
+		if err == nil {
+			continue
 		}
+		err = fmt.Errorf("line %d: %w", node.StartLine, err)
+		if c.stage == nil || errors.Is(err, errInvalidFrom) || c.size > maxRecipe || c.work > maxWork {
+			return err
+		}
+		c.stage.err = cmp.Or(c.stage.err, err)
 	}
-	if c.recipe.Image == "" {
+	if c.stage == nil {
 		return errors.New("it has no FROM: begin with one")
 	}
 	return nil
@@ -91,19 +113,22 @@ func (c *converter) convert() error {
 func (c *converter) add(node *parser.Node) error {
 	instruction, words := strings.ToUpper(node.Value), wordsOf(node)
 	switch {
-	case c.recipe.Image == "" && instruction != "FROM" && instruction != "ARG":
+	case instruction == "FROM":
+		return c.from(node, words)
+	case c.stage == nil && instruction != "ARG":
 		return fmt.Errorf("%.40s comes before FROM: begin with FROM", instruction)
 	case len(words) == 0 && !node.Attributes["json"] && len(node.Heredocs) == 0:
 		return fmt.Errorf("%.40s has no arguments: give some", instruction)
 	}
 	switch instruction {
-	case "FROM":
-		return c.from(node, words)
 	case "RUN":
 		return c.run(node)
 	case "COPY", "ADD":
 		return c.copy(node, words)
-	case "LABEL", "MAINTAINER", "EXPOSE", "VOLUME", "STOPSIGNAL", "HEALTHCHECK":
+	case "HEALTHCHECK":
+		c.healthcheck(node, words)
+		return nil
+	case "LABEL", "MAINTAINER", "EXPOSE", "VOLUME", "STOPSIGNAL":
 		return nil // they change nothing that a command sees
 	}
 	if len(node.Flags) > 0 {
@@ -128,17 +153,32 @@ func (c *converter) addSetting(node *parser.Node, instruction string, words []st
 		if !node.Attributes["json"] || len(words) == 0 {
 			return errors.New(`SHELL is not valid: give a list such as ["/bin/bash", "-c"]`)
 		}
-		c.shell = words
+		c.stage.shell = words
 	case "ENTRYPOINT":
-		c.info.Entrypoint = c.command(node)
-		return c.count(c.info.Entrypoint)
+		c.stage.setEntrypoint(c.command(node))
+		return c.count(c.stage.info.Entrypoint)
 	case "CMD":
-		c.info.Cmd = c.command(node)
-		return c.count(c.info.Cmd)
+		c.stage.setCmd(c.command(node))
+		return c.count(c.stage.info.Cmd)
 	default:
 		return fmt.Errorf("the instruction %.40s is not supported: remove it", instruction)
 	}
 	return nil
+}
+
+// healthcheck records a HEALTHCHECK in the form of an image's configuration. Whoever runs it checks it.
+func (c *converter) healthcheck(node *parser.Node, words []string) {
+	words[0] = strings.ToUpper(words[0])
+	if words[0] == "CMD" && !node.Attributes["json"] {
+		words[0] = "CMD-SHELL"
+	}
+	info := &c.stage.info
+	info.Healthcheck = words
+	info.HealthcheckOptions = map[string]string{}
+	for _, flag := range node.Flags {
+		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
+		info.HealthcheckOptions[name] = value
+	}
 }
 
 func wordsOf(node *parser.Node) []string {
@@ -151,7 +191,7 @@ func wordsOf(node *parser.Node) []string {
 
 func (c *converter) addStep(step v1alpha1.BuildStep) error {
 	step.Title = c.title
-	c.recipe.Steps = append(c.recipe.Steps, step)
+	c.stage.steps = append(c.stage.steps, stageStep{BuildStep: step})
 	c.size += len(step.Title) + len(step.Content) + len(step.User) + len(step.Mode)
 	return c.count(step.Args)
 }
@@ -176,10 +216,10 @@ func (c *converter) command(node *parser.Node) []string {
 	if node.Attributes["json"] {
 		return wordsOf(node)
 	}
-	return slices.Concat(c.shell, wordsOf(node))
+	return slices.Concat(c.stage.shell, wordsOf(node))
 }
 
-// evaluate evaluates a word before the first stage.
+// evaluate evaluates a word that sees only the ARGs before the first stage.
 func (c *converter) evaluate(word string) (string, error) {
 	if len(word) > maxGlobalValue || len(c.globals) > maxGlobals {
 		return "", errTooManyGlobals
@@ -191,30 +231,20 @@ func (c *converter) evaluate(word string) (string, error) {
 	return value, err
 }
 
-func (c *converter) from(node *parser.Node, words []string) (err error) {
-	if c.recipe.Image != "" {
-		return errors.New("several stages are not supported: run their steps in one stage, or build and push an image")
-	}
-	for _, flag := range node.Flags {
-		value, isPlatform := strings.CutPrefix(flag, "--platform=")
-		if value, err = c.evaluate(value); err != nil {
-			return err
+// evaluateWithPlatform is evaluate with the ARGs that Docker predefines. No node is known yet, so a word that needs the
+// architecture ties the build to that of the ARG TARGETARCH, or else to amd64.
+func (c *converter) evaluateWithPlatform(word string) (string, error) {
+	for _, match := range platformVariable.FindAllStringSubmatch(word, -1) {
+		switch name := match[1]; {
+		case c.globals[name] != "":
+		case strings.HasSuffix(name, "OS"):
+			c.globals[name] = "linux"
+		default:
+			c.architecture = cmp.Or(c.file.Args["TARGETARCH"], "amd64")
+			c.globals[name] = c.architecture
 		}
-		system, rest, _ := strings.Cut(value, "/")
-		if !isPlatform || value != "" && system != "linux" {
-			return unsupportedFlag(node, flag)
-		}
-		architecture, _, _ := strings.Cut(rest, "/")
-		c.recipe.Architecture = goArchitectures.Replace(architecture)
 	}
-	if c.recipe.Image, err = c.evaluate(words[0]); err != nil {
-		return err
-	}
-	isNamed := len(words) == 3 && strings.EqualFold(words[1], "AS")
-	if c.recipe.Image == "" || c.recipe.Image == "scratch" || len(words) > 1 && !isNamed {
-		return fmt.Errorf("FROM %.200s is not supported: name one image", strings.Join(words, " "))
-	}
-	return nil
+	return c.evaluate(word)
 }
 
 func (c *converter) arg(words []string) error {
@@ -230,14 +260,14 @@ func (c *converter) arg(words []string) error {
 		case hasValue:
 		case isGlobal:
 			value = literal(global)
-		case c.recipe.Image != "" && slices.Contains(platformArgs, name):
+		case c.stage != nil && slices.Contains(platformArgs, name):
 			value = "$" + name
 		default:
 			continue
 		}
 		var err error
-		if c.recipe.Image == "" {
-			c.globals[name], err = c.evaluate(value)
+		if c.stage == nil {
+			c.globals[name], err = c.evaluateWithPlatform(value)
 		} else {
 			err = c.addStep(v1alpha1.BuildStep{Instruction: v1alpha1.StepArg, Args: []string{name, value}})
 		}

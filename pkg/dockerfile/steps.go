@@ -16,8 +16,8 @@ import (
 // runScript runs its first argument as a file, for a here-document that begins with #!.
 const runScript = `f=$(mktemp) && printf %s "$1" >"$f" && chmod +x "$f" && "$f"; code=$?; rm -f "$f"; exit $code`
 
-// notOnlyCopied matches the sources that ADD might download or unpack.
-var notOnlyCopied = regexp.MustCompile(`://|^git@|[$*?'"\\]|\.(tar(\.\w+)?|t[gx]z|tbz2?|tzst)$`)
+// remote matches the sources that ADD would download.
+var remote = regexp.MustCompile(`://|^git@`)
 
 func (c *converter) run(node *parser.Node) error {
 	for _, flag := range node.Flags {
@@ -26,6 +26,7 @@ func (c *converter) run(node *parser.Node) error {
 		if flag != "--network=default" && (!isMount || !slices.Contains(strings.Split(options, ","), "type=cache")) {
 			return unsupportedFlag(node, flag)
 		}
+		c.stage.cacheMounts = c.stage.cacheMounts || isMount
 	}
 	args := c.command(node)
 	if len(node.Heredocs) > 0 {
@@ -39,19 +40,22 @@ func (c *converter) run(node *parser.Node) error {
 
 // withHeredocs returns the command of a RUN with here-documents. One that stands alone is the script itself.
 func (c *converter) withHeredocs(node *parser.Node) []string {
+	for i, document := range node.Heredocs { // a shell would take a carriage return for a part of a word
+		node.Heredocs[i].Content = strings.ReplaceAll(document.Content, "\r\n", "\n")
+	}
 	line := strings.Join(wordsOf(node), " ")
 	if alone, _ := parser.ParseHeredoc(line); alone != nil && len(node.Heredocs) == 1 && len(strings.Fields(line)) == 1 {
 		script := contentOf(node.Heredocs[0])
 		if strings.HasPrefix(script, "#!") {
 			return []string{"/bin/sh", "-c", runScript, "sh", script}
 		}
-		return slices.Concat(c.shell, []string{script})
+		return slices.Concat(c.stage.shell, []string{script})
 	}
 	lines := []string{line}
 	for _, document := range node.Heredocs {
 		lines = append(lines, document.Content+document.Name)
 	}
-	return slices.Concat(c.shell, []string{strings.Join(lines, "\n")})
+	return slices.Concat(c.stage.shell, []string{strings.Join(lines, "\n")})
 }
 
 func contentOf(document parser.Heredoc) string {
@@ -62,7 +66,8 @@ func contentOf(document parser.Heredoc) string {
 }
 
 func (c *converter) copy(node *parser.Node, words []string) error {
-	step := v1alpha1.BuildStep{Instruction: v1alpha1.StepCopy}
+	step := v1alpha1.BuildStep{Instruction: strings.ToUpper(node.Value)}
+	from := ""
 	for _, flag := range node.Flags {
 		switch name, value, _ := strings.Cut(flag, "="); name {
 		case "--chown":
@@ -71,17 +76,23 @@ func (c *converter) copy(node *parser.Node, words []string) error {
 			step.Mode = value
 		case "--link": // it is about layers
 		case "--from":
-			return errors.New("COPY --from is not supported: download the files with RUN, or build and push an image")
+			if step.Instruction == v1alpha1.StepAdd || len(node.Heredocs) > 0 {
+				return unsupportedFlag(node, flag)
+			}
+			from = value
 		default:
 			return unsupportedFlag(node, flag)
 		}
 	}
 	if len(words) < 2 {
-		return fmt.Errorf("%s has no destination: give a source and a destination", strings.ToUpper(node.Value))
+		return fmt.Errorf("%s has no destination: give a source and a destination", step.Instruction)
 	}
 	sources, destination := words[:len(words)-1], words[len(words)-1]
+	step.Args = words
+	if from != "" {
+		return c.copyFrom(from, step)
+	}
 	if len(node.Heredocs) == 0 {
-		step.Args = words
 		step.Files = c.file.Files
 		return cmp.Or(c.addSources(node, sources), c.addStep(step))
 	}
@@ -99,18 +110,23 @@ func (c *converter) copy(node *parser.Node, words []string) error {
 	return nil
 }
 
+func (c *converter) copyFrom(from string, step v1alpha1.BuildStep) (err error) {
+	if err := c.addStep(step); err != nil {
+		return err
+	}
+	c.stage.steps[len(c.stage.steps)-1].from, err = c.stageToCopy(from)
+	return err
+}
+
 func (c *converter) addSources(node *parser.Node, sources []string) error {
 	for _, source := range sources {
-		if strings.EqualFold(node.Value, "ADD") && notOnlyCopied.MatchString(source) {
-			return fmt.Errorf("ADD %.200s is not supported, because it may download or unpack: use COPY and RUN", source)
+		if strings.EqualFold(node.Value, "ADD") && remote.MatchString(source) {
+			return fmt.Errorf("ADD %.200s is not supported: download it with RUN", source)
 		}
 		if strings.ContainsAny(source, `$'"\`) { // only the tool server can evaluate it
 			source = "."
 		}
-		if !c.sources[source] {
-			c.sources[source] = true
-			c.info.Sources = append(c.info.Sources, source)
-		}
+		c.stage.sources = append(c.stage.sources, source)
 	}
 	return nil
 }

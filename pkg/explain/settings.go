@@ -31,6 +31,7 @@ func Settings(claim *v1alpha1.SandboxClaimSpec) string {
 	add("cpu", settings.CPU)
 	add("memory", settings.Memory)
 	add("disk", settings.Disk)
+	add("shm", settings.SharedMemory)
 	if settings.NoNetwork {
 		parts = append(parts, "no-network")
 	}
@@ -61,7 +62,8 @@ func (f Facts) sizeRemedy() string {
 		return ""
 	}
 	return "Wait until other sandboxes end, add a node that fits, or ask for a smaller sandbox. " +
-		"Its requests are in the same proportion to its size as those of {class}."
+		"Its requests are in the same proportion to its size as those of {class}, " +
+		"or all of it in a class for evaluations."
 }
 
 // pullRemedy is for a failed pull that is not due to the class's image name.

@@ -39,6 +39,9 @@ func giveFullRoot(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	if user.Sudo {
 		main.Command = append(main.Command, "--sudo")
 	}
+	if class.Evaluations {
+		main.Command = append(main.Command, "--evaluations")
+	}
 }
 
 // withNodeAddresses lets the tool server of a class with fullRoot refuse a connection from the pod to its own Service,

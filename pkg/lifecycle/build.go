@@ -4,9 +4,9 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -26,16 +26,17 @@ const (
 	templateAttempts = 3
 
 	buildSessionPrefix = "omnia-build-"
-	buildIDLength      = 36
 )
+
+var buildSession = regexp.MustCompile(`^` + buildSessionPrefix + `(.{36})(-\d+){0,3}$`)
 
 // BuildSession returns the session of the sandbox in which a build runs.
 func BuildSession(id string) string { return buildSessionPrefix + id }
 
-// BuildOfSession reverses BuildSession. It returns nothing for any other session.
+// BuildOfSession reverses BuildSession and StageSession. It returns nothing for any other session.
 func BuildOfSession(session string) string {
-	if id, found := strings.CutPrefix(session, buildSessionPrefix); found && len(id) == buildIDLength {
-		return id
+	if match := buildSession.FindStringSubmatch(session); match != nil {
+		return match[1]
 	}
 	return ""
 }
@@ -125,12 +126,13 @@ func (f TemplateFacts) Plan() TemplatePlan {
 }
 
 func (f TemplateFacts) planName(name string, current []*v1alpha1.SandboxSnapshot) TemplatePlan {
-	id, own := f.attempt(name)
+	id, own := buildSnapshot(f.Build, name, f.Snapshots)
 	later := find(current, func(s *v1alpha1.SandboxSnapshot) bool {
 		return name != "" && s.Spec.Name == name && s.Spec.RequestedAt.After(f.Build.Status.StartedAt.Time)
 	})
 	serves := func(s *v1alpha1.SandboxSnapshot) bool {
-		return f.isEqual(s) && s.Spec.Name == name && (s.Spec.Keep || !f.Build.Spec.Keep)
+		return f.isEqual(s) && s.Spec.Name == name && (s.Spec.Keep || !f.Build.Spec.Keep) &&
+			(!s.Template().Evictable || f.Build.Spec.Evictable)
 	}
 	existing := find(current, serves)
 	coming := find(f.Snapshots, func(s *v1alpha1.SandboxSnapshot) bool { return !s.Status.Phase.Ended() && serves(s) })
@@ -161,12 +163,18 @@ func interrupted(message string) TemplatePlan {
 	return TemplatePlan{Failure: &TransferFailure{Reason: v1alpha1.ReasonInterrupted, Message: message}}
 }
 
-// attempt returns the ID of the build's current snapshot for a name, and that snapshot if it exists.
-func (f TemplateFacts) attempt(name string) (id string, own *v1alpha1.SandboxSnapshot) {
-	for attempt := range templateAttempts {
-		id = v1alpha1.SnapshotIDPrefix + NameDigits(snapshotIDDigits, string(f.Build.UID), name, strconv.Itoa(attempt))
-		own = find(f.Snapshots, func(s *v1alpha1.SandboxSnapshot) bool { return s.Name == id })
-		if own == nil || own.Status.Reason != v1alpha1.ReasonInterrupted {
+// buildSnapshot returns the ID of a build's current attempt at the snapshot for a name, and that snapshot if it exists.
+func buildSnapshot(build *v1alpha1.SandboxBuild, name string,
+	snapshots []*v1alpha1.SandboxSnapshot) (id string, own *v1alpha1.SandboxSnapshot) {
+	// The search begins with the last attempt, because an interrupted one may have expired.
+	for attempt := templateAttempts - 1; attempt >= 0; attempt-- {
+		next := id
+		id = v1alpha1.SnapshotIDPrefix + NameDigits(snapshotIDDigits, string(build.UID), name, strconv.Itoa(attempt))
+		own = find(snapshots, func(s *v1alpha1.SandboxSnapshot) bool { return s.Name == id })
+		if own != nil && own.Status.Reason == v1alpha1.ReasonInterrupted && next != "" {
+			return next, nil
+		}
+		if own != nil {
 			break
 		}
 	}
@@ -207,7 +215,9 @@ func NewTemplate(build *v1alpha1.SandboxBuild, plan TemplatePlan, content v1alph
 	content.RequestedAt = *build.Status.StartedAt
 	content.Keep = build.Spec.Keep
 	content.TTLSeconds = 0
-	content.Template = &v1alpha1.TemplateOrigin{BuildID: build.Name, Key: build.Status.Key}
+	content.Template = &v1alpha1.TemplateOrigin{
+		BuildID: build.Name, Key: build.Status.Key, Evictable: build.Spec.Evictable,
+	}
 	snapshot := newPendingSnapshot(build.Namespace, plan.ID, content)
 	snapshot.OwnerReferences = build.OwnerReferences
 	return snapshot

@@ -154,3 +154,43 @@ func describePlan(plan TemplatePlan) string {
 	}
 	return "steps"
 }
+
+func TestPlanTemplate_OnlyAnEvictableBuildIsGivenAnEvictableTemplate(t *testing.T) {
+	earlier, next := runningBuild("earlier"), runningBuild("next")
+	earlier.Spec.Evictable = true
+	cache := nextTemplate(earlier)
+	assert.Equal(t, "copy", describePlan(planOf(next, cache)))
+	assert.False(t, NewTemplate(next, planOf(next, cache), cache.Spec).Template().Evictable)
+	next.Spec.Evictable = true
+	assert.Equal(t, "done", describePlan(planOf(next, cache)))
+}
+
+func TestRecordImageKey_VisitsEachImageOnce_AndEndsAtTheFirstStage(t *testing.T) {
+	keyWith := func(digestOfB string) string {
+		build := runningBuild("own")
+		build.Spec.Recipe.Image = "a"
+		for _, image := range []string{"b", "a", "c", "b"} {
+			from := v1alpha1.BuildStep{Instruction: "FROM", Args: []string{image}}
+			build.Spec.Recipe.Steps = append(build.Spec.Recipe.Steps, from)
+		}
+		var visited []int32
+		for MoveToUnknownImage(build); build.Status.Key == ""; {
+			stage, _ := CurrentStage(build)
+			visited = append(visited, stage.Number)
+			RecordImageKey(build, map[string]string{"a": "1", "b": digestOfB, "c": "1"}[stage.Image])
+		}
+		assert.Equal(t, []int32{4, 2, 1}, visited)
+		return build.Status.Key
+	}
+	assert.NotEqual(t, keyWith("1"), keyWith("2"))
+}
+
+func TestRetryWithout_OnceForEachKnownAddition_InANewSession(t *testing.T) {
+	build := runningBuild("00000000-0000-0000-0000-000000000001")
+	first := StageSession(build)
+	assert.False(t, RetryWithout(build, "what a hostile pod says"))
+	assert.True(t, RetryWithout(build, "User"))
+	assert.False(t, RetryWithout(build, "User"))
+	assert.NotEqual(t, first, StageSession(build))
+	assert.Equal(t, build.Name, BuildOfSession(StageSession(build)))
+}

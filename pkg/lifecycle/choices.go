@@ -60,6 +60,10 @@ func notPermitted(name string, class *v1alpha1.SandboxClassSpec, settings v1alph
 		return fmt.Sprintf("settings.image is %s, but class %s allows %s: add a pattern to its allowedSettings.images",
 			patterns.NormalizeImage(settings.Image), name, allowed)
 	}
+	if settings.SharedMemory != nil && !class.FullRoot {
+		return fmt.Sprintf("settings.sharedMemory needs fullRoot, which class %s lacks: leave it out, and give the "+
+			"class a scratch volume in memory at %s", name, sharedMemoryPath)
+	}
 	for _, choice := range sizeChoices(class, settings) {
 		switch {
 		case choice.largest.IsZero():
@@ -91,7 +95,40 @@ func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSet
 			out.Filesystem = withScratchLimit(class, choice.asked)
 		}
 	}
+	if class.Evaluations {
+		out.Resources = reserved(out.Resources, settings)
+	}
+	if settings.SharedMemory != nil {
+		out.Filesystem = withSharedMemory(out.Filesystem, *settings.SharedMemory)
+	}
 	return &out
+}
+
+// reserved returns a copy that requests all of each size that the settings name.
+func reserved(of corev1.ResourceRequirements, settings v1alpha1.SandboxSettings) corev1.ResourceRequirements {
+	out := *of.DeepCopy()
+	for name, size := range map[corev1.ResourceName]*resource.Quantity{
+		corev1.ResourceCPU: settings.CPU, corev1.ResourceMemory: settings.Memory,
+		corev1.ResourceEphemeralStorage: settings.Disk,
+	} {
+		if _, requested := out.Requests[name]; requested && size != nil { // otherwise Kubernetes requests the limit
+			out.Requests[name] = *size
+		}
+	}
+	return out
+}
+
+const sharedMemoryPath = "/dev/shm"
+
+func withSharedMemory(of *v1alpha1.Filesystem, size resource.Quantity) *v1alpha1.Filesystem {
+	out := cmp.Or(of.DeepCopy(), &v1alpha1.Filesystem{})
+	out.Scratch = slices.DeleteFunc(out.Scratch, func(volume v1alpha1.ScratchVolume) bool {
+		return path.Clean(volume.MountPath) == sharedMemoryPath
+	})
+	out.Scratch = append(out.Scratch, v1alpha1.ScratchVolume{
+		Name: "requested-shm", MountPath: sharedMemoryPath, Medium: v1alpha1.ScratchMediumMemory, SizeLimit: size,
+	})
+	return out
 }
 
 // resized returns a copy with another limit, and a request that is in the same proportion to it.

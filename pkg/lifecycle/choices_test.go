@@ -180,3 +180,31 @@ func TestDifferingSetting_NoNetwork_MeetsRequireNoEgress(t *testing.T) {
 	assert.Empty(t, DifferingSetting(settings{RequireNoEgress: true}, settings{NoNetwork: true}))
 	assert.Equal(t, "requireNoEgress", DifferingSetting(settings{RequireNoEgress: true}, settings{}))
 }
+
+func TestResolve_ForEvaluations_ReservesWhatIsNamed_AlsoIfItIsTheClasssOwnLimit(t *testing.T) {
+	class := permissiveClass()
+	class.Evaluations = true
+	for want, asked := range map[[2]string]settings{
+		{"50m", "64Mi"}: {},
+		{"1", "64Mi"}:   {CPU: quantity("1")},
+		{"4", "8Gi"}:    {CPU: quantity("4"), Memory: quantity("8Gi")},
+	} {
+		spec, _ := resolveWith(class, asked)
+		requests := texts(PlanOf(spec).Resources.Requests)
+		assert.Equal(t, want, [2]string{requests["cpu"], requests["memory"]})
+	}
+}
+
+func TestResolve_SharedMemory_NeedsFullRoot_AndReplacesTheClasssVolume(t *testing.T) {
+	class := permissiveClass()
+	class.Filesystem.Scratch[1].MountPath = "/dev/shm/"
+	asked := settings{SharedMemory: quantity("1Gi")}
+	_, verdict := resolveWith(class, asked)
+	assert.Contains(t, verdict.Message, "settings.sharedMemory needs fullRoot")
+
+	class.FullRoot = true
+	spec, _ := resolveWith(class, asked)
+	require.Len(t, spec.Class.Filesystem.Scratch, 2)
+	assert.Equal(t, "1Gi", spec.Class.Filesystem.Scratch[1].SizeLimit.String())
+	assert.Equal(t, "64Mi", class.Filesystem.Scratch[1].SizeLimit.String())
+}

@@ -83,6 +83,20 @@ func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment)
 	return spec, Verdict{}
 }
 
+// PlanOf describes the result of Resolve to the caller of a dry run.
+func PlanOf(spec *v1alpha1.SandboxSpec) *v1alpha1.SandboxPlan {
+	class := &spec.Class
+	plan := &v1alpha1.SandboxPlan{
+		Image: class.Image, Resources: *class.Resources.DeepCopy(), FullRoot: class.FullRoot,
+		Evaluations: class.Evaluations, User: userOf(class), WorkingDir: class.WorkingDir,
+	}
+	if spec.Egress != nil {
+		plan.Hosts = connections.Hosts(spec.Egress)
+		plan.AllPublicHosts = connections.AllowsAllHosts(spec.Egress)
+	}
+	return plan
+}
+
 // workspaceFor returns the directory that a request gets; nil if the class has no workspace.
 func workspaceFor(class *v1alpha1.SandboxClassSpec, request Request, env Environment) *v1alpha1.SandboxWorkspace {
 	if !hasWorkspace(class) {

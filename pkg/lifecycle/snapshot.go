@@ -169,7 +169,7 @@ func (f SnapshotFacts) NextStatus() v1alpha1.SandboxSnapshotStatus {
 	switch {
 	case status.Phase == v1alpha1.SnapshotReady && f.InUse:
 		return f.renewed()
-	case status.Phase.Ended(), f.Snapshot.Spec.Files != "": // the replica that receives an upload writes its status
+	case status.Phase.Ended(), f.Snapshot.IsUpload(): // the replica that receives an upload writes its status
 		return status
 	case transfer.Failure != nil:
 		return f.failed(transfer.Failure.Reason, transfer.Failure.Message)

@@ -21,9 +21,9 @@ const maxDockerfile = 48 << 10
 
 type buildOptions struct {
 	settingsFlags
-	runtime, sandbox, file string
-	args                   []string
-	noCache, noStart       bool
+	runtime, sandbox, file, target string
+	args                           []string
+	noCache, noStart               bool
 }
 
 func (p *plugin) buildCommand() *cobra.Command {
@@ -52,6 +52,7 @@ func (p *plugin) buildCommand() *cobra.Command {
 	flags.StringVarP(&o.file, "file", "f", "", "Read this Dockerfile in place of DIR/Dockerfile")
 	flags.StringArrayVar(&o.args, "build-arg", nil, "Set the ARG `NAME=VALUE`, which must not be secret. "+
 		"NAME alone copies its local value. May be repeated")
+	flags.StringVar(&o.target, "target", "", "Build this stage in place of the last")
 	flags.BoolVar(&o.noCache, "no-cache", false, "Run the steps even if an equal build has done so")
 	flags.BoolVar(&o.noStart, "no-start", false, "Do not run ENTRYPOINT and CMD when a sandbox starts from the template")
 	return cmd
@@ -64,7 +65,7 @@ func (o *buildOptions) spec(cmd *cobra.Command, name, folder string) (v1alpha1.B
 	return v1alpha1.BuildStartSpec{
 		Names: []string{name}, Keep: true, Settings: ptr.Deref(settings, v1alpha1.SandboxSettings{}),
 		Recipe:     &v1alpha1.BuildRecipe{Sandbox: o.sandbox, SkipCache: o.noCache},
-		Dockerfile: &v1alpha1.Dockerfile{Text: text, Args: args, NoStart: o.noStart},
+		Dockerfile: &v1alpha1.Dockerfile{Text: text, Args: args, NoStart: o.noStart, Target: o.target},
 	}, cmp.Or(settingsErr, argsErr, fileErr)
 }
 

@@ -81,6 +81,7 @@ type initOptions struct {
 	Root, E2B, HasOmnia  bool
 	FullRoot, Snapshots  bool
 	GatewayOnly          bool
+	Evaluations          bool
 	Allowed              allowedSettings
 	// AdminSteps are the commands that let the namespace run a class with full root, if init does not run them.
 	AdminSteps []string
@@ -89,12 +90,18 @@ type initOptions struct {
 	Pool        int
 	Connections []*v1alpha1.Connection
 	access      access
+	noNetwork   bool
 	apply       bool
 	timeout     time.Duration
 }
 
 // MaxConcurrent returns the runtime's limit, against which free sandboxes count too.
-func (o initOptions) MaxConcurrent() int { return sandboxesInUse + o.Pool }
+func (o initOptions) MaxConcurrent() int {
+	if o.Evaluations {
+		return evaluationsInUse + o.Pool
+	}
+	return sandboxesInUse + o.Pool
+}
 
 // HasWorkspace reports whether the class has a workspace, for a project or for a pause to keep. Full root and
 // snapshots rule one out.
@@ -110,6 +117,9 @@ func (o initOptions) RequestedMemory() string {
 	const share = 8
 	limit := resource.MustParse(o.Memory) // it has been checked
 	mebibytes := max(limit.Value()/share, requestedMemory.Value()) >> 20
+	if o.Evaluations {
+		mebibytes = min(mebibytes, evaluationsMebibytes)
+	}
 	return fmt.Sprintf("%dMi", mebibytes)
 }
 
@@ -128,7 +138,7 @@ func (p *plugin) initCommand() *cobra.Command {
 		Args: arguments(0, 1),
 		Example: "  kubectl sandbox init --image node:24-slim --apply\n" +
 			"  kubectl sandbox init --root --workdir /testbed --allow packages.example.com --apply\n" +
-			"  kubectl sandbox init evals --full-root --images 'registry.example.com/tasks/*' --apply\n" +
+			"  kubectl sandbox init evals --evaluations --internet --apply\n" +
 			"  kubectl sandbox init machines --full-root --snapshots --apply\n" +
 			"  kubectl sandbox init --project shop --apply\n" +
 			"  kubectl sandbox init >sandbox.yaml",
@@ -156,6 +166,7 @@ func (p *plugin) initCommand() *cobra.Command {
 			"Its changes reach the project only when somebody approves them, .gitignore applies, "+
 			"and text files are merged")
 	o.Allowed.addFlags(cmd.Flags())
+	o.addEvaluationsFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
 		"the user is named user, and a pause keeps its home directory /home/user. "+
 		"With --snapshots a pause keeps all files. With --full-root the user may use sudo, and a pause needs --snapshots")
@@ -180,17 +191,17 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
 	}
-	if err := o.checkProject(flags); err != nil {
+	if err := cmp.Or(o.completeEvaluations(flags), o.checkProject(flags)); err != nil {
 		return err
 	}
 	if o.FullRoot && o.Root {
 		return errors.New("--root and --full-root cannot be combined: --root has no capabilities, and --full-root has " +
 			"a container's usual ones. Give one of them")
 	}
-	if o.FullRoot && !flags.Changed("disk") {
+	if o.FullRoot && !o.Evaluations && !flags.Changed("disk") {
 		o.Disk = fullRootDisk
 	}
-	if o.FullRoot && !flags.Changed("memory") {
+	if o.FullRoot && !o.Evaluations && !flags.Changed("memory") {
 		o.Memory = fullRootMemory
 	}
 	if o.E2B && o.Root {
@@ -307,6 +318,8 @@ func (p *plugin) checkNoConversion(ctx context.Context, o *initOptions) error {
 	class := &v1alpha1.SandboxClass{}
 	err := p.get(ctx, o.Name+"-shell", class)
 	switch {
+	case err == nil && o.Evaluations && !class.Spec.Evaluations:
+		return fmt.Errorf(refusal, class.Name, "evaluations")
 	case err == nil && o.FullRoot && !class.Spec.FullRoot:
 		return fmt.Errorf(refusal, class.Name, "full root")
 	case err == nil && o.Snapshots && !class.Spec.Snapshots:

@@ -248,3 +248,23 @@ func TestInit_GatewayOnly_IsOptIn(t *testing.T) {
 	assert.False(t, printedClass(t, "").Spec.GatewayOnly)
 	assert.True(t, printedClass(t, "--gateway-only").Spec.GatewayOnly)
 }
+
+func TestInit_Evaluations_ReservesLittleAndPermitsMuch_OnceANetworkIsChosen(t *testing.T) {
+	spec := printedClass(t, "--evaluations --internet").Spec
+	assert.True(t, spec.Evaluations && spec.FullRoot && spec.Snapshots && spec.GatewayOnly)
+	assertYAML(t, `{requests: {cpu: 50m, memory: 256Mi, ephemeral-storage: 256Mi}, `+
+		`limits: {cpu: "8", memory: 16Gi, ephemeral-storage: 50Gi}}`, spec.Resources)
+	assertYAML(t, `{images: [docker.io/*], maxCPU: "16", maxMemory: 64Gi, maxDisk: 100Gi}`, spec.AllowedSettings)
+	assertYAML(t, `{cpu: "2", memory: 4Gi, ephemeral-storage: 50Gi}`,
+		printedClass(t, "--evaluations --no-network --max-cpu 2 --memory 4Gi").Spec.Resources.Limits)
+
+	for flags, want := range map[string]string{
+		"":                        "needs a choice of network",
+		"--internet --no-network": "give one of them",
+		"--internet --e2b":        "--evaluations and --e2b cannot be combined",
+	} {
+		code, said := newWorld(t).run("init --evaluations " + flags)
+		assert.NotZero(t, code)
+		assert.Contains(t, said, want)
+	}
+}

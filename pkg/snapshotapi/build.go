@@ -23,12 +23,26 @@ const maxLogTail, maxLogTailLines = 16 << 10, 1000
 
 // Recipe has the fields of the API's BuildRecipe that the tool server needs.
 type Recipe struct {
-	Architecture string   `json:"architecture,omitempty"`
-	Steps        []Step   `json:"steps,omitempty"`
-	Start        []string `json:"start,omitempty"`
-	Ready        []string `json:"ready,omitempty"`
-	E2B          bool     `json:"e2b,omitempty"`
+	Architecture   string   `json:"architecture,omitempty"`
+	Steps          []Step   `json:"steps,omitempty"`
+	Start          []string `json:"start,omitempty"`
+	Ready          []string `json:"ready,omitempty"`
+	E2B            bool     `json:"e2b,omitempty"`
+	DockerDefaults bool     `json:"dockerDefaults,omitempty"`
+
+	// StageIndex and Without come from the build's status.stages. If later stages copy from this one, ArchivePath
+	// serves those files in place of a snapshot.
+	StageIndex int32    `json:"stageIndex,omitempty"`
+	Without    []string `json:"without,omitempty"`
+	// LogOffset is how many lines the build's earlier sandboxes have logged.
+	LogOffset int32 `json:"logOffset,omitempty"`
 }
+
+// The additions of a sandbox to its image that a build can do without.
+const (
+	AddedUser      = "User"
+	AddedNPMPrefix = "NPMPrefix"
+)
 
 // Step is the API's BuildStep.
 type Step struct {
@@ -40,6 +54,7 @@ type Step struct {
 	Content     string   `json:"content,omitempty"`
 	Expand      bool     `json:"expand,omitempty"`
 	Title       string   `json:"title,omitempty"`
+	Stage       int32    `json:"stage,omitempty"`
 }
 
 // BuildState is how far a build has got in this run of the tool server.
@@ -50,6 +65,8 @@ type BuildState struct {
 	Failure    string `json:"failure,omitempty"`
 	FailedStep int32  `json:"failedStep,omitempty"`
 	Log        Log    `json:"log"`
+	// Conflict is the addition that the build may have failed on.
+	Conflict string `json:"conflict,omitempty"`
 }
 
 // Log is the API's BuildLog.

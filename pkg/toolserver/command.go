@@ -80,8 +80,12 @@ func (s *server) describeRunCommand() string {
 	if !filesystem.Writable(s.files.Workdir) {
 		text += fmt.Sprintf(" (read-only; you can write in %s)", s.runner.Env.Get("HOME"))
 	}
+	user := s.runner.Env.Get("USER")
+	if s.files.User != nil {
+		user = s.files.User.Name
+	}
 	text += fmt.Sprintf(", as the user %s. It is killed after %g seconds unless you give timeout_seconds.",
-		s.runner.Env.Get("USER"), s.defaultTimeout.Seconds())
+		user, s.defaultTimeout.Seconds())
 	if s.maxOutput > 0 {
 		text += fmt.Sprintf(" If the output exceeds %d bytes, you get its beginning and end, and a file to search.", s.maxOutput)
 	}

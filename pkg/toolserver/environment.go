@@ -39,7 +39,11 @@ type account struct {
 func newRunner(workdir string, ofClaim, ofE2B *variables) *process.Runner {
 	env := commandEnvironment(workdir)
 	files := &filesystem.Files{Workdir: workdir, Home: env.Get("HOME")}
-	return &process.Runner{Files: files, Env: env, Variables: addedVariables(env, ofClaim, ofE2B)}
+	runner := &process.Runner{Files: files, Env: env, Variables: addedVariables(env, ofClaim, ofE2B)}
+	if os.Getuid() != 0 {
+		runner.Defaults = npmPrefixIn(files.Home)
+	}
+	return runner
 }
 
 // addedVariables returns the Variables of a process.Runner with this environment.
@@ -94,10 +98,18 @@ func (a account) complete(env process.Environment) process.Environment {
 		return env
 	}
 	env.SetDefault("PIP_BREAK_SYSTEM_PACKAGES", "1") // Debian's pip refuses even --user, although this user can change nothing else
-	if !hasNPMPrefix(env) {
-		env.Set("NPM_CONFIG_PREFIX", filepath.Join(a.home, ".local"))
-	}
 	return env
+}
+
+// npmPrefixIn lets a user other than root install global packages. It decides for each command, because a template or
+// an earlier command may have installed nvm or another Node.js.
+func npmPrefixIn(home string) func(process.Environment) process.Environment {
+	return func(env process.Environment) process.Environment {
+		if _, err := os.Stat(filepath.Join(home, ".nvm")); err == nil || hasNPMPrefix(env) {
+			return nil
+		}
+		return process.Environment{"NPM_CONFIG_PREFIX=" + filepath.Join(home, ".local")}
+	}
 }
 
 // trustRepositories has git accept repositories of other users. Volumes and the image's folders belong to root, and the sandbox has no other

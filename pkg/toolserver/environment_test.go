@@ -33,16 +33,15 @@ func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
 	}{
 		"a user": {user, "PATH=/none", []string{
 			"USER=agent", "LOGNAME=agent", "PATH=/none:" + home + "/.local/bin:" + home + "/go/bin:" + home + "/.cargo/bin",
-			"GIT_CONFIG_KEY_0=safe.directory", "NPM_CONFIG_PREFIX=" + home + "/.local", "PIP_BREAK_SYSTEM_PACKAGES=1",
+			"GIT_CONFIG_KEY_0=safe.directory", "PIP_BREAK_SYSTEM_PACKAGES=1",
 		}, []string{"APT_CONFIG", "TAR_OPTIONS"}},
 		"root": {root, "", []string{
 			"APT_CONFIG=" + settings + "/apt.conf", "TAR_OPTIONS=--no-same-owner", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory",
-		}, []string{"NPM_CONFIG_PREFIX"}},
-		"a user's own": {user, "PATH=/none USER=a npm_config_prefix=/npm GIT_CONFIG_COUNT=1 PIP_BREAK_SYSTEM_PACKAGES=0", []string{
+		}, nil},
+		"a user's own": {user, "PATH=/none USER=a GIT_CONFIG_COUNT=1 PIP_BREAK_SYSTEM_PACKAGES=0", []string{
 			"USER=a", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_1=safe.directory", "PIP_BREAK_SYSTEM_PACKAGES=0",
-		}, []string{"NPM_CONFIG_PREFIX", "GIT_CONFIG_KEY_0"}},
+		}, []string{"GIT_CONFIG_KEY_0"}},
 		"root's own": {root, "APT_CONFIG=/apt TAR_OPTIONS=", []string{"APT_CONFIG=/apt", "TAR_OPTIONS="}, nil},
-		"nvm":        {user, "PATH=/none NVM_DIR=/nvm", nil, []string{"NPM_CONFIG_PREFIX"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := tt.who.complete(strings.Fields(tt.given))
@@ -53,8 +52,21 @@ func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
 		})
 	}
 	assert.True(t, strings.HasPrefix(user.complete(nil).Get("PATH"), defaultPath+":"))
-	require.NoError(t, os.WriteFile(filepath.Join(home, ".npmrc"), []byte("fund=false\nprefix = /npm\n"), 0o600))
-	assert.Empty(t, user.complete(process.Environment{"PATH=/none"}).Get("NPM_CONFIG_PREFIX"), "the variable would override the file")
+}
+
+func TestNPMPrefix_IsSet_UnlessSomethingElseHasChosen(t *testing.T) {
+	for chooser, isSet := range map[string]bool{
+		"OTHER=1": true, "npm_config_prefix=/npm": false, "NVM_DIR=/nvm": false, ".nvm": false, ".npmrc": false,
+	} {
+		home := t.TempDir()
+		env := process.Environment{"PATH=/none", "HOME=" + home}
+		if strings.Contains(chooser, "=") {
+			env = append(env, chooser)
+		} else {
+			require.NoError(t, os.WriteFile(filepath.Join(home, chooser), []byte("fund=false\nprefix = /npm\n"), 0o600))
+		}
+		assert.Equal(t, isSet, npmPrefixIn(home)(env).Get("NPM_CONFIG_PREFIX") == home+"/.local", chooser)
+	}
 }
 
 func TestUser_GetsAnEntry_AndTheImageKeepsItsOwn(t *testing.T) {

@@ -50,7 +50,7 @@ func Exec(args []string) error {
 	if err != nil {
 		return err
 	}
-	unique := (&exec.Cmd{Env: env}).Environ()
+	unique := (&exec.Cmd{Env: runner.WithDefaults(env)}).Environ()
 	return fmt.Errorf("starting %s: %w", program, syscall.Exec(program, args, unique))
 }
 

@@ -9,7 +9,6 @@ import (
 	"log"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"syscall"
 
@@ -36,6 +35,11 @@ type fullRoot struct {
 	Home string
 	// Workdir is the working folder, and ContainerDir is where the container runtime starts a process.
 	Workdir, ContainerDir string
+	// Evaluations is that of the Options.
+	Evaluations bool
+
+	// removeUser is nil if the image has the default user.
+	removeUser func() error
 }
 
 // prepareFullRoot gives the container what Docker would, and the default user.
@@ -47,14 +51,14 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 	if err := makeTemporaryFolder("/tmp"); err != nil {
 		return nil, err
 	}
-	user, err := imageUsers.Ensure(o.User, o.UID)
+	user, removeUser, err := imageUsers.EnsureReversibly(o.User, o.UID)
 	if err != nil {
 		return nil, err
 	}
 	if err := user.Check(); err != nil {
 		return nil, err
 	}
-	settings := &fullRoot{User: user, Home: chosenHome()}
+	settings := &fullRoot{User: user, Home: chosenHome(), Evaluations: o.Evaluations, removeUser: removeUser}
 	if err := settings.chooseWorkdir(o.Workdir); err != nil {
 		return nil, err
 	}
@@ -66,7 +70,11 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 		kept = connectionVariables(env, filepath.Dir(prepared))
 	}
 	if o.Sudo {
-		if err := grantSudo(sudoersFile, user, kept); err != nil {
+		who := fmt.Sprint("#", user.UID) // with a number, # does not begin a comment
+		if removeUser != nil {           // a template may have given that number to another user
+			who = strconv.Quote(user.Name)
+		}
+		if err := grantSudo(sudoersFile, who, kept); err != nil {
 			return nil, fmt.Errorf("letting %s run sudo: %w", user.Name, err)
 		}
 	}
@@ -148,56 +156,4 @@ func loadFullRoot(file string) *fullRoot {
 		return nil
 	}
 	return &settings
-}
-
-// newRunner returns the Runner of the default user. Its Users give their Runners its later Shell and KernelKills.
-func (f *fullRoot) newRunner(ofClaim, ofE2B *variables) *process.Runner {
-	env := containerEnvironment()
-	env.Unset(nodeAddressesVariable)
-	if usesConnections(env, aptSettingsFile()) { // prepareFullRoot has copied the settings that are needed
-		env.Unset("APT_CONFIG")
-	}
-	all := &userRunners{fullRoot: f, env: env}
-	all.first = &process.Runner{Variables: addedVariables(env, ofClaim, ofE2B), Users: all}
-	all.first = all.runnerOf(f.User)
-	return all.first
-}
-
-// userRunners implements process.Users.
-type userRunners struct {
-	*fullRoot
-	// env is what all users have in common.
-	env process.Environment
-	// first is the Runner of the default user, with the groups that it had at the start.
-	first *process.Runner
-}
-
-func (u *userRunners) Default() *process.Runner {
-	if runner, err := u.Named(u.User.Name); err == nil {
-		return runner
-	}
-	return u.first // a command has removed the user, or damaged /etc/passwd
-}
-
-func (u *userRunners) Named(name string) (*process.Runner, error) {
-	user, err := imageUsers.Lookup(name)
-	if err != nil {
-		return nil, err
-	}
-	if err := user.Check(); err != nil {
-		return nil, err
-	}
-	return u.runnerOf(user), nil
-}
-
-func (u *userRunners) runnerOf(user *users.User) *process.Runner {
-	defer user.Assume()() // the environment depends on what the user may read and write
-	who := account{name: user.Name, home: u.homeOf(user), capable: user.UID == 0}
-	env := slices.Clone(u.env)
-	env.Set("USER", user.Name)
-	env.Set("LOGNAME", user.Name)
-	runner := *u.first
-	runner.Env = who.complete(env)
-	runner.Files = &filesystem.Files{Workdir: u.Workdir, Home: who.home, User: user}
-	return &runner
 }

@@ -18,8 +18,8 @@ import (
 // Whatever a caller names must go through package filesystem and process.Runner, which alone know whose rights apply.
 func TestFronts_ReachNeitherFilesNorProcessesThemselves(t *testing.T) {
 	startUp := []string{
-		"apt.go", "environment.go", "exec.go", "fullroot.go", "install.go", "server.go", "sudo.go",
-		"users.go",
+		"apt.go", "environment.go", "exec.go", "fullroot.go", "fullroot_runners.go", "install.go", "server.go",
+		"sudo.go", "users.go",
 	}
 	direct := regexp.MustCompile(`^((os|user|exec|syscall|unix)\.\w+|filepath\.(Walk|WalkDir|Glob|EvalSymlinks|Abs))$`)
 	harmless := []string{"syscall.Signal", "unix.SignalNum", "unix.SignalName", "unix.ErrnoName"}

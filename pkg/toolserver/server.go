@@ -78,6 +78,8 @@ type Options struct {
 	User string
 	UID  *uint32
 	Sudo bool
+	// Evaluations, with FullRoot, gives commands the variables that Docker would, and lets tar unpack any archive.
+	Evaluations bool
 	// Snapshots is the UID of the Sandbox if it has snapshots. They cover the root file system and SnapshotVolumes.
 	Snapshots       string
 	SnapshotVolumes []string
@@ -100,6 +102,8 @@ type server struct {
 	interpreter    *interpreter.Interpreter
 	snapshots      *snapshot.Service // nil without snapshots
 	template       *template.Current
+	builder        *build.Builder
+	stopBuild      context.CancelFunc
 	maxSaved       int64
 	// switching is held while a template replaces the runner, and all that depends on it. No request runs meanwhile.
 	switching sync.Mutex
@@ -210,7 +214,7 @@ func newServer(o Options) (*server, error) {
 		calls:          make(chan struct{}, maxCalls),
 		largeMessage:   make(chan struct{}, 1),
 	}
-	runner, err := o.defaultRunner(s.variables, s.e2bVariables)
+	runner, image, err := o.defaultRunner(s.variables, s.e2bVariables)
 	if err != nil {
 		return nil, err
 	}
@@ -221,7 +225,11 @@ func newServer(o Options) (*server, error) {
 	s.template = &template.Current{
 		Base: runner, Processes: s.processes, File: onlyInSandbox(templateFile), OnAdopt: s.switchRunner,
 	}
-	if s.snapshots, err = o.newSnapshots(s.template); err != nil {
+	building, stopBuild := context.WithCancel(context.Background())
+	s.stopBuild = stopBuild
+	s.builder = build.New(building, s.template)
+	s.builder.Image = image
+	if s.snapshots, err = o.newSnapshots(s.template, s.builder); err != nil {
 		return nil, err
 	}
 	own := cgroup.Open(os.DirFS("/"))
@@ -246,23 +254,24 @@ func (s *server) switchRunner(runner *process.Runner) {
 	s.renewGated()
 }
 
-// defaultRunner prepares the container for commands, and returns the Runner of the default user.
-func (o Options) defaultRunner(ofClaim, ofE2B *variables) (*process.Runner, error) {
+// defaultRunner prepares the container for commands, and returns the Runner of the default user. The Image is
+// nil without full root.
+func (o Options) defaultRunner(ofClaim, ofE2B *variables) (*process.Runner, *build.Image, error) {
 	if o.FullRoot {
 		settings, err := o.prepareFullRoot()
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		return settings.newRunner(ofClaim, ofE2B), nil
+		return settings.newRunner(ofClaim, ofE2B), settings.image(o.UID), nil
 	}
 	if o.User != "" || o.UID != nil || o.Sudo {
-		return nil, errors.New("--user, --uid and --sudo need --full-root: add it, or leave them out")
+		return nil, nil, errors.New("--user, --uid and --sudo need --full-root: add it, or leave them out")
 	}
 	workdir, err := makeWorkdir(o.Workdir)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return newRunner(workdir, ofClaim, ofE2B), nil
+	return newRunner(workdir, ofClaim, ofE2B), nil, nil
 }
 
 func makeWorkdir(path string) (string, error) {
@@ -291,7 +300,8 @@ func (s *server) handler(serving context.Context) http.Handler {
 	if s.snapshots == nil {
 		mux.Handle("/", s.gated)
 	} else {
-		builder, own := build.New(serving, s.template), s.snapshots.RefuseOtherSandboxes
+		context.AfterFunc(serving, s.stopBuild)
+		builder, own := s.builder, s.snapshots.RefuseOtherSandboxes
 		gated := http.NewServeMux()
 		gated.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { s.gated.ServeHTTP(w, r) })
 		gated.Handle("PUT "+snapshotapi.BuildFilesPath, own(builder.ReceiveFiles))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/archive"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/build"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
 )
 
@@ -19,7 +20,7 @@ const templateFile = stateFolder + "/.sandbox-template"
 var notInSnapshots = []string{"/dev", stateFolder, sudoersFile, aptSettingsOfImage}
 
 // newSnapshots returns nil for a sandbox without snapshots.
-func (o Options) newSnapshots(template snapshot.Template) (*snapshot.Service, error) {
+func (o Options) newSnapshots(template snapshot.Template, builder *build.Builder) (*snapshot.Service, error) {
 	switch {
 	case o.Snapshots == "" && (o.AwaitSnapshot || len(o.SnapshotVolumes) > 0):
 		return nil, errors.New("--await-snapshot and --snapshot-volume need --snapshots: add it, or leave them out")
@@ -32,8 +33,10 @@ func (o Options) newSnapshots(template snapshot.Template) (*snapshot.Service, er
 	if err != nil {
 		return nil, fmt.Errorf("--snapshot-volume: %w: give the path at which a volume is mounted", err)
 	}
+	builder.Tree = tree
 	config := snapshot.Config{
 		Sandbox: o.Snapshots, Tree: tree, Await: o.AwaitSnapshot, StateDir: stateFolder, Template: template,
+		Stage: builder,
 	}
 	return snapshot.New(config), nil
 }

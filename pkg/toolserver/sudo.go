@@ -9,7 +9,6 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
 // sudoersFile is in the folder that every distribution's sudo reads, also if it is installed later.
@@ -36,10 +35,10 @@ func connectionVariables(env process.Environment, toolsFolder string) []string {
 
 // grantSudo lets a user run anything as anybody without a password, and keep these variables. They are kept for no
 // other user, whom the image may allow only certain commands.
-func grantSudo(file string, user *users.User, kept []string) error {
-	rules := fmt.Sprintf("#%d ALL=(ALL:ALL) NOPASSWD: ALL\n", user.UID) // with a number, # does not begin a comment
+func grantSudo(file, user string, kept []string) error {
+	rules := user + " ALL=(ALL:ALL) NOPASSWD: ALL\n"
 	if len(kept) > 0 {
-		rules += fmt.Sprintf("Defaults:#%d env_keep += %q\n", user.UID, strings.Join(kept, " "))
+		rules += fmt.Sprintf("Defaults:%s env_keep += %q\n", user, strings.Join(kept, " "))
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err

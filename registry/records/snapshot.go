@@ -64,6 +64,9 @@ var snapshotKind = kind[*sandbox.SandboxSnapshot]{
 		if s.Spec.Files != "" {
 			knownAs = "<upload>"
 		}
+		if s.Spec.Template != nil && s.Spec.Template.Evictable {
+			knownAs = "<cache>"
+		}
 		return []any{
 			s.Name, knownAs, s.Spec.AgentRuntimeRef.Name, s.Spec.Origin.SessionID,
 			printing.Phase(string(s.Status.Phase), s.DeletionTimestamp), units.FormatSize(s.Status.Bytes), age,
@@ -101,16 +104,20 @@ func (s *Snapshots) Find(ctx context.Context, id, version string) (*v1alpha1.San
 	return versionedSnapshot(stored), unchanged, nil
 }
 
-// OfRuntime returns all snapshots of the AgentRuntime with this UID, as etcd has them now.
-func (s *Snapshots) OfRuntime(ctx context.Context, uid types.UID) ([]*v1alpha1.SandboxSnapshot, error) {
+// All returns the snapshots of the namespace, as etcd has them now.
+func (s *Snapshots) All(ctx context.Context) ([]*v1alpha1.SandboxSnapshot, error) {
 	all, err := s.list(ctx, txn.FromStore)
 	var out []*v1alpha1.SandboxSnapshot
 	for i := range all {
-		if all[i].Spec.AgentRuntimeUID == uid {
-			out = append(out, versionedSnapshot(&all[i]))
-		}
+		out = append(out, versionedSnapshot(&all[i]))
 	}
 	return out, err
+}
+
+// OfRuntime returns those of All that belong to the AgentRuntime with this UID.
+func (s *Snapshots) OfRuntime(ctx context.Context, uid types.UID) ([]*v1alpha1.SandboxSnapshot, error) {
+	all, err := s.All(ctx)
+	return slices.DeleteFunc(all, func(s *v1alpha1.SandboxSnapshot) bool { return s.Spec.AgentRuntimeUID != uid }), err
 }
 
 // Bytes returns the size of all archives of the namespace, including what its running uploads have reserved.

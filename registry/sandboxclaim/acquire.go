@@ -277,6 +277,9 @@ func classOf(declared omniav1alpha1.RegistrySandbox) sandbox.ClassReference {
 // answerWith returns the answer for the claim that the call has found. A sandbox counts as Bound only once it has its variables.
 func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClaim) (sandbox.SandboxAcquireStatus, error) {
 	status := answer(claim, a.history.created == claim.UID)
+	if a.req.dryRun && a.history.want != nil {
+		status.Plan = (*sandbox.SandboxPlan)(lifecycle.PlanOf(a.history.want))
+	}
 	if a.req.dryRun || status.Phase != sandbox.PhaseBound {
 		return status, nil
 	}

@@ -75,7 +75,8 @@ type history struct {
 	recreated     bool // it created a claim again that somebody else had deleted
 	endedReplaced bool // it has dealt with the claim of replacesSession
 
-	lease *sandbox.WaitLease // the claim's wait lease, if this call wrote it
+	lease *sandbox.WaitLease    // the claim's wait lease, if this call wrote it
+	want  *v1alpha1.SandboxSpec // what the claim that it created last gets; nil if its class does not exist
 }
 
 // vanished reports whether somebody else deleted the claim that the call found last, given that there is none now.

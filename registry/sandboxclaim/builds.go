@@ -3,6 +3,7 @@ package sandboxclaim
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -130,12 +131,13 @@ func (r *BuildStartREST) recipeOf(ctx context.Context, asked *v1alpha1.BuildStar
 	if err := ctx.Err(); err != nil {                                       // or abandoned requests would pile up
 		return nil, nil, field.ErrorList{field.InternalError(at, err)}
 	}
+	if dryRun && file.Files == "" {
+		file.Files = strings.Repeat("0", 64) // they are not uploaded yet
+	}
 	recipe, parsed, err := dockerfile.Convert(file)
 	switch {
 	case err != nil:
 		return nil, nil, field.ErrorList{field.Invalid(at.Child("text"), field.OmitValueType{}, err.Error())}
-	case file.Files == "" && len(parsed.Sources) > 0 && dryRun:
-		recipe.Steps = nil // they cannot name their files yet
 	case file.Files == "" && len(parsed.Sources) > 0:
 		return nil, nil, field.ErrorList{field.Required(at.Child("files"), "upload the files that the Dockerfile copies")}
 	}
@@ -155,6 +157,7 @@ func (r *BuildStartREST) newBuild(id string, owner *omniav1alpha1.AgentRuntime,
 		Spec: v1alpha1.SandboxBuildSpec{
 			AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: owner.Name}, AgentRuntimeUID: owner.UID,
 			Names: asked.Names, Keep: asked.Keep, Settings: asked.Settings, Recipe: asked.Recipe,
+			Evictable: asked.Evictable,
 		},
 		Status: v1alpha1.SandboxBuildStatus{Phase: v1alpha1.SnapshotPending},
 	}
@@ -237,7 +240,7 @@ func (r *BuildProgressREST) logOf(ctx context.Context, build *v1alpha1.SandboxBu
 	}
 	port, _ := s.Spec.Class.ToolPort() // snapshots need a tool server
 	log, err := portproxy.ReadBuildLog(ctx, snapshotapi.Pod{Address: addresses[port.Name], Sandbox: string(s.UID)}, offset)
-	if err != nil {
+	if err != nil || offset < min(log.Offset, build.Status.Log.End()) { // the lines are those of an earlier stage
 		return build.Status.Log
 	}
 	return v1alpha1.BuildLog(log)

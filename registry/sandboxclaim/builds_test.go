@@ -69,9 +69,11 @@ func TestStartBuild_Refusals(t *testing.T) {
 		"spec.names[1]: Duplicate":         {Names: []string{"a", "a"}},
 		"spec.settings: Forbidden":         {Settings: sandbox.SandboxSettings{Variables: map[string]string{"A": "1"}}},
 		"spec.recipe.image: Forbidden":     {Recipe: &sandbox.BuildRecipe{Image: "a", Snapshot: "b"}},
-		"spec.recipe.steps[0].instruction": {Recipe: step(sandbox.BuildStep{Instruction: "ADD"})},
+		"spec.recipe.steps[0].instruction": {Recipe: step(sandbox.BuildStep{Instruction: "ONBUILD"})},
 		"spec.recipe.steps[0].args":        {Recipe: step(sandbox.BuildStep{Instruction: "ENV", Args: []string{"A"}})},
-		"line 2: several stages":           {Dockerfile: &sandbox.Dockerfile{Text: "FROM a\nFROM b"}},
+		"spec.evictable: Forbidden":        {Evictable: true, Keep: true},
+		"spec.recipe.steps[0].stage":       {Recipe: step(sandbox.BuildStep{Instruction: "FROM", Stage: 2})},
+		"line 2: FROM scratch":             {Dockerfile: &sandbox.Dockerfile{Text: "FROM a\nFROM scratch"}},
 		"spec.dockerfile.files: Required":  {Dockerfile: &sandbox.Dockerfile{Text: "FROM a\nCOPY b c"}},
 		"spec.dockerfile.steps: Too many":  {Dockerfile: &sandbox.Dockerfile{Text: "FROM a" + strings.Repeat("\nRUN b", 501)}},
 	} {
@@ -88,7 +90,7 @@ func TestStartBuild_Refusals(t *testing.T) {
 	refused{403, "MaxSnapshots", "unfinished builds"}.require(t, w.startBuild(w.agent(), buildID(9), sandbox.BuildStartSpec{}))
 }
 
-// largeBuild takes 6 MiB of memory, as about twenty of the largest requests do.
+// largeBuild takes 6 MiB of memory, as about four of the largest requests do.
 var largeBuild = sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{Start: make([]string, 6<<16)}}
 
 func TestStartBuild_LargeRecipes_ArePaced_AndFillTheBudget(t *testing.T) {

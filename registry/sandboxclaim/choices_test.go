@@ -52,21 +52,27 @@ func TestAcquire_ImageNotFound_QuotesTheRegistry_AndFreesTheHandle(t *testing.T)
 	assert.True(t, got.Created)
 }
 
+var allowsFullRoot = map[string]string{v1alpha1.LabelFullRoot: v1alpha1.FullRootAllowed}
+
+func (w *world) labelNamespace(labels map[string]string) {
+	namespaces := cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{})
+	meta := metav1.ObjectMeta{Name: request.NamespaceValue(w.agent()), Labels: labels}
+	require.NoError(w.t, namespaces.Add(&corev1.Namespace{ObjectMeta: meta}))
+	w.Acquire.namespaces = corev1listers.NewNamespaceLister(namespaces)
+}
+
 func TestAcquire_FullRoot_NeedsTheNamespacesLabel(t *testing.T) {
 	w := newWorld(t, 10)
 	w.Acquire.classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
 		[]txn.Condition, error) {
 		return &v1alpha1.SandboxClassSpec{Image: image, FullRoot: true}, nil, nil
 	}
-	namespaces := cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{})
-	w.Acquire.namespaces = corev1listers.NewNamespaceLister(namespaces)
+	w.labelNamespace(nil)
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	refused{403, "FullRootNotAllowed", "lacks the label sandbox.omnia/full-root=allowed"}.require(t, err)
 	assert.True(t, w.isGone(shellClaim))
 
-	require.NoError(t, namespaces.Add(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
-		Name: request.NamespaceValue(w.agent()), Labels: map[string]string{v1alpha1.LabelFullRoot: v1alpha1.FullRootAllowed},
-	}}))
+	w.labelNamespace(allowsFullRoot)
 	w.hold("s", "shell/default")
 }
 

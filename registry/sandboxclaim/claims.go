@@ -75,6 +75,18 @@ func (c *claims) getFrom(ctx context.Context, name, version string) (*sandbox.Sa
 	return obj.(*sandbox.SandboxClaim), nil
 }
 
+// allCached returns the namespace's claims, as far as this replica's cache knows them.
+func (c *claims) allCached(ctx context.Context) (all []*v1alpha1.SandboxClaim, _ error) {
+	list, err := c.store.List(asClaims(ctx), &internalversion.ListOptions{ResourceVersion: txn.FromCache})
+	if err != nil {
+		return nil, fmt.Errorf("listing the namespace's claims: %w", err)
+	}
+	for _, claim := range list.(*sandbox.SandboxClaimList).Items {
+		all = append(all, versionedClaim(&claim))
+	}
+	return all, nil
+}
+
 // bySession lists a runtime's claims of a session.
 func (c *claims) bySession(ctx context.Context, runtimeName, session, version string) (*sandbox.SandboxClaimList, error) {
 	selector := fields.AndSelectors(

@@ -55,6 +55,7 @@ func fill(v reflect.Value) {
 // fieldSamples are for the fields in which not every value of their type is valid.
 var fieldSamples = map[string]any{
 	"Image": "example.com/filled", "Memory": new(resource.MustParse("1Gi")), "Disk": new(resource.MustParse("2Gi")),
+	"SharedMemory": new(resource.MustParse("128Mi")),
 }
 
 func fillField(of reflect.Value, field reflect.StructField) {
@@ -86,6 +87,8 @@ func withEachField[T any](base T) map[string]T {
 func newPermissiveWorld(t *testing.T) *world {
 	w := newWorld(t, 10)
 	class := &v1alpha1.SandboxClassSpec{Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true}, Snapshots: true}
+	class.FullRoot = true
+	w.labelNamespace(allowsFullRoot)
 	class.AllowedSettings = &v1alpha1.AllowedSettings{
 		Images: []string{"example.com"}, MaxCPU: new(resource.MustParse("4")),
 		MaxMemory: new(resource.MustParse("4Gi")), MaxDisk: new(resource.MustParse("4Gi")),

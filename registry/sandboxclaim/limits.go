@@ -41,6 +41,7 @@ func (a *acquisition) createWithinLimits(ctx context.Context, fresh *sandbox.San
 		claim, err := a.createOnce(ctx, fresh.DeepCopy(), next)
 		switch {
 		case err == nil:
+			a.history.want = next.want
 			search.count(ctx, claim, next.free != nil)
 			return claim, nil
 		case errors.Is(err, sandboxes.ErrTaken):

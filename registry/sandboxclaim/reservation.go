@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -24,6 +25,7 @@ type reservation struct {
 	ctx       context.Context
 	body      io.Reader
 	snapshots *records.Snapshots
+	claims    *claims
 	limits    lifecycle.SnapshotLimits
 
 	// mu is needed because a transport may still read a body after its request has failed.
@@ -76,17 +78,27 @@ func (r *reservation) check(size int64) error {
 		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the files of a build may take %s: list those that "+
 			"it does not need in .dockerignore, or download them with RUN", units.FormatSize(r.maxBytes())))
 	}
-	used, err := r.snapshots.Bytes(r.ctx)
+	used, err := r.usedByOthers()
 	if err != nil {
 		return err
 	}
-	r.available = r.limits.NamespaceBytes - (used - r.upload.Status.Bytes)
+	r.available = r.limits.NamespaceBytes - used
 	if size > r.available {
 		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the snapshots and uploads of a namespace may take "+
 			"%s (the server's --snapshot-namespace-size), and %s are left: delete snapshots, or copy fewer files",
 			units.FormatSize(r.limits.NamespaceBytes), units.FormatSize(max(r.available, 0))))
 	}
 	return nil
+}
+
+// usedByOthers leaves out the templates that the controller of snapshots evicts as the reservation grows.
+func (r *reservation) usedByOthers() (int64, error) {
+	all, err := r.snapshots.All(r.ctx)
+	var claims []*v1alpha1.SandboxClaim
+	if slices.ContainsFunc(all, lifecycle.IsEvictable) {
+		claims, err = r.claims.allCached(r.ctx)
+	}
+	return lifecycle.UsageBeside(r.upload, all, claims).Bytes, err
 }
 
 // stop keeps later reads from changing the upload. It returns why a read was refused, if one was.

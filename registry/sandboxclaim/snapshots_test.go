@@ -301,6 +301,7 @@ func TestAFreeSandbox_IsTakenForASnapshot_ButTheClaimWaitsForTheRestore(t *testi
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	id := w.taken("one", "")
 	w.stands("free", func(spec *sandbox.SandboxSpec) {
+		spec.Class.FullRoot = true
 		spec.Class.Snapshots = true
 		spec.Class.ToolServer = &sandbox.ToolServer{PublicPreviews: true}
 	})

@@ -172,7 +172,9 @@ func (r *UploadREST) receive(ctx context.Context, owner *omniav1alpha1.AgentRunt
 	upload.OwnerReferences = ownedBy(owner)
 	keptUntil := upload.Status.ExpiresAt
 	upload.Status.ExpiresAt = &metav1.Time{Time: upload.Spec.RequestedAt.Add(r.Limits.Timeout + commitTime)}
-	body := &reservation{ctx: ctx, body: request.Body, snapshots: r.snapshots, limits: r.Limits, upload: upload}
+	body := &reservation{
+		ctx: ctx, body: request.Body, snapshots: r.snapshots, claims: r.claims, limits: r.Limits, upload: upload,
+	}
 	if err := body.check(max(request.ContentLength, 1)); err != nil {
 		return err
 	}

@@ -17,10 +17,13 @@ func TestTemplates(t *testing.T) {
 	require.NoError(t, e.LoadBusyboxImage(t.Context()))
 	t.Run("builds", func(t *testing.T) {
 		e.in(t).runsInParallel(map[string]func(evaluator){
-			"the manual's example": evaluator.buildsTheTemplateExample,
-			"a tag that has moved": evaluator.buildsAgainForANewDigest,
-			"a lost pod":           evaluator.losesThePodOfABuild,
-			"a large context":      evaluator.buildsFromALargeContext,
+			"the manual's example":            evaluator.buildsTheTemplateExample,
+			"a tag that has moved":            evaluator.buildsAgainForANewDigest,
+			"a lost pod":                      evaluator.losesThePodOfABuild,
+			"a large context":                 evaluator.buildsFromALargeContext,
+			"stages in one sandbox at a time": evaluator.buildsStagesInTurn,
+			"stages without full root":        evaluator.buildsStagesWithoutFullRoot,
+			"what the class adds":             evaluator.buildsDespiteAdditions,
 		})
 	})
 	t.Run("the server and the gateway are killed", func(t *testing.T) { e.in(t).buildsDespiteKills() })
@@ -102,9 +105,58 @@ func (e evaluator) buildsFromALargeContext() {
 	assert.Contains(e.t, e.does("kubectl sandbox run -n $NS --snapshot app -- cat /sum"), want)
 }
 
+func (e evaluator) buildsStagesInTurn() {
+	tag := e.registry.push(e.busyboxArchive(), "tasks/stage")
+	e.inits("--snapshots --image " + tag)
+	e.patchesClass("spec: {imagePullPolicy: Always}")
+	e.does(`kubectl patch agentruntime -n $NS my-agent --type=merge -p 'spec: {sandbox: {maxConcurrent: 1}}'`)
+	e.writesDockerfile("FROM " + tag + `
+		RUN mkdir /out; cd /out; head -c 200000000 /dev/urandom >data; seq 20000 | xargs touch; md5sum * >/sums
+		FROM ` + e.registry.push(e.busyboxArchive(), "tasks/last") + `
+		WORKDIR /in
+		COPY --from=0 /out /sums ./
+		RUN md5sum -sc sums && rm -r /in
+		ADD windows.tar /`)
+	e.does("tar -C $NS --owner=:197609 --group=:50 -cf $NS/windows.tar Dockerfile")
+
+	assert.Contains(e.t, e.does(buildsApp), "now belong to nobody")
+	const look = `kubectl sandbox run -n $NS --snapshot app -- sh -c 'echo $PWD $(stat -c %u:%g /Dockerfile)'`
+	assert.Contains(e.t, e.does(look), "/in 65534:50")
+	assert.Contains(e.t, e.does(buildsApp), "Nothing has changed")
+	e.registry.pushAs(e.busyboxArchive(), tag)
+	assert.Contains(e.t, e.does(buildsApp), "The template is ready")
+}
+
+func (e evaluator) buildsStagesWithoutFullRoot() {
+	e.does("kubectl sandbox init -n $NS --apply --snapshots --image $1", framework.BusyboxImage)
+	from := "FROM " + framework.BusyboxImage + "\n"
+	e.writesDockerfile(from + "RUN echo $((6 * 7))! >made\n" + from + "COPY --from=0 /work/made /bin/cat ./")
+	e.does(buildsApp)
+	assert.Contains(e.t, e.does("kubectl sandbox run -n $NS --snapshot app -- ./cat made"), "42!")
+}
+
+func (e evaluator) buildsDespiteAdditions() {
+	e.inits("--e2b --snapshots --image " + framework.AppImage)
+	const likeNVM = `USER user
+		RUN [ -z "$NPM_CONFIG_PREFIX" ] && mkdir ~/.nvm || ! echo 'not compatible with "NPM_CONFIG_PREFIX"'`
+	const look = `kubectl sandbox run -n $NS --snapshot app -- \
+		sh -c 'echo $(id -un) $(id -u) $(stat -c %U ~) sudo=$(sudo -n id -u 2>/dev/null) npm=$NPM_CONFIG_PREFIX.'`
+	for steps, want := range map[string]string{
+		"RUN useradd -m user":                  "user 1002 user sudo=0 npm=/home/user/.local.",
+		"RUN useradd -m -u 1000 app":           "user 1002 user sudo=0",
+		"RUN useradd -m -u 1000 app\nUSER app": "app 1000 app sudo= ",
+		likeNVM:                                "user 1000 user sudo=0 npm=.",
+	} {
+		e.writesDockerfile("FROM " + framework.AppImage + "\n" + steps)
+		assert.Contains(e.t, e.does(buildsApp), "starts again without it", steps)
+		assert.Contains(e.t, e.does(look), want, steps)
+	}
+}
+
 func (e evaluator) buildsDespiteKills() {
 	e.inits("--snapshots --image " + framework.BusyboxImage)
-	e.writesDockerfile("FROM " + framework.BusyboxImage + "\nCOPY Dockerfile /\n" + atGate)
+	from := "FROM " + framework.BusyboxImage + "\n"
+	e.writesDockerfile(from + "COPY Dockerfile /\n" + atGate + from + "COPY --from=0 /runs /")
 	const program = `python3 -c 'import sys; from omnia_sandboxes import Sandbox
 Sandbox.build("my-agent", sys.argv[1], "app", on_log=print)' "$1" >"$1.log" 2>&1`
 	folder := filepath.Join(e.dir, e.namespace)
@@ -117,6 +169,6 @@ Sandbox.build("my-agent", sys.argv[1], "app", on_log=print)' "$1" >"$1.log" 2>&1
 	e.does("kubectl exec -n $NS $1 -c sandbox -- touch /tmp/go", sandbox.Name)
 
 	require.NoError(e.t, building.Wait(), e.does("cat $NS.log"))
-	assert.Regexp(e.t, `^\[1/2\] .*\n\[2/2\] .*$`, e.does("cat $NS.log"))
+	assert.Regexp(e.t, `^\[1/4\] .*\n\[2/4\] .*\n\[3/4\] .*\n\[4/4\] .*$`, e.does("cat $NS.log"))
 	assert.Regexp(e.t, "(?m)^1$", e.does("kubectl sandbox run -n $NS --snapshot app -- grep -c once /runs"))
 }

@@ -12,6 +12,7 @@ func (s *SandboxSettings) ToConfirm() *SandboxSettings {
 	}
 	return &SandboxSettings{
 		Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork, Snapshot: s.Snapshot,
+		SharedMemory: s.SharedMemory,
 	}
 }
 
@@ -33,6 +34,8 @@ func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
 		return "memory"
 	case !confirms(got.Disk, want.Disk):
 		return "disk"
+	case !confirms(got.SharedMemory, want.SharedMemory):
+		return "sharedMemory"
 	}
 	return ""
 }

@@ -8,6 +8,9 @@ func (s *SandboxSnapshot) Usable() bool {
 	return s.Status.Phase == SnapshotReady && s.DeletionTimestamp == nil && !s.Spec.Suspension && s.Spec.Files == ""
 }
 
+// IsUpload reports whether a caller sends the archive. The store takes any other from a sandbox, or copies it.
+func (s *SandboxSnapshot) IsUpload() bool { return s.Spec.Files != "" && s.Spec.Origin.ClaimUID == "" }
+
 // Snapshot returns the snapshot that a new container of the claim gets; nil if there is none.
 func (c *SandboxClaim) Snapshot() *SnapshotReference {
 	if c.Status.SnapshotRef != nil {

@@ -3,6 +3,7 @@ package v1alpha1
 import (
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -131,8 +132,8 @@ type SandboxAcquireSpec struct {
 }
 
 // SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
-// cpu, memory, disk or noNetwork make the sandbox differ from the pool's. If the claim already exists with different
-// settings, the acquire fails with DeclarationMismatch.
+// cpu, memory, disk, sharedMemory or noNetwork make the sandbox differ from the pool's. If the claim already exists
+// with different settings, the acquire fails with DeclarationMismatch.
 type SandboxSettings struct {
 	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
 	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
@@ -159,7 +160,7 @@ type SandboxSettings struct {
 	// +optional
 	Image string `json:"image,omitempty"`
 	// cpu replaces the class's CPU limit, up to its allowedSettings.maxCPU. The request changes in proportion, as it does
-	// for memory and disk.
+	// for memory and disk, unless the class has evaluations.
 	// +optional
 	CPU *resource.Quantity `json:"cpu,omitempty"`
 	// memory replaces the class's memory limit, up to its allowedSettings.maxMemory.
@@ -176,6 +177,10 @@ type SandboxSettings struct {
 	// snapshots. The sandbox gets the snapshot's image, and its cpu, memory and disk unless they are set here.
 	// +optional
 	Snapshot string `json:"snapshot,omitempty"`
+	// sharedMemory is the size of /dev/shm, whose content counts against the memory limit. The class must have fullRoot.
+	// A fork inherits it, and a snapshot does not.
+	// +optional
+	SharedMemory *resource.Quantity `json:"sharedMemory,omitempty"`
 }
 
 // Declaration selects what a new sandbox mounts. It is authorised for a verified user.
@@ -198,6 +203,33 @@ type DeclaredMount struct {
 	ID string `json:"id,omitempty"`
 }
 
+// SandboxPlan describes the sandbox that an acquire would get, for a caller who may not read its class.
+type SandboxPlan struct {
+	// image is its image.
+	Image string `json:"image"`
+	// resources are its requests and limits.
+	// +k8s:opaqueType
+	Resources corev1.ResourceRequirements `json:"resources"`
+	// fullRoot is the class's fullRoot.
+	// +optional
+	FullRoot bool `json:"fullRoot,omitempty"`
+	// evaluations is the class's evaluations.
+	// +optional
+	Evaluations bool `json:"evaluations,omitempty"`
+	// user is the name or ID of the user who runs its commands.
+	User string `json:"user"`
+	// workingDir is the class's workingDir.
+	// +optional
+	WorkingDir string `json:"workingDir,omitempty"`
+	// hosts are the hosts of its Connections.
+	// +optional
+	// +listType=atomic
+	Hosts []string `json:"hosts,omitempty"`
+	// allPublicHosts is true if one of its Connections allows all public hosts.
+	// +optional
+	AllPublicHosts bool `json:"allPublicHosts,omitempty"`
+}
+
 // SandboxAcquireStatus is the response to an acquire. If it has no addresses, retry after retryAfterSeconds.
 type SandboxAcquireStatus struct {
 	// claimName is the claim's name.
@@ -215,8 +247,8 @@ type SandboxAcquireStatus struct {
 	// mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
-	// settings confirms the claim's image, cpu, memory, disk, noNetwork and snapshot, if it has any. An earlier release
-	// ignores these settings, so do not use a sandbox whose response lacks one that you asked for.
+	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork and snapshot, if it has any. An
+	// earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.
 	// +optional
 	Settings *SandboxSettings `json:"settings,omitempty"`
 	// created is true when this call created the claim.
@@ -270,6 +302,9 @@ type SandboxAcquireStatus struct {
 	// toolPort is the name of the tool server's port. It is set together with podAddresses, if the class has toolServer.
 	// +optional
 	ToolPort string `json:"toolPort,omitempty"`
+	// plan is set in the response to a dry run that would have created the claim, if its class exists.
+	// +optional
+	Plan *SandboxPlan `json:"plan,omitempty"`
 }
 
 // +k8s:validation-gen=false

@@ -63,6 +63,9 @@ type SandboxBuildSpec struct {
 	// recipe is what to build. The build is Pending until it has one.
 	// +optional
 	Recipe *BuildRecipe `json:"recipe,omitempty"`
+	// evictable lets the server delete the template when its namespace needs the space.
+	// +optional
+	Evictable bool `json:"evictable,omitempty"`
 }
 
 // BuildRecipe is the source of a template, its steps and its start command.
@@ -70,7 +73,7 @@ type BuildRecipe struct {
 	// sandbox names the sandbox of the ToolRegistry in which the steps run. Defaults to the only one, or else to "base".
 	// +optional
 	Sandbox string `json:"sandbox,omitempty"`
-	// image is the image to start from. Defaults to the class's.
+	// image is the image that the first stage starts from. Defaults to the class's.
 	// +optional
 	Image string `json:"image,omitempty"`
 	// snapshot is the name or ID of a snapshot to start from.
@@ -100,6 +103,10 @@ type BuildRecipe struct {
 	// skipCache runs the steps even if an equal build has done so.
 	// +optional
 	SkipCache bool `json:"skipCache,omitempty"`
+	// dockerDefaults runs the steps as Docker does: in the image's own working directory, and without the user and the
+	// variables that a sandbox adds to its image. The class must have fullRoot.
+	// +optional
+	DockerDefaults bool `json:"dockerDefaults,omitempty"`
 }
 
 // The instructions of a BuildStep.
@@ -110,15 +117,18 @@ const (
 	StepArg     = "ARG"
 	StepWorkdir = "WORKDIR"
 	StepUser    = "USER"
+	StepAdd     = "ADD"
+	StepFrom    = "FROM"
 )
 
-// BuildStep is one step of a build. Except for the args of RUN, its args, user and mode are words of a Dockerfile: their
-// quotes, backslashes and variables are evaluated when the step runs.
+// BuildStep is one step of a build. Except for the args of RUN and FROM, its args, user and mode are words of a
+// Dockerfile: their quotes, backslashes and variables are evaluated when the step runs.
 type BuildStep struct {
-	// instruction is RUN, COPY, ENV, ARG, WORKDIR or USER. ARG sets variables for the build only.
+	// instruction is RUN, COPY, ADD, ENV, ARG, WORKDIR, USER or FROM. ARG sets variables for the build only. ADD is a
+	// COPY that unpacks tar archives. FROM begins another stage in a new sandbox. The last stage becomes the template.
 	Instruction string `json:"instruction"`
 	// args are a program and its arguments for RUN, the sources and then the destination for COPY, pairs of a name and
-	// a value for ENV and ARG, and one word for WORKDIR and USER.
+	// a value for ENV and ARG, and one word for WORKDIR and USER. For FROM they are an image, unless it has a stage.
 	// +listType=atomic
 	Args []string `json:"args"`
 	// user replaces the current user for a RUN, and is the owner of the files of a COPY, as USER or USER:GROUP.
@@ -139,6 +149,10 @@ type BuildStep struct {
 	// title describes the step in the log and in errors. It does not count for the cache.
 	// +optional
 	Title string `json:"title,omitempty"`
+	// stage is an earlier stage, counted from 1. A FROM continues it, and a COPY takes its sources from it. One stage
+	// cannot be used in both ways.
+	// +optional
+	Stage int32 `json:"stage,omitempty"`
 }
 
 // SandboxBuildStatus is the observed state of a build.
@@ -171,7 +185,7 @@ type SandboxBuildStatus struct {
 	// key is a hash of all that the template depends on: the class, its network, the image's digest and the recipe.
 	// +optional
 	Key string `json:"key,omitempty"`
-	// stepsDone is true once all steps have succeeded.
+	// stepsDone is true once all steps of the current stage have succeeded.
 	// +optional
 	StepsDone bool `json:"stepsDone,omitempty"`
 	// failedStep is the number of the step that has failed, counted from 1.
@@ -186,6 +200,24 @@ type SandboxBuildStatus struct {
 	// expiresAt is when the server deletes the build.
 	// +optional
 	ExpiresAt *metav1.Time `json:"expiresAt,omitempty"`
+	// stages says how far a build has got that needs several sandboxes.
+	// +optional
+	Stages BuildStages `json:"stages,omitempty,omitzero"`
+}
+
+// BuildStages is what a build keeps from one sandbox to the next.
+type BuildStages struct {
+	// index is how many stages precede the one that claimName is for.
+	// +optional
+	Index int32 `json:"index,omitempty"`
+	// imageKeys has a part of the key for each image of the recipe that a sandbox has started with.
+	// +optional
+	ImageKeys map[string]string `json:"imageKeys,omitempty"`
+	// without lists the sandbox's own additions that a step has failed on: User or NPMPrefix. The build has then started
+	// again without them.
+	// +optional
+	// +listType=atomic
+	Without []string `json:"without,omitempty"`
 }
 
 // BuildLog is a part of a build's log.
@@ -239,6 +271,40 @@ type DockerfileInfo struct {
 	// +optional
 	// +listType=atomic
 	Cmd []string `json:"cmd,omitempty"`
+	// inheritsEntrypoint is true if Docker would use the ENTRYPOINT of baseImage.
+	// +optional
+	InheritsEntrypoint bool `json:"inheritsEntrypoint,omitempty"`
+	// inheritsCmd is true if Docker would use the CMD of baseImage.
+	// +optional
+	InheritsCmd bool `json:"inheritsCmd,omitempty"`
+	// healthcheck is the test of its HEALTHCHECK, which begins with CMD, CMD-SHELL or NONE. A template does not run it.
+	// +optional
+	// +listType=atomic
+	Healthcheck []string `json:"healthcheck,omitempty"`
+	// healthcheckOptions are the flags of its HEALTHCHECK, such as interval.
+	// +optional
+	HealthcheckOptions map[string]string `json:"healthcheckOptions,omitempty"`
+	// baseImage is the image of the template.
+	// +optional
+	BaseImage string `json:"baseImage,omitempty"`
+	// images are those that its stages start from, including baseImage.
+	// +optional
+	// +listType=atomic
+	Images []string `json:"images,omitempty"`
+	// copiedImages are those that a COPY --from names.
+	// +optional
+	// +listType=atomic
+	CopiedImages []string `json:"copiedImages,omitempty"`
+	// cacheMounts is true if a RUN has --mount=type=cache, whose files then become part of the stage.
+	// +optional
+	CacheMounts bool `json:"cacheMounts,omitempty"`
+	// shell is the SHELL of the template's stage, which also runs a health check.
+	// +optional
+	// +listType=atomic
+	Shell []string `json:"shell,omitempty"`
+	// runs is true if the build has a RUN, and so may need a network.
+	// +optional
+	Runs bool `json:"runs,omitempty"`
 }
 
 // +k8s:validation-gen=false
@@ -260,7 +326,7 @@ type BuildStart struct {
 }
 
 // BuildStartSpec is a request for a build. Without a recipe or a dockerfile, the build waits for an hour for a second
-// request that has one. Only the first request sets names, keep and settings.
+// request that has one. Only the first request sets names, keep, evictable and settings.
 type BuildStartSpec struct {
 	// agentRuntime is the name of the caller's AgentRuntime.
 	AgentRuntime string `json:"agentRuntime"`
@@ -281,9 +347,27 @@ type BuildStartSpec struct {
 	// dockerfile is converted into the recipe.
 	// +optional
 	Dockerfile *Dockerfile `json:"dockerfile,omitempty"`
+	// evictable is for a caller who can build the template again. While no sandbox uses it, the server deletes it when
+	// its namespace needs the space. It rules out names and keep.
+	// +optional
+	Evictable bool `json:"evictable,omitempty"`
 }
 
-// Dockerfile is a Dockerfile with one stage, and what it needs.
+// ImageConfig is the part of an image's configuration that affects a build, and that a sandbox cannot see.
+type ImageConfig struct {
+	// user is the image's USER.
+	// +optional
+	User string `json:"user,omitempty"`
+	// shell is its SHELL.
+	// +optional
+	// +listType=atomic
+	Shell []string `json:"shell,omitempty"`
+	// home is its variable HOME.
+	// +optional
+	Home string `json:"home,omitempty"`
+}
+
+// Dockerfile is a Dockerfile, and what it needs.
 type Dockerfile struct {
 	// text is its content.
 	Text string `json:"text"`
@@ -296,6 +380,15 @@ type Dockerfile struct {
 	// noStart keeps its ENTRYPOINT and CMD from becoming the start command.
 	// +optional
 	NoStart bool `json:"noStart,omitempty"`
+	// target names the stage to build. Defaults to the last.
+	// +optional
+	Target string `json:"target,omitempty"`
+	// dockerDefaults sets the recipe's field of this name.
+	// +optional
+	DockerDefaults bool `json:"dockerDefaults,omitempty"`
+	// imageConfigs has what the stages inherit, by the images that a dry run returns. The server reads no registry.
+	// +optional
+	ImageConfigs map[string]ImageConfig `json:"imageConfigs,omitempty"`
 }
 
 // +k8s:validation-gen=false

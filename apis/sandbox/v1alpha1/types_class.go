@@ -120,6 +120,11 @@ type SandboxClassSpec struct {
 	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.
 	// +optional
 	Snapshots bool `json:"snapshots,omitempty"`
+	// evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in
+	// full, commands get none of the tool server's variables for convenience, tar keeps no owners in a pod with only
+	// 65,536 user IDs, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.
+	// +optional
+	Evaluations bool `json:"evaluations,omitempty"`
 	// allowedSettings lets a request choose another image or size. It requires toolServer.
 	// +optional
 	// +k8s:optional

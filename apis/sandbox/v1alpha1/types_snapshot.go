@@ -85,8 +85,8 @@ type SandboxSnapshotSpec struct {
 	// template is set if a build has made the snapshot.
 	// +optional
 	Template *TemplateOrigin `json:"template,omitempty"`
-	// files is set if this is not a snapshot of a sandbox, but an upload for the COPY steps of builds. It is the hash
-	// that the caller gave it. No sandbox can start from an upload.
+	// files is set if this is not a snapshot of a sandbox, but has files for the COPY steps of builds. For an upload,
+	// it is the hash that the caller gave it. With an origin, it names a stage. No sandbox can start from either.
 	// +optional
 	Files string `json:"files,omitempty"`
 }
@@ -97,6 +97,9 @@ type TemplateOrigin struct {
 	BuildID string `json:"buildID"`
 	// key is the build's status.key. A later build with the same key uses this snapshot, and runs no step.
 	Key string `json:"key"`
+	// evictable is the build's spec.evictable. A later build without that gets a copy of this snapshot.
+	// +optional
+	Evictable bool `json:"evictable,omitempty"`
 }
 
 // SnapshotOrigin identifies the sandbox that a snapshot is taken from.

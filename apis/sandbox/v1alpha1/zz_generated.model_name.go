@@ -144,6 +144,11 @@ func (in BuildRecipe) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BuildStages) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.BuildStages"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in BuildStart) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.BuildStart"
 }
@@ -316,6 +321,11 @@ func (in Filesystem) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in HTTPGet) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.HTTPGet"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ImageConfig) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ImageConfig"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -556,6 +566,11 @@ func (in SandboxList) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxMount) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxMount"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxPlan) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxPlan"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

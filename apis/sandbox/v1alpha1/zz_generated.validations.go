@@ -3268,6 +3268,7 @@ func Validate_SandboxClassSpec(
 
 	// field SandboxClassSpec.FullRoot has no validation
 	// field SandboxClassSpec.Snapshots has no validation
+	// field SandboxClassSpec.Evaluations has no validation
 
 	{ // field SandboxClassSpec.AllowedSettings
 		fn := func(

@@ -1,6 +1,9 @@
 package validation
 
 import (
+	"cmp"
+	"encoding/json"
+	"fmt"
 	"regexp"
 	"slices"
 
@@ -13,8 +16,11 @@ import (
 )
 
 const (
-	maxBuildNames = 8
-	maxBuildSteps = 500
+	maxBuildNames  = 8
+	maxBuildSteps  = 500
+	maxBuildStages = 32
+	// maxRecipeBytes leaves space for a build's log within etcd's limit of 1.5 MiB.
+	maxRecipeBytes = 1280 << 10
 )
 
 var (
@@ -38,6 +44,9 @@ func ValidateBuildStart(id string, start *sandbox.BuildStart) field.ErrorList {
 	)
 	if !IsBuildID(id) {
 		errs = append(errs, field.Invalid(field.NewPath("metadata", "name"), id, "must be a new UUID in lower case"))
+	}
+	if spec.Evictable && (spec.Keep || len(spec.Names) > 0) {
+		errs = append(errs, field.Forbidden(at.Child("evictable"), "cannot be combined with names or keep: drop them"))
 	}
 	asked := spec.Settings
 	size := sandbox.SandboxSettings{CPU: asked.CPU, Memory: asked.Memory, Disk: asked.Disk, NoNetwork: asked.NoNetwork}
@@ -74,47 +83,92 @@ func ValidateBuildRecipe(recipe *v1alpha1.BuildRecipe, at *field.Path) field.Err
 	if recipe.Image != "" && recipe.Snapshot != "" {
 		errs = append(errs, field.Forbidden(at.Child("image"), "cannot be combined with snapshot: drop one of the two"))
 	}
+	if recipe.DockerDefaults && (recipe.E2B || recipe.Snapshot != "") {
+		errs = append(errs, field.Forbidden(at.Child("dockerDefaults"), "rules out e2b and snapshot: drop it"))
+	}
 	if recipe.Sandbox != "" && len(utilvalidation.IsDNS1123Label(recipe.Sandbox)) > 0 {
 		errs = append(errs, field.Invalid(at.Child("sandbox"), recipe.Sandbox, "must name a sandbox of the ToolRegistry"))
 	}
 	if len(recipe.Steps) > maxBuildSteps {
 		return append(errs, field.TooMany(at.Child("steps"), len(recipe.Steps), maxBuildSteps))
 	}
+	if encoded, _ := json.Marshal(recipe); len(encoded) > maxRecipeBytes { // the API's types cannot fail
+		return append(errs, field.Forbidden(at, "may take 1.25 MiB as JSON: move its scripts into files"))
+	}
 	for i, step := range recipe.Steps {
 		if err := validateBuildStep(step, at.Child("steps").Index(i)); err != nil {
 			errs = append(errs, err)
 		}
 	}
+	return append(errs, validateBuildStages(recipe.Steps, at.Child("steps"))...)
+}
+
+func validateBuildStages(steps []v1alpha1.BuildStep, at *field.Path) (errs field.ErrorList) {
+	var finished int32
+	usedBy := map[int32]string{}
+	for i, step := range steps {
+		isFrom := step.Instruction == v1alpha1.StepFrom
+		if isFrom {
+			finished++
+		}
+		stageAt := at.Index(i).Child("stage")
+		switch {
+		case finished >= maxBuildStages:
+			return append(errs, field.Forbidden(at, fmt.Sprintf("may have %d stages: combine some", maxBuildStages)))
+		case isFrom && len(step.Args) > 0:
+			errs = append(errs, validateSettings(&sandbox.SandboxSettings{Image: step.Args[0]}, at.Index(i))...)
+		case step.Stage == 0:
+		case !isFrom && (step.Instruction != v1alpha1.StepCopy || step.Files != ""):
+			errs = append(errs, field.Forbidden(stageAt, "is only for a FROM, or a COPY without files: drop it"))
+		case step.Stage < 0 || step.Stage > finished:
+			errs = append(errs, field.Invalid(stageAt, step.Stage, "must be an earlier stage, counted from 1"))
+		case cmp.Or(usedBy[step.Stage], step.Instruction) != step.Instruction:
+			errs = append(errs, field.Invalid(stageAt, step.Stage,
+				"is used by both a FROM and a COPY: copy from another stage that only continues it"))
+		default:
+			usedBy[step.Stage] = step.Instruction
+		}
+	}
 	return errs
 }
 
-func validateBuildStep(step v1alpha1.BuildStep, at *field.Path) *field.Error {
-	count, needed := len(step.Args), ""
-	switch step.Instruction {
+// argsProblem returns what is wrong with the number of a step's arguments; empty if nothing is.
+func argsProblem(step v1alpha1.BuildStep) string {
+	switch count := len(step.Args); step.Instruction {
 	case v1alpha1.StepRun:
 		if count == 0 {
-			needed = "give a program and its arguments"
+			return "give a program and its arguments"
 		}
-	case v1alpha1.StepCopy:
-		if count < 2 || step.Files == "" && count > 2 {
-			needed = "give the sources and then the destination; without files, there is one source"
+	case v1alpha1.StepCopy, v1alpha1.StepAdd:
+		if count < 2 || step.Files == "" && step.Stage == 0 && count > 2 {
+			return "give the sources and then the destination; without files, there is one source"
 		}
 	case v1alpha1.StepEnv, v1alpha1.StepArg:
 		if count == 0 || count%2 != 0 {
-			needed = "give pairs of a name and a value"
+			return "give pairs of a name and a value"
 		}
-	case v1alpha1.StepWorkdir, v1alpha1.StepUser:
-		if count != 1 {
-			needed = "give exactly one"
+	case v1alpha1.StepFrom:
+		if count > 1 || (count == 0) == (step.Stage == 0) || slices.Contains(step.Args, "") {
+			return "give either one image or a stage"
 		}
 	default:
-		return field.NotSupported(at.Child("instruction"), step.Instruction, []string{
-			v1alpha1.StepRun, v1alpha1.StepCopy, v1alpha1.StepEnv, v1alpha1.StepArg, v1alpha1.StepWorkdir, v1alpha1.StepUser,
-		})
+		if count != 1 {
+			return "give exactly one"
+		}
 	}
-	switch {
-	case needed != "":
-		return field.Required(at.Child("args"), needed)
+	return ""
+}
+
+func validateBuildStep(step v1alpha1.BuildStep, at *field.Path) *field.Error {
+	instructions := []string{
+		v1alpha1.StepRun, v1alpha1.StepCopy, v1alpha1.StepAdd, v1alpha1.StepEnv, v1alpha1.StepArg, v1alpha1.StepWorkdir,
+		v1alpha1.StepUser, v1alpha1.StepFrom,
+	}
+	switch problem := argsProblem(step); {
+	case !slices.Contains(instructions, step.Instruction):
+		return field.NotSupported(at.Child("instruction"), step.Instruction, instructions)
+	case problem != "":
+		return field.Required(at.Child("args"), problem)
 	case step.Files != "" && !IsFilesHash(step.Files):
 		return field.Invalid(at.Child("files"), step.Files, "must be the hash of an upload, as 64 hexadecimal digits")
 	}

@@ -52,6 +52,9 @@ func validateUser(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLis
 }
 
 func validateFullRoot(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
+	if spec.Evaluations && !spec.FullRoot {
+		return field.ErrorList{field.Required(at.Child("fullRoot"), "evaluations needs it: set it, or drop evaluations")}
+	}
 	if !spec.FullRoot {
 		return nil
 	}

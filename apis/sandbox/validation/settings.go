@@ -44,6 +44,7 @@ func validateSettings(settings *sandbox.SandboxSettings, at *field.Path) field.E
 		validateCPU(settings.CPU, at.Child("cpu")),
 		validateSize(settings.Memory, at.Child("memory")),
 		validateSize(settings.Disk, at.Child("disk")),
+		validateSize(settings.SharedMemory, at.Child("sharedMemory")),
 		validateSnapshotName(settings.Snapshot, at.Child("snapshot")),
 	)
 	switch {

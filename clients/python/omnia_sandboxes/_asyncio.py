@@ -72,9 +72,10 @@ class AsyncSandbox:
         client: Client | None = None, image: str | None = None, cpu: float | str | None = None,
         memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
         fail_on_loss: bool = False, on_progress: OnText | None = None, snapshot: str | Snapshot | None = None,
+        shared_memory: float | str | None = None,
     ) -> Self:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. See Sandbox.create."""
-        chosen = _settings.chosen(image, cpu, memory, disk, network)
+        chosen = _settings.chosen(image, cpu, memory, disk, network, shared_memory)
         if snapshot is not None:
             chosen["snapshot"] = _snapshots.reference(snapshot)
         if not isinstance(fail_on_loss, bool):
@@ -170,6 +171,7 @@ class AsyncSandbox:
         sandbox: str | None = None, cpu: float | str | None = None, memory: float | str | None = None,
         disk: float | str | None = None, network: bool = True, keep: bool = False, cache: bool = True,
         start: bool = True, timeout: float = BUILD_SECONDS, on_log: OnText | None = None, client: Client | None = None,
+        target: str | None = None,
     ) -> Template:
         """Builds a template from a Dockerfile. See Sandbox.build."""
         _snapshots.check_name(name)
@@ -181,7 +183,7 @@ class AsyncSandbox:
         if not all(isinstance(value, str) for value in (args or {}).values()):
             raise wrong_option("args", args, "a string as the value of each")
         build = Build(_runtime_front(runtime, namespace, client), timeout, on_log)
-        fields = {"args": dict(args or {}), "noStart": not start}
+        fields = {"args": dict(args or {}), "noStart": not start, "target": target}
         return await build.run(Path(folder), Path(folder, dockerfile), fields, options)
 
     async def snapshot(

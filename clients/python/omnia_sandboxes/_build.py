@@ -64,26 +64,33 @@ class Build:
         self._deadline = time.monotonic() + timeout
         self._on_log = on_log
 
-    async def run(
-        self, folder: Path, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object],
-    ) -> Template:
-        """dockerfile has the fields of the request's dockerfile, except for its text and its files."""
-        dockerfile = {**dockerfile, "text": _read_dockerfile(file)}
-        request = {**options, "id": self._id}
+    async def parse(self, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object]) -> Any:
+        """Has the server check a Dockerfile, and returns its DockerfileInfo. The arguments are those of run."""
         try:
-            parsed = (await self._call("build", {**request, "dockerfile": dockerfile, "dryRun": True}))["dockerfile"]
+            return (await self._start(file, dockerfile, {**options, "dryRun": True}))["dockerfile"]
         except SandboxError as error:
             if error.reason == "Invalid":
                 raise BuildFailed(str(error), error.reason) from None
             raise
+
+    async def run(
+        self, folder: Path, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object],
+    ) -> Template:
+        """dockerfile has the fields of the request's dockerfile, except for its text and its files."""
+        parsed = await self.parse(file, dockerfile, options)
         if sources := parsed.get("sources"):
             dockerfile = {**dockerfile, "files": await self._upload(folder, file, sources)}
-        await self._call("build", {**request, "dockerfile": dockerfile})
+        await self._start(file, dockerfile, options)
         answer = await self._follow()
         return Template(
             answer["snapshotID"], answer["reason"] == "Cached", tuple(parsed.get("entrypoint", ())),
             tuple(parsed.get("cmd", ())),
         )
+
+    async def _start(self, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object]) -> Any:
+        given = {name: value for name, value in dockerfile.items() if value}  # An older gateway refuses newer fields.
+        request = {**options, "id": self._id, "dockerfile": {**given, "text": _read_dockerfile(file)}}
+        return await self._call("build", request)
 
     async def _upload(self, folder: Path, file: Path, sources: Sequence[str]) -> str:
         with tempfile.TemporaryFile() as archive:

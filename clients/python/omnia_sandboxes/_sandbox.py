@@ -53,6 +53,7 @@ class Sandbox:
         image: str | None = None, cpu: float | str | None = None,
         memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
         fail_on_loss: bool = False, on_progress: OnText | None = None, snapshot: str | Snapshot | None = None,
+        shared_memory: float | str | None = None,
     ) -> Sandbox:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. The default session is a random one.
 
@@ -64,6 +65,7 @@ class Sandbox:
         With fail_on_loss, calls raise Lost once the sandbox has restarted or got a new pod.
         on_progress hears what the sandbox waits for. The server keeps it waiting for at most 6 hours.
         snapshot is a Snapshot, or the name or ID of one, whose files and image the sandbox starts with.
+        shared_memory is the size of /dev/shm, given like memory. It needs a class with full root.
         """
         return cls._of(wait(AsyncSandbox.create(
             runtime, session, sandbox, namespace, timeout=timeout, instance=instance, port=port, path=path,
@@ -71,6 +73,7 @@ class Sandbox:
             delegation=delegation, envs=envs, metadata=metadata, keep_for=keep_for, end_after=end_after,
             suspend_at_end=suspend_at_end, client=client, image=image, cpu=cpu, memory=memory, disk=disk,
             network=network, fail_on_loss=fail_on_loss, on_progress=on_progress, snapshot=snapshot,
+            shared_memory=shared_memory,
         )))
 
     @classmethod
@@ -130,17 +133,18 @@ class Sandbox:
         sandbox: str | None = None, cpu: float | str | None = None, memory: float | str | None = None,
         disk: float | str | None = None, network: bool = True, keep: bool = False, cache: bool = True,
         start: bool = True, timeout: float = BUILD_SECONDS, on_log: OnText | None = None, client: Client | None = None,
+        target: str | None = None,
     ) -> Template:
         """Builds a template from the Dockerfile in a folder. Start sandboxes from it with snapshot=template.id or name.
 
         An equal build's template is used again unless cache is False. cpu, memory, disk and network are for the build's
         sandbox. With start, ENTRYPOINT and CMD run in each sandbox. on_log gets each line of the log. It raises
-        BuildFailed. If the call ends early, the build goes on.
+        BuildFailed. If the call ends early, the build goes on. target names a stage to build in place of the last.
         """
         return wait(AsyncSandbox.build(
             runtime, folder, name, namespace, dockerfile=dockerfile, args=args, sandbox=sandbox, cpu=cpu, memory=memory,
             disk=disk, network=network, keep=keep, cache=cache, start=start, timeout=timeout, on_log=on_log,
-            client=client,
+            client=client, target=target,
         ))
 
     def snapshot(

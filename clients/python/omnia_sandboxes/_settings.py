@@ -33,6 +33,7 @@ def _is_number(value: object) -> bool:
 
 def chosen(
     image: str | None, cpu: float | str | None, memory: float | str | None, disk: float | str | None, network: bool,
+    shared_memory: float | str | None = None,
 ) -> dict[str, object]:
     """Checks the options, and returns those that were given as the API's settings."""
     settings: dict[str, object] = {}
@@ -46,6 +47,8 @@ def chosen(
         settings["memory"] = _size("memory", memory)
     if disk is not None:
         settings["disk"] = _size("disk", disk)
+    if shared_memory is not None:
+        settings["sharedMemory"] = _size("shared_memory", shared_memory)
     if not isinstance(network, bool):
         raise wrong_option("network", network, "True or False")
     if not network:
@@ -58,13 +61,13 @@ def unconfirmed(settings: Mapping[str, object], answer: Mapping[str, Any]) -> st
     confirmed = answer.get("settings") or {}
     for name, value in settings.items():
         if _canonical(name, confirmed.get(name)) != _canonical(name, value):
-            return "network" if name == "noNetwork" else name
+            return {"noNetwork": "network", "sharedMemory": "shared_memory"}.get(name, name)
     return None
 
 
 def _canonical(name: str, value: object) -> object:
     """Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth."""
-    return math.ceil((amount(value) or 0) * 1000) if name in ("cpu", "memory", "disk") else value
+    return math.ceil((amount(value) or 0) * 1000) if name in ("cpu", "memory", "disk", "sharedMemory") else value
 
 
 def _cpu(cores: float | str) -> str:

@@ -82,9 +82,10 @@ func (r *Reconciler) begin(ctx context.Context, build *v1alpha1.SandboxBuild) er
 		Phase: v1alpha1.SnapshotRunning, Log: build.Status.Log,
 		StartedAt: cmp.Or(build.Status.StartedAt, &metav1.MicroTime{Time: r.Clock.Now()}),
 	}
+	lifecycle.MoveToUnknownImage(build)
 	if leader := lifecycle.BuildToFollow(build, all); leader != nil {
 		build.Status.Follows = leader.Name
-		build.Status.SharesResult = leader.Status.Key == ""
+		build.Status.SharesResult = leader.Status.Key == "" && len(leader.Status.Stages.ImageKeys) == 0
 	}
 	return nil
 }
@@ -137,7 +138,7 @@ func (r *Reconciler) identify(ctx context.Context, build *v1alpha1.SandboxBuild)
 	}
 	_, imageID, err := r.findPod(ctx, held.sandbox)
 	if err == nil {
-		build.Status.Key = lifecycle.BuildKey(build.Spec.Recipe, held.claim, held.sandbox, imageID)
+		lifecycle.RecordImageKey(build, lifecycle.BuildKey(build.Spec.Recipe, held.claim, held.sandbox, imageID))
 	}
 	return err
 }
@@ -207,8 +208,31 @@ func (r *Reconciler) makeTemplate(ctx context.Context, build *v1alpha1.SandboxBu
 			return r.runSteps(build, held, snapshots)
 		}
 		content = lifecycle.NewSnapshot(held.claim, held.sandbox, v1alpha1.SnapshotTakeSpec{}, r.Clock.Now()).Spec
+		if stage, isLast := lifecycle.CurrentStage(build); !isLast {
+			id, archive := lifecycle.StageArchive(build, stage.Number, snapshots)
+			if archive != nil {
+				return awaitStageArchive(build, archive)
+			}
+			archive = lifecycle.NewStageArchive(build, id, content, r.Snapshots.SnapshotLimits)
+			return client.IgnoreAlreadyExists(r.Own.Create(ctx, archive))
+		}
 	}
 	return client.IgnoreAlreadyExists(r.Own.Create(ctx, lifecycle.NewTemplate(build, plan, content)))
+}
+
+// awaitStageArchive moves a build to its next stage once the archive of the current one is stored.
+func awaitStageArchive(build *v1alpha1.SandboxBuild, archive *v1alpha1.SandboxSnapshot) error {
+	switch {
+	case archive.Status.Phase == v1alpha1.SnapshotFailed:
+		return failure(archive.Status.Reason, "the files of a stage were not stored: %s", archive.Status.Message)
+	case archive.DeletionTimestamp != nil:
+		return failure(v1alpha1.ReasonInterrupted, "the files of a stage were deleted: build again")
+	case archive.Status.Phase == v1alpha1.SnapshotReady:
+		lifecycle.MoveToStage(&build.Status, build.Status.Stages.Index+1)
+	default:
+		report(build, v1alpha1.ReasonArchiving, "the files of a stage are being stored")
+	}
+	return nil
 }
 
 func report(build *v1alpha1.SandboxBuild, reason, message string) {

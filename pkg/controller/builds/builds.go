@@ -1,5 +1,6 @@
 // Package builds carries out SandboxBuilds. It acquires a sandbox as any caller would, has its tool server run the
-// steps, and creates the snapshots. The steps go on while no server leads.
+// steps, and creates the snapshots. The steps go on while no server leads. Package stages describes how a build with
+// several stages runs.
 //
 // A build's files are uploaded to the snapshot store before it has a sandbox, because E2B's SDKs name the image only
 // afterwards. An upload is a SandboxSnapshot with spec.files, so it shares the limits, expiry and finalizer of
@@ -85,7 +86,7 @@ func (r *Reconciler) withFollowers(ctx context.Context, build *v1alpha1.SandboxB
 
 func (r *Reconciler) awaiting(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) []reconcile.Request {
 	if snapshot.Spec.Template == nil {
-		return nil
+		return setup.Named(snapshot.Namespace, snapshot.Labels[lifecycle.StageOfLabel])
 	}
 	hasKey := func(build *v1alpha1.SandboxBuild) bool { return build.Status.Key == snapshot.Spec.Template.Key }
 	return r.running(ctx, snapshot.Namespace, hasKey)
@@ -111,15 +112,18 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	build := &v1alpha1.SandboxBuild{}
 	switch err = r.Own.Get(ctx, request.NamespacedName, build); {
 	case apierrors.IsNotFound(err):
-		err = r.endSandbox(ctx, request)
+		err = r.cleanUp(ctx, request)
 	case err != nil:
 		return result, fmt.Errorf("reading a build: %w", err)
 	case build.Status.Phase.Ended() || build.Spec.Recipe == nil:
-		if err = r.endSandbox(ctx, request); err == nil {
+		if err = r.cleanUp(ctx, request); err == nil {
 			result, err = r.expire(ctx, build)
 		}
 	default:
-		result, err = reconcile.Result{RequeueAfter: renewal}, r.advance(ctx, build)
+		result.RequeueAfter = renewal
+		if err = r.endSandboxes(ctx, request, lifecycle.StageSession(build)); err == nil {
+			err = r.advance(ctx, build)
+		}
 	}
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
 		return reconcile.Result{RequeueAfter: setup.Soon}, nil
@@ -130,12 +134,25 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	return result, nil
 }
 
-func (r *Reconciler) endSandbox(ctx context.Context, build reconcile.Request) error {
+// cleanUp deletes the sandbox of a build that is over, and the archives of its stages.
+func (r *Reconciler) cleanUp(ctx context.Context, build reconcile.Request) error {
 	r.steps.Forget(build.NamespacedName)
+	var archives v1alpha1.SandboxSnapshotList
+	err := r.Own.List(ctx, &archives, client.InNamespace(build.Namespace),
+		client.MatchingLabels{lifecycle.StageOfLabel: build.Name})
+	for _, archive := range setup.Pointers(archives.Items) {
+		if archive.DeletionTimestamp == nil {
+			err = errors.Join(err, client.IgnoreNotFound(r.Own.Delete(ctx, archive)))
+		}
+	}
+	return errors.Join(err, r.endSandboxes(ctx, build, ""))
+}
+
+func (r *Reconciler) endSandboxes(ctx context.Context, build reconcile.Request, exceptSession string) error {
 	var claims v1alpha1.SandboxClaimList
 	err := r.Own.List(ctx, &claims, client.InNamespace(build.Namespace), client.MatchingFields{byBuild: build.Name})
 	for _, claim := range setup.Pointers(claims.Items) {
-		if claim.DeletionTimestamp == nil {
+		if claim.DeletionTimestamp == nil && claim.Spec.SessionID != exceptSession {
 			err = errors.Join(err, client.IgnoreNotFound(r.Own.Delete(ctx, claim, client.Preconditions{UID: &claim.UID})))
 		}
 	}

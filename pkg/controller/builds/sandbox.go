@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/stages"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
@@ -33,12 +35,16 @@ type held struct {
 	sandbox *v1alpha1.Sandbox
 }
 
-// acquire returns nil while the build waits for its sandbox. A build gets only one claim, and one container of it.
+// acquire returns nil while the build waits for its sandbox. A stage gets only one claim, and one container of it.
 func (r *Reconciler) acquire(ctx context.Context, build *v1alpha1.SandboxBuild) (*held, error) {
 	recipe := build.Spec.Recipe
-	answer, err := r.callAcquire(ctx, build, cmp.Or(recipe.Sandbox, v1alpha1.OnlySandbox))
+	settings, err := r.settingsOf(ctx, build)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := r.callAcquire(ctx, build, settings, cmp.Or(recipe.Sandbox, v1alpha1.OnlySandbox))
 	if v1alpha1.IsUnknownSandbox(err) && recipe.Sandbox == "" {
-		if other, otherErr := r.callAcquire(ctx, build, baseSandbox); !v1alpha1.IsUnknownSandbox(otherErr) {
+		if other, otherErr := r.callAcquire(ctx, build, settings, baseSandbox); !v1alpha1.IsUnknownSandbox(otherErr) {
 			answer, err = other, otherErr
 		}
 	}
@@ -63,13 +69,26 @@ func (r *Reconciler) acquire(ctx context.Context, build *v1alpha1.SandboxBuild) 
 	return r.read(ctx, build)
 }
 
-func (r *Reconciler) callAcquire(ctx context.Context, build *v1alpha1.SandboxBuild,
-	sandbox string) (v1alpha1.SandboxAcquireStatus, error) {
+// settingsOf returns the settings for the sandbox of a build's current stage.
+func (r *Reconciler) settingsOf(ctx context.Context, build *v1alpha1.SandboxBuild) (v1alpha1.SandboxSettings, error) {
 	settings := build.Spec.Settings
-	settings.Image = build.Spec.Recipe.Image
-	settings.Snapshot = build.Spec.Recipe.Snapshot
+	stage, _ := lifecycle.CurrentStage(build)
+	settings.Image = stage.Image
+	if stage.Number == 1 {
+		settings.Snapshot = build.Spec.Recipe.Snapshot
+	}
+	if stage.Parent == nil {
+		return settings, nil
+	}
+	snapshots, _, err := r.snapshotsOf(ctx, build)
+	settings.Snapshot, _ = lifecycle.StageArchive(build, stage.Parent.Number, snapshots)
+	return settings, err
+}
+
+func (r *Reconciler) callAcquire(ctx context.Context, build *v1alpha1.SandboxBuild, settings v1alpha1.SandboxSettings,
+	sandbox string) (v1alpha1.SandboxAcquireStatus, error) {
 	request := &v1alpha1.SandboxAcquire{Spec: v1alpha1.SandboxAcquireSpec{
-		AgentRuntime: build.RuntimeName(), SessionID: lifecycle.BuildSession(build.Name), Handle: sandbox + "/default",
+		AgentRuntime: build.RuntimeName(), SessionID: lifecycle.StageSession(build), Handle: sandbox + "/default",
 		Settings: &settings, WaitSeconds: new(int32(0)), KeepWaiting: true,
 		MustExist: build.Status.ClaimUID != "", UID: build.Status.ClaimUID,
 	}}
@@ -120,9 +139,7 @@ func (r *Reconciler) runSteps(build *v1alpha1.SandboxBuild, h *held, snapshots [
 	switch {
 	case transfer == nil:
 		run := &stepsRun{Reconciler: r, build: build.DeepCopy(), sandbox: h.sandbox}
-		for _, hash := range build.Spec.Recipe.Files() {
-			run.uploads = append(run.uploads, upload{hash, lifecycle.FindUpload(snapshots, hash).DeepCopy()})
-		}
+		run.uploads = uploadsOf(build, snapshots)
 		r.steps.Run(client.ObjectKeyFromObject(build), build.Status.ClaimUID, run.attempt)
 		report(build, v1alpha1.ReasonBuilding, errStepsRunning.Error())
 	case transfer.Failure != nil:
@@ -131,15 +148,15 @@ func (r *Reconciler) runSteps(build *v1alpha1.SandboxBuild, h *held, snapshots [
 		report(build, v1alpha1.ReasonBuilding, cmp.Or(transfer.Waiting, errStepsRunning.Error()))
 	default:
 		state := transfer.Steps
-		build.Status.Log = v1alpha1.BuildLog(state.Log)
+		lifecycle.AppendLog(&build.Status, state.Log)
 		build.Status.FailedStep = state.FailedStep
 		if !state.Ended {
 			return failure(v1alpha1.ReasonTimedOut, "%s: put slow steps into an image", r.timeoutMessage())
 		}
-		if state.Failure != "" {
+		build.Status.StepsDone = state.Failure == ""
+		if state.Failure != "" && !lifecycle.RetryWithout(build, state.Conflict) {
 			return failure(v1alpha1.ReasonStepFailed, "%s", state.Failure)
 		}
-		build.Status.StepsDone = true
 	}
 	return nil
 }
@@ -157,6 +174,23 @@ type stepsRun struct {
 type upload struct {
 	hash     string
 	snapshot *v1alpha1.SandboxSnapshot // nil if there is none
+}
+
+// uploadsOf returns the archives that a build's current stage copies from.
+func uploadsOf(build *v1alpha1.SandboxBuild, snapshots []*v1alpha1.SandboxSnapshot) (uploads []upload) {
+	stage, _ := lifecycle.CurrentStage(build)
+	for _, step := range stage.Steps {
+		hash := stages.FilesOf(step)
+		if hash == "" || slices.ContainsFunc(uploads, func(u upload) bool { return u.hash == hash }) {
+			continue
+		}
+		snapshot := lifecycle.FindUpload(snapshots, hash)
+		if step.Stage != 0 {
+			_, snapshot = lifecycle.StageArchive(build, step.Stage, snapshots)
+		}
+		uploads = append(uploads, upload{hash, snapshot.DeepCopy()})
+	}
+	return uploads
 }
 
 // attempt succeeds when the steps have ended, or the build's time is over.
@@ -190,12 +224,7 @@ func (s *stepsRun) start(ctx context.Context, pod snapshotapi.Pod) error {
 			return err
 		}
 	}
-	asked := s.build.Spec.Recipe
-	recipe := snapshotapi.Recipe{Architecture: asked.Architecture, Start: asked.Start, Ready: asked.Ready, E2B: asked.E2B}
-	for _, step := range asked.Steps {
-		recipe.Steps = append(recipe.Steps, snapshotapi.Step(step))
-	}
-	return portproxy.StartBuild(ctx, pod, recipe)
+	return portproxy.StartBuild(ctx, pod, lifecycle.PodRecipe(s.build))
 }
 
 func (s *stepsRun) send(ctx context.Context, pod snapshotapi.Pod, files upload) error {

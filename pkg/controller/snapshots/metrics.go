@@ -9,6 +9,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
 var (
@@ -30,6 +31,9 @@ func (r *Reconciler) collect(set setup.SetGauge) {
 	used := map[string]int64{}
 	var fullest int64
 	for _, snapshot := range setup.Pointers(all.Items) {
+		if lifecycle.IsEvictable(snapshot) { // a full cache is no cause for an alert
+			continue
+		}
 		used[snapshot.Namespace] += snapshot.Status.Bytes
 		fullest = max(fullest, used[snapshot.Namespace])
 	}

@@ -111,7 +111,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	case snapshot.DeletionTimestamp != nil:
 		r.transfers.Forget(request.NamespacedName)
 		result, err = r.finalize(ctx, snapshot)
-	case snapshot.Status.Phase.Ended(), snapshot.Spec.Files != "":
+	case snapshot.IsUpload():
+		if err = r.account(ctx, snapshot); err == nil {
+			result, err = r.retain(ctx, snapshot)
+		}
+	case snapshot.Status.Phase.Ended():
 		r.transfers.Forget(request.NamespacedName)
 		result, err = r.retain(ctx, snapshot)
 	default:
@@ -154,24 +158,6 @@ func (r *Reconciler) recordOmitted(snapshot *v1alpha1.SandboxSnapshot) {
 		Regarding: setup.Ref(&v1alpha1.SandboxClaim{ObjectMeta: claim}), Type: corev1.EventTypeWarning,
 		Reason: reasonPathsOmitted, Action: setup.ActionReconcile, Note: snapshot.Status.Message,
 	})
-}
-
-// account writes the status of an unfinished snapshot, which depends on the size of the others.
-func (r *Reconciler) account(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) error {
-	r.accounting.Lock()
-	defer r.accounting.Unlock()
-	var all v1alpha1.SandboxSnapshotList
-	if err := r.Own.List(ctx, &all, client.InNamespace(snapshot.Namespace), client.UnsafeDisableDeepCopy); err != nil {
-		return fmt.Errorf("listing the snapshots of namespace %s: %w", snapshot.Namespace, err)
-	}
-	facts := r.facts(snapshot)
-	facts.Transfer = r.transfers.Get(client.ObjectKeyFromObject(snapshot), snapshot.UID)
-	for _, other := range setup.Pointers(all.Items) {
-		if lifecycle.CountsAgainst(snapshot, other) {
-			facts.OtherBytes += other.Status.Bytes
-		}
-	}
-	return r.write(ctx, snapshot, facts.NextStatus())
 }
 
 func (r *Reconciler) facts(snapshot *v1alpha1.SandboxSnapshot) lifecycle.SnapshotFacts {

@@ -73,6 +73,23 @@ func (a Runtime) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 	return status, nil
 }
 
+// Plan returns the sandbox that an acquire would create, or its refusal. It returns nil if the session has a sandbox,
+// the class does not exist, or the server is too old.
+func (a Runtime) Plan(ctx context.Context, spec v1alpha1.SandboxAcquireSpec) (*v1alpha1.SandboxPlan, error) {
+	spec.AgentRuntime = a.Route.Runtime
+	spec.WaitSeconds = new(int32(0))
+	var answer *v1alpha1.SandboxAcquire
+	err := a.retry(ctx, func() (err error) {
+		answer, err = a.API.SandboxClaims(a.Route.Namespace).Acquire(ctx, v1alpha1.AnyClaim,
+			&v1alpha1.SandboxAcquire{Spec: spec}, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return answer.Status.Plan, nil
+}
+
 // Search returns one page of sandboxes.
 func (a Runtime) Search(ctx context.Context, spec v1alpha1.SandboxSearchSpec) (v1alpha1.SandboxSearchStatus, error) {
 	spec.AgentRuntime = a.Route.Runtime

@@ -19,8 +19,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
-// maxBody is more than the API server accepts.
-const maxBody = 128 << 10
+// maxBody and maxBuildBody are more than the API server accepts.
+const maxBody, maxBuildBody = 128 << 10, 384 << 10
 
 var parameters = []string{
 	"instance", "port", "path", "transport", "mustExist", "instructions", "mountRole", "mountId", "replacesSession",
@@ -64,10 +64,15 @@ func RouteOf(r *http.Request) (core.Route, error) {
 
 // DecodeBody reads a body to its end, because net/http notices only then if the caller hangs up. It refuses unknown fields.
 func DecodeBody(r *http.Request, into any) error {
-	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBody))
+	limit := int64(maxBody)
+	remedy := "variables are limited to 32 KiB and metadata to 8 KiB: write larger values to a file in the sandbox"
+	if strings.HasPrefix(r.URL.Path, "/api/build/") {
+		limit = maxBuildBody
+		remedy = "a Dockerfile is limited to 48 KiB: move its scripts and large arguments into files"
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, limit))
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
-		return apierrors.NewRequestEntityTooLargeError(
-			"variables are limited to 32 KiB and metadata to 8 KiB: write larger values to a file in the sandbox")
+		return apierrors.NewRequestEntityTooLargeError(remedy)
 	}
 	if err == nil && len(body) > 0 {
 		decoder := json.NewDecoder(bytes.NewReader(body))

@@ -33,9 +33,10 @@ type acquireRequest struct {
 // 1e-999999999 would take minutes.
 type settings struct {
 	v1alpha1.SandboxSettings
-	CPU    *json.RawMessage `json:"cpu"`
-	Memory *json.RawMessage `json:"memory"`
-	Disk   *json.RawMessage `json:"disk"`
+	CPU          *json.RawMessage `json:"cpu"`
+	Memory       *json.RawMessage `json:"memory"`
+	Disk         *json.RawMessage `json:"disk"`
+	SharedMemory *json.RawMessage `json:"sharedMemory"`
 }
 
 func (s *settings) parse() (*v1alpha1.SandboxSettings, error) {
@@ -43,11 +44,12 @@ func (s *settings) parse() (*v1alpha1.SandboxSettings, error) {
 		return nil, nil
 	}
 	out := s.SandboxSettings
-	var cpuErr, memoryErr, diskErr error
+	var cpuErr, memoryErr, diskErr, sharedErr error
 	out.CPU, cpuErr = parseQuantity("cpu", s.CPU)
 	out.Memory, memoryErr = parseQuantity("memory", s.Memory)
 	out.Disk, diskErr = parseQuantity("disk", s.Disk)
-	return &out, cmp.Or(cpuErr, memoryErr, diskErr)
+	out.SharedMemory, sharedErr = parseQuantity("sharedMemory", s.SharedMemory)
+	return &out, cmp.Or(cpuErr, memoryErr, diskErr, sharedErr)
 }
 
 // parseQuantity reads a JSON string or number. The server checks its range.
@@ -61,6 +63,23 @@ func parseQuantity(name string, value *json.RawMessage) (*resource.Quantity, err
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("settings.%s is %.64q, but %v", name, text, err))
 	}
 	return &quantity, nil
+}
+
+type planRequest struct {
+	Settings *settings `json:"settings"`
+}
+
+type planAnswer struct {
+	Plan *v1alpha1.SandboxPlan `json:"plan,omitempty"`
+}
+
+func plan(ctx context.Context, runtime core.Runtime, request planRequest) (_ any, err error) {
+	spec := runtime.Route.AcquireSpec()
+	if spec.Settings, err = request.Settings.parse(); err != nil {
+		return nil, err
+	}
+	planned, err := runtime.Plan(ctx, spec)
+	return planAnswer{Plan: planned}, err
 }
 
 type acquireAnswer struct {

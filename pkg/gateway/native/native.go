@@ -31,6 +31,7 @@ var actions = map[string]action{
 	"metrics":  onSandbox(metrics),
 	"snapshot": onSandbox(snapshot),
 	"propose":  onSandbox(propose),
+	"plan":     onSandbox(plan),
 }
 
 // Register adds the routes to a mux. Acquires have a limit of their own, maxAcquires. Otherwise those of a batch could

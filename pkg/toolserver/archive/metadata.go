@@ -37,8 +37,9 @@ func (h handle) readMetadata(s *status) (*metadata, error) {
 	}, err
 }
 
-func (h handle) readAttributes() (map[string]string, error) {
-	path := h.procPath()
+func (h handle) readAttributes() (map[string]string, error) { return readAttributesAt(h.procPath()) }
+
+func readAttributesAt(path string) (map[string]string, error) {
 	list, err := readSized(func(into []byte) (int, error) { return unix.Llistxattr(path, into) })
 	if errors.Is(err, errors.ErrUnsupported) {
 		return nil, nil

@@ -11,20 +11,27 @@ import (
 	"sync"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/stages"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/archive"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/template"
 )
 
 const (
 	// maxRecipe is more than the API server accepts.
-	maxRecipe = 1 << 20
+	maxRecipe = 2 << 20
 	// reportWait is how long a report waits for the end of the build.
 	reportWait = 5 * time.Second
 )
 
 // Builder serves the routes of snapshotapi for the one build that a sandbox may have.
 type Builder struct {
+	// Tree has the files that later stages may copy.
+	Tree *archive.Tree
+	// Image is nil without full root.
+	Image *Image
+
 	serving  context.Context
 	template *template.Current
 	log      buildLog
@@ -33,6 +40,8 @@ type Builder struct {
 	mu      sync.Mutex
 	uploads map[string]*upload
 	state   snapshotapi.BuildState
+	// exports are the sources that later stages copy; nil until such a stage has succeeded.
+	exports []string
 }
 
 // upload is an archive for COPY steps. Its file has no name, so no step and no snapshot sees it.
@@ -74,18 +83,26 @@ func (b *Builder) Start(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "send a recipe as JSON", http.StatusBadRequest)
 		return
 	}
+	all := stages.Split("", recipe.Steps)
+	if recipe.StageIndex < 0 || int(recipe.StageIndex) >= len(all) {
+		http.Error(w, "the recipe has no such stage", http.StatusBadRequest)
+		return
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.state.Started {
 		b.state.Started = true
-		go b.run(recipe)
+		b.log.beginAt(recipe.LogOffset)
+		go b.run(&steps{
+			recipe: recipe, stage: all[recipe.StageIndex], later: all[recipe.StageIndex+1:], image: b.Image,
+			base: b.template.Base, uploads: b.uploads, log: &b.log, settings: b.template.Get(),
+		})
 	}
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func (b *Builder) run(recipe snapshotapi.Recipe) {
+func (b *Builder) run(steps *steps) {
 	defer close(b.ended)
-	steps := &steps{recipe: recipe, base: b.template.Base, uploads: b.uploads, log: &b.log, settings: b.template.Get()}
 	failedStep, err := steps.runAll(b.serving)
 	for _, received := range b.uploads {
 		received.Close()
@@ -97,9 +114,11 @@ func (b *Builder) run(recipe snapshotapi.Recipe) {
 		b.state.Failure = err.Error()
 		b.state.FailedStep = int32(failedStep)
 		b.log.addOmitted()
+		b.state.Conflict = steps.conflict()
 		return
 	}
 	b.template.Set(steps.result())
+	b.exports = steps.exports()
 }
 
 // Report serves a GET of snapshotapi.BuildPath.

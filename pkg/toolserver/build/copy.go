@@ -2,12 +2,9 @@ package build
 
 import (
 	"archive/tar"
-	"bufio"
-	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -15,16 +12,13 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/altairalabs/omnia-sandboxes/internal/stages"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
-const gzipMagic = "\x1f\x8b"
-
-// copier carries out one COPY, by Docker's rules: a folder's content is copied, and not the folder itself.
+// copier carries out one COPY or ADD, by Docker's rules: a folder's content is copied, and not the folder itself.
 type copier struct {
 	destination string
 	// intoFolder is true if a source that is a file keeps its name.
@@ -35,6 +29,13 @@ type copier struct {
 	owner *users.User
 	// mode is nil if the files keep their own.
 	mode *uint32
+	// unpacks is true if a source that is a tar archive is unpacked.
+	unpacks   bool
+	fromStage bool
+	// keepsMetadata is true for the entries of a stage or of an unpacked archive. They keep their attributes, and if the
+	// sandbox hasUsers, their owners.
+	keepsMetadata, hasUsers bool
+	hasUnmappedOwners       bool
 
 	// written maps names in the archive to paths, for hard links.
 	written map[string]string
@@ -53,11 +54,11 @@ func (s *steps) copy(step snapshotapi.Step, current *process.Runner) error {
 		return err
 	}
 	sources := step.Args[:len(step.Args)-1]
-	if step.Files == "" {
+	if stages.FilesOf(step) == "" {
 		header := &tar.Header{Typeflag: tar.TypeReg, Name: sources[0], Mode: 0o644, ModTime: time.Now()}
 		return current.Files.WithWritableFolders(c.write(c.targetOf(sources[0]), header, strings.NewReader(step.Content)))
 	}
-	files := s.uploads[step.Files]
+	files := s.uploads[stages.FilesOf(step)]
 	if files == nil {
 		return errors.New("its files have not arrived")
 	}
@@ -66,6 +67,15 @@ func (s *steps) copy(step snapshotapi.Step, current *process.Runner) error {
 			return current.Files.WithWritableFolders(err)
 		}
 	}
+	err = c.finishFolders()
+	if c.hasUnmappedOwners {
+		s.log.addOutput("Files whose owners are beyond this pod's user IDs now belong to nobody. " +
+			"The kubelet's userNamespaces.idsPerPod provides more IDs.")
+	}
+	return err
+}
+
+func (c *copier) finishFolders() error {
 	for _, made := range slices.Backward(c.folders) {
 		if err := c.setMetadata(made.path, made.header); err != nil {
 			return err
@@ -78,6 +88,8 @@ func (s *steps) newCopier(step snapshotapi.Step, current *process.Runner) (*copi
 	given := step.Args[len(step.Args)-1]
 	c := &copier{
 		destination: absolute(current.Files.Workdir, given), copiesLinks: s.recipe.E2B, written: map[string]string{},
+		unpacks: step.Instruction == "ADD", fromStage: step.Stage != 0, keepsMetadata: step.Stage != 0,
+		hasUsers: s.base.Users != nil,
 	}
 	info, err := os.Stat(c.destination)
 	c.intoFolder = err == nil && info.IsDir() || len(step.Args) > 2 || strings.HasSuffix(given, "/") || path.Base(given) == "."
@@ -128,17 +140,30 @@ func (c *copier) targetOf(name string) string {
 func (c *copier) copySource(files *upload, source string) error {
 	entries, err := openArchive(files.Section(0, files.size))
 	if err != nil {
-		return err
+		return fmt.Errorf("its files cannot be decompressed: %w", err)
 	}
 	pattern := snapshotapi.SplitPath(source)
-	found := len(pattern) == 0 || strings.ContainsAny(source, "*?[")
+	var missing error
+	switch {
+	case c.unpacks && strings.Contains(source, "://"):
+		return fmt.Errorf("ADD cannot download %.200q: use RUN", source)
+	case len(pattern) == 0 || strings.ContainsAny(source, "*?["):
+	case c.fromStage:
+		missing = fmt.Errorf("there is no %.200q in that stage or image: check the path, which starts at /", source)
+	default:
+		missing = fmt.Errorf("there is no %.200q among its files: check the path, and .dockerignore", source)
+	}
+	if c.fromStage {
+		pattern = slices.Insert(pattern, 0, exportFolder(source))
+		if err := skipToExport(entries, source); err != nil {
+			return err
+		}
+	}
 	for {
 		header, err := entries.Next()
 		switch {
-		case errors.Is(err, io.EOF) && !found:
-			return fmt.Errorf("there is no %.200q among its files: check the path, and .dockerignore", source)
 		case errors.Is(err, io.EOF):
-			return nil
+			return missing
 		case err != nil:
 			return fmt.Errorf("its files are not a valid tar archive: %w", err)
 		}
@@ -150,23 +175,11 @@ func (c *copier) copySource(files *upload, source string) error {
 		if isAbove || !snapshotapi.Matches(pattern, names) || header.Typeflag == tar.TypeXGlobalHeader {
 			continue
 		}
-		found = true
+		missing = nil
 		if err := c.copyEntry(header, names[len(pattern):], entries); err != nil {
 			return err
 		}
 	}
-}
-
-func openArchive(from io.Reader) (*tar.Reader, error) {
-	buffered := bufio.NewReaderSize(from, 64<<10)
-	if start, _ := buffered.Peek(len(gzipMagic)); string(start) != gzipMagic {
-		return tar.NewReader(buffered), nil
-	}
-	unpacked, err := gzip.NewReader(buffered)
-	if err != nil {
-		return nil, fmt.Errorf("its files are not valid gzip: %w", err)
-	}
-	return tar.NewReader(unpacked), nil
 }
 
 // copyEntry copies an entry that is this far below a source.
@@ -178,85 +191,12 @@ func (c *copier) copyEntry(header *tar.Header, below []string, content io.Reader
 		return makeFolders(c.destination, c.owner)
 	case header.Typeflag == tar.TypeSymlink && !c.copiesLinks:
 		return linkError(header)
+	case header.Typeflag == tar.TypeReg && c.unpacks:
+		return c.unpackOrCopy(header, content)
 	}
 	return c.write(c.targetOf(header.Name), header, content)
 }
 
 func linkError(header *tar.Header) error {
 	return fmt.Errorf("the source %.200q is a symbolic link: name its target instead", header.Name)
-}
-
-func (c *copier) write(target string, header *tar.Header, content io.Reader) error {
-	if header.Typeflag == tar.TypeDir {
-		if info, err := os.Lstat(target); err != nil || info.IsDir() { // a link to a folder stays as it is
-			c.folders = append(c.folders, folder{target, header})
-		}
-		return makeFolders(target, c.owner)
-	}
-	if err := makeFolders(path.Dir(target), c.owner); err != nil {
-		return err
-	}
-	if err := unix.Unlink(target); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return &fs.PathError{Op: "replace", Path: target, Err: err}
-	}
-	var err error
-	switch header.Typeflag {
-	case tar.TypeReg:
-		err = writeFile(target, content)
-		c.written[path.Clean(header.Name)] = target
-	case tar.TypeSymlink:
-		return errors.Join(os.Symlink(header.Linkname, target), chown(target, c.owner))
-	case tar.TypeLink:
-		return os.Link(c.written[path.Clean(header.Linkname)], target)
-	default:
-		err = fmt.Errorf("%.200q is not a file, a folder or a link: leave it out", header.Name)
-	}
-	if err != nil {
-		return err
-	}
-	return c.setMetadata(target, header)
-}
-
-func writeFile(target string, content io.Reader) error {
-	file, err := os.OpenFile(target, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(file, content)
-	return errors.Join(err, file.Close())
-}
-
-func (c *copier) setMetadata(target string, header *tar.Header) error {
-	mode := uint32(header.Mode & 0o7777)
-	if c.mode != nil {
-		mode = *c.mode
-	}
-	if err := chown(target, c.owner); err != nil { // first, because it clears the setuid bit
-		return err
-	}
-	if err := unix.Chmod(target, mode); err != nil {
-		return &fs.PathError{Op: "chmod", Path: target, Err: err}
-	}
-	return os.Chtimes(target, time.Time{}, header.ModTime)
-}
-
-// makeFolders gives an owner those folders of a path that did not exist.
-func makeFolders(target string, owner *users.User) error {
-	if info, err := os.Stat(target); err == nil && info.IsDir() {
-		return nil
-	}
-	if err := makeFolders(path.Dir(target), owner); err != nil {
-		return err
-	}
-	if err := os.Mkdir(target, 0o755); err != nil {
-		return err
-	}
-	return chown(target, owner)
-}
-
-func chown(target string, owner *users.User) error {
-	if owner == nil {
-		return nil
-	}
-	return os.Lchown(target, int(owner.UID), int(owner.GID))
 }

@@ -21,10 +21,17 @@ const (
 // buildLog only ever grows, so that a reader can go on at the number of lines that it has.
 type buildLog struct {
 	mu      sync.Mutex
+	offset  int32 // how many lines earlier sandboxes have logged
 	lines   []string
 	size    int
 	full    bool
 	omitted []string // the current step's last lines
+}
+
+func (l *buildLog) beginAt(offset int32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.offset = offset
 }
 
 func (l *buildLog) addTitle(title string) {
@@ -59,18 +66,18 @@ func (l *buildLog) addOmitted() {
 func (l *buildLog) from(offset int) snapshotapi.Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	first := min(max(offset, 0), len(l.lines))
+	first := min(max(offset-int(l.offset), 0), len(l.lines))
 	end := first
 	for size := 0; end < len(l.lines) && size < maxPage; end++ {
 		size += len(l.lines[end]) + 1
 	}
-	return snapshotapi.Log{Offset: int32(first), Lines: slices.Clone(l.lines[first:end])}
+	return snapshotapi.Log{Offset: l.offset + int32(first), Lines: slices.Clone(l.lines[first:end])}
 }
 
 func (l *buildLog) tail() snapshotapi.Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return snapshotapi.Log{Lines: slices.Clone(l.lines)}.Tail()
+	return snapshotapi.Log{Offset: l.offset, Lines: slices.Clone(l.lines)}.Tail()
 }
 
 // lineWriter splits one stream of a command into lines.

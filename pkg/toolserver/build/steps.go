@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/moby/buildkit/frontend/dockerfile/shell"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/stages"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/template"
@@ -34,9 +34,12 @@ var platformArgs = process.Environment{
 	"BUILDOS=linux", "BUILDARCH=" + runtime.GOARCH, "BUILDPLATFORM=linux/" + runtime.GOARCH,
 }
 
-// steps is the state of a running build.
+// steps is the state of a running stage.
 type steps struct {
 	recipe  snapshotapi.Recipe
+	stage   *stages.Stage
+	later   []*stages.Stage
+	image   *Image // nil without full root
 	base    *process.Runner
 	uploads map[string]*upload
 	log     *buildLog
@@ -53,15 +56,28 @@ func (s *steps) runAll(ctx context.Context) (failed int, _ error) {
 		return 0, fmt.Errorf("the recipe is for %.20s, and the node is %s: select that architecture with the class's "+
 			"nodeSelector", wanted, runtime.GOARCH)
 	}
-	s.env = slices.Clone(s.settings.Env)
-	for i, step := range s.recipe.Steps {
-		title := titleOf(step)
-		s.log.addTitle(fmt.Sprintf("[%d/%d] %s", i+1, len(s.recipe.Steps), title))
-		if err := s.apply(ctx, step); err != nil {
-			return i + 1, fmt.Errorf("step %d (%s) has failed: %w", i+1, title, err)
+	if s.stage.Parent == nil {
+		if err := s.removeAdditions(); err != nil {
+			return 0, err
 		}
 	}
-	return 0, nil
+	s.env = slices.Clone(s.settings.Env)
+	if s.stage.Parent != nil {
+		s.env = s.settings.BuildEnv
+	}
+	for i, step := range s.stage.Steps {
+		number, title := s.stage.Offset+i+1, titleOf(step)
+		s.log.addTitle(fmt.Sprintf("[%d/%d] %s", number, len(s.recipe.Steps), title))
+		if err := s.apply(ctx, step); err != nil {
+			return number, fmt.Errorf("step %d (%s) has failed: %w", number, title, err)
+		}
+	}
+	if len(s.later) > 0 {
+		return 0, nil
+	}
+	err := s.restoreAdditions()
+	s.restoreWorkdir()
+	return 0, err
 }
 
 func titleOf(step snapshotapi.Step) string {
@@ -76,6 +92,11 @@ func titleOf(step snapshotapi.Step) string {
 // result returns the template's settings. It keeps the start command of its source unless the recipe has one.
 func (s *steps) result() template.Settings {
 	settings := s.settings
+	if len(s.later) > 0 {
+		settings.BuildEnv = s.env
+		return settings
+	}
+	settings.BuildEnv = nil
 	settings.Built = true
 	if len(s.recipe.Start) > 0 {
 		settings.Start = s.program(s.recipe.Start)
@@ -99,6 +120,9 @@ func (s *steps) program(args []string) []string {
 }
 
 func (s *steps) apply(ctx context.Context, step snapshotapi.Step) error {
+	if step.Instruction == "FROM" { // the sandbox has started from it
+		return nil
+	}
 	current, err := s.runnerOf(s.currentUser())
 	if err != nil {
 		return err
@@ -109,7 +133,7 @@ func (s *steps) apply(ctx context.Context, step snapshotapi.Step) error {
 	switch count := len(step.Args); {
 	case step.Instruction == "RUN" && count > 0:
 		return s.run(ctx, step)
-	case step.Instruction == "COPY" && count > 1:
+	case (step.Instruction == "COPY" || step.Instruction == "ADD") && count > 1:
 		return s.copy(step, current)
 	case (step.Instruction == "ENV" || step.Instruction == "ARG") && count%2 == 0:
 		return s.setVariables(step)
@@ -125,11 +149,7 @@ func (s *steps) apply(ctx context.Context, step snapshotapi.Step) error {
 
 // evaluate returns a step without the quotes and variables of its words.
 func (s *steps) evaluate(step snapshotapi.Step, current *process.Runner) (snapshotapi.Step, error) {
-	visible := slices.Concat(platformArgs, current.Env)
-	if path := os.Getenv("PATH"); path != "" { // without the current user's own folders, which others may not enter
-		visible.Set("PATH", path)
-	}
-	env := shell.EnvsFromSlice(slices.Concat(visible, s.env))
+	env := shell.EnvsFromSlice(slices.Concat(platformArgs, s.visibleVariables(current), s.env))
 	lexer := shell.NewLex('\\')
 	words := []*string{&step.User, &step.Mode}
 	if step.Instruction != "RUN" {
@@ -205,11 +225,18 @@ func (s *steps) setVariables(step snapshotapi.Step) error {
 	return nil
 }
 
+// restoreWorkdir creates the working folder again if a step has removed it. As in Docker, it then belongs to root.
+func (s *steps) restoreWorkdir() {
+	_ = makeFolders(cmp.Or(s.settings.Workdir, s.base.Files.Workdir), nil) // a command reports that it is missing
+}
+
 func (s *steps) run(ctx context.Context, step snapshotapi.Step) error {
 	runner, err := s.runnerOf(cmp.Or(step.User, s.currentUser()))
 	if err != nil {
 		return err
 	}
+	s.removeAddedVariables(runner)
+	s.restoreWorkdir()
 	cmd, err := runner.Command(process.Command{Args: s.program(step.Args), Env: s.env})
 	if err != nil {
 		return err

@@ -54,6 +54,8 @@ type Runner struct {
 	Env Environment
 	// Variables returns the claim's own variables, which override Env. No command is built while it fails.
 	Variables func() (Environment, error)
+	// Defaults, unless it is nil, returns further variables that depend on all others of a command.
+	Defaults func(Environment) Environment
 	// KernelKills returns how many processes the kernel has killed for lack of memory so far.
 	KernelKills func() int
 	// Users is nil in a sandbox that has only one user. Otherwise commands run as Files.User.
@@ -91,6 +93,14 @@ func (r *Runner) Environment() (Environment, error) {
 	return slices.Concat(r.Env, own), err
 }
 
+// WithDefaults completes the variables of a command.
+func (r *Runner) WithDefaults(env Environment) Environment {
+	if r.Defaults == nil {
+		return env
+	}
+	return slices.Concat(r.Defaults(env), env)
+}
+
 // Command decides the program, folder, environment and attributes of a process.
 func (r *Runner) Command(c Command) (*exec.Cmd, error) {
 	if (c.Line == "") == (len(c.Args) == 0) {
@@ -110,7 +120,7 @@ func (r *Runner) Command(c Command) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	env = slices.Concat(env, Environment{"PWD=" + dir}, c.Env)
+	env = r.WithDefaults(slices.Concat(env, Environment{"PWD=" + dir}, c.Env))
 	attributes := &syscall.SysProcAttr{Credential: r.Files.User.Credential()}
 	cmd := &exec.Cmd{Args: c.Args, Dir: dir, Env: env, SysProcAttr: attributes}
 	if c.Line == "" {

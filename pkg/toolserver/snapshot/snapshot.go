@@ -3,6 +3,7 @@
 package snapshot
 
 import (
+	"io"
 	"log"
 	"net/http"
 	"strings"
@@ -32,6 +33,14 @@ type Config struct {
 	StallTimeout time.Duration
 	// Template is nil if the sandbox knows no templates.
 	Template Template
+	// Stage is nil if the sandbox runs no builds.
+	Stage Stage
+}
+
+// Stage is the part of a build that runs in a sandbox.
+type Stage interface {
+	// Export writes what takes the place of a snapshot if later stages copy from this one, and reports whether they do.
+	Export(out io.Writer) (isStage bool, _ error)
 }
 
 // Template is what a sandbox's archives have beside its files. No request is served while Adopt runs.

@@ -64,6 +64,11 @@ func (s *Service) writeFrozen(ctx context.Context, out io.Writer,
 		return "", err
 	}
 	s.stopped.pauseFiles()
+	if s.config.Stage != nil {
+		if isStage, err := s.config.Stage.Export(out); isStage {
+			return "", err
+		}
+	}
 	if s.config.Template != nil {
 		s.baseline.Template = s.config.Template.Encoded()
 	}

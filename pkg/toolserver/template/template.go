@@ -19,6 +19,8 @@ type Settings struct {
 	Start    []string            `json:"start,omitempty"`
 	Ready    []string            `json:"ready,omitempty"`
 	StartEnv process.Environment `json:"startEnv,omitempty"`
+	// BuildEnv has the variables of ENV and ARG, in the archive of a stage that another continues.
+	BuildEnv process.Environment `json:"buildEnv,omitempty"`
 	// Built is true in the archive of a build, and false in those of the sandboxes that have started from it.
 	Built bool `json:"built,omitempty"`
 }

@@ -23,21 +23,52 @@ var validName = regexp.MustCompile(`^[A-Za-z_][\w.-]*$`)
 // Ensure returns the user with a name, an ID or both, and first adds it with a home folder if the image lacks it. With
 // neither, it returns root. No command may run meanwhile.
 func (d Database) Ensure(name string, uid *uint32) (*User, error) {
+	user, _, err := d.EnsureReversibly(name, uid)
+	return user, err
+}
+
+// EnsureReversibly is Ensure. If it has added the user, undo restores the image's accounts.
+func (d Database) EnsureReversibly(name string, uid *uint32) (_ *User, undo func() error, _ error) {
 	accounts := d.read("passwd")
 	if name == "" {
 		name = nameFor(accounts, uid)
 	}
 	if _, found := find(accounts, name); !found && name != Root {
+		undo = d.checkpoint(name)
 		if err := d.add(name, uid); err != nil {
-			return nil, fmt.Errorf("adding the user %.40q: %w", name, err)
+			return nil, nil, fmt.Errorf("adding the user %.40q: %w", name, err)
 		}
 	}
 	user, err := d.Lookup(name)
 	if err == nil && uid != nil && user.UID != *uid {
-		return nil, fmt.Errorf("the image's user %q has the uid %d, and not %d: leave the uid out, or give another name",
-			name, user.UID, *uid)
+		return nil, nil, fmt.Errorf("the image's user %q has the uid %d, and not %d: leave the uid out, or give "+
+			"another name", name, user.UID, *uid)
 	}
-	return user, err
+	return user, undo, err
+}
+
+// checkpoint returns a function that restores what adding a user changes. A home folder that exists stays.
+func (d Database) checkpoint(name string) func() error {
+	home := filepath.Join(d.Root, "home", name)
+	var created []string
+	texts := map[string][]byte{}
+	for _, path := range []string{d.path("passwd"), d.path("shadow"), d.path("group"), d.path("gshadow"), home} {
+		switch text, err := os.ReadFile(path); {
+		case err == nil:
+			texts[path] = text
+		case errors.Is(err, fs.ErrNotExist):
+			created = append(created, path)
+		}
+	}
+	return func() (err error) {
+		for path, text := range texts {
+			err = errors.Join(err, os.WriteFile(path, text, 0o600)) // it keeps its mode
+		}
+		for _, path := range created {
+			err = errors.Join(err, os.RemoveAll(path))
+		}
+		return err
+	}
 }
 
 // nameFor returns the image's name for an ID, or else a name that is free.

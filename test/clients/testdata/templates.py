@@ -92,6 +92,42 @@ EOF
         self.addCleanup(fork.kill, now=True)
         self.assertEqual(self.output(fork, starts % 3 + "; id -un"), "app /opt/app\napp")
 
+    def test_stages_have_one_log_and_one_cache_and_leave_nothing(self):
+        folder = self.folder(f"""{FROM.strip()} AS base
+            ARG INHERITED=inherited
+            {UNIQUE}
+            FROM base AS build
+            RUN echo $INHERITED; cp /opt/unique /opt/derived
+            FROM base
+            COPY --from=build /opt/derived /opt/copied
+            RUN cmp /opt/unique /opt/copied && echo equal""")
+        log = []
+
+        first = Sandbox.build(RUNTIME, folder, on_log=log.append)
+
+        numbers = [f"[{number}/7]" for number in range(1, 8)]
+        self.assertEqual([line.split()[0] for line in log], [*numbers[:4], "inherited", *numbers[4:], "equal"])
+        self.assertFalse(self.create(first.id).files.exists("/opt/derived"))
+        self.assertEqual(Sandbox.build(RUNTIME, folder).id, first.id)
+        self.assertTrue(self.create(Sandbox.build(RUNTIME, folder, target="build").id).files.exists("/opt/derived"))
+        kubectl("wait", "--for=delete", "sandboxsnapshots", "--selector=sandbox.omnia/stage-of", "--timeout=2m")
+
+    def test_a_source_that_a_stage_lacks_is_named(self):
+        for steps, words in (
+            ("COPY --from=0 /missing /opt/", 'there is no "/missing" in that stage'),
+            ("USER 1234\nCOPY --from=0 /opt/$USER* /opt/", "depends on a variable"),
+            ("COPY --from=0 /proc/version /opt/", "has its own /proc/version"),
+        ):
+            with self.assertRaisesRegex(BuildFailed, words):
+                Sandbox.build(RUNTIME, self.folder(FROM + steps))
+
+    def test_a_dockerfile_may_have_48_kib_of_any_characters(self):
+        frame = "COPY <<'EOF' /opt/text\n%s\nEOF\n"
+        for character in "<", "\x01", "é":
+            text = character * ((48 * 1024 - len(FROM + frame % "")) // len(character.encode()))
+            template = Sandbox.build(RUNTIME, self.folder(frame % text))
+            self.assertEqual(self.create(template.id).files.read("/opt/text"), text + "\n")
+
     def test_only_a_change_builds_again(self):
         folder = self.folder("ARG A\nCOPY file /opt/\n" + UNIQUE, {"file": "1", "other": "1"})
         first = Sandbox.build(RUNTIME, folder, "cached")
@@ -178,8 +214,8 @@ EOF
         with self.assertRaisesRegex(BuildFailed, 'there is no "missing"'):
             Sandbox.build(RUNTIME, self.folder("COPY missing /opt/"), "never")
         self.assertEqual([Sandbox.delete_snapshot(RUNTIME, "never") for _ in range(2)], [True, False])
-        with self.assertRaisesRegex(BuildFailed, "line 3: several stages"):
-            Sandbox.build(RUNTIME, self.folder("RUN true\nFROM other"))
+        with self.assertRaisesRegex(BuildFailed, "line 3: FROM scratch"):
+            Sandbox.build(RUNTIME, self.folder("RUN true\nFROM scratch"))
 
     def test_the_class_decides(self):
         other_image = self.folder("")

@@ -12,7 +12,7 @@ package v1alpha1
 type BuildRecipeApplyConfiguration struct {
 	// sandbox names the sandbox of the ToolRegistry in which the steps run. Defaults to the only one, or else to "base".
 	Sandbox *string `json:"sandbox,omitempty"`
-	// image is the image to start from. Defaults to the class's.
+	// image is the image that the first stage starts from. Defaults to the class's.
 	Image *string `json:"image,omitempty"`
 	// snapshot is the name or ID of a snapshot to start from.
 	Snapshot *string `json:"snapshot,omitempty"`
@@ -31,6 +31,9 @@ type BuildRecipeApplyConfiguration struct {
 	E2B *bool `json:"e2b,omitempty"`
 	// skipCache runs the steps even if an equal build has done so.
 	SkipCache *bool `json:"skipCache,omitempty"`
+	// dockerDefaults runs the steps as Docker does: in the image's own working directory, and without the user and the
+	// variables that a sandbox adds to its image. The class must have fullRoot.
+	DockerDefaults *bool `json:"dockerDefaults,omitempty"`
 }
 
 // BuildRecipeApplyConfiguration constructs a declarative configuration of the BuildRecipe type for use with
@@ -117,5 +120,13 @@ func (b *BuildRecipeApplyConfiguration) WithE2B(value bool) *BuildRecipeApplyCon
 // If called multiple times, the SkipCache field is set to the value of the last call.
 func (b *BuildRecipeApplyConfiguration) WithSkipCache(value bool) *BuildRecipeApplyConfiguration {
 	b.SkipCache = &value
+	return b
+}
+
+// WithDockerDefaults sets the DockerDefaults field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the DockerDefaults field is set to the value of the last call.
+func (b *BuildRecipeApplyConfiguration) WithDockerDefaults(value bool) *BuildRecipeApplyConfiguration {
+	b.DockerDefaults = &value
 	return b
 }

@@ -8,13 +8,14 @@ package v1alpha1
 // BuildStepApplyConfiguration represents a declarative configuration of the BuildStep type for use
 // with apply.
 //
-// BuildStep is one step of a build. Except for the args of RUN, its args, user and mode are words of a Dockerfile: their
-// quotes, backslashes and variables are evaluated when the step runs.
+// BuildStep is one step of a build. Except for the args of RUN and FROM, its args, user and mode are words of a
+// Dockerfile: their quotes, backslashes and variables are evaluated when the step runs.
 type BuildStepApplyConfiguration struct {
-	// instruction is RUN, COPY, ENV, ARG, WORKDIR or USER. ARG sets variables for the build only.
+	// instruction is RUN, COPY, ADD, ENV, ARG, WORKDIR, USER or FROM. ARG sets variables for the build only. ADD is a
+	// COPY that unpacks tar archives. FROM begins another stage in a new sandbox. The last stage becomes the template.
 	Instruction *string `json:"instruction,omitempty"`
 	// args are a program and its arguments for RUN, the sources and then the destination for COPY, pairs of a name and
-	// a value for ENV and ARG, and one word for WORKDIR and USER.
+	// a value for ENV and ARG, and one word for WORKDIR and USER. For FROM they are an image, unless it has a stage.
 	Args []string `json:"args,omitempty"`
 	// user replaces the current user for a RUN, and is the owner of the files of a COPY, as USER or USER:GROUP.
 	User *string `json:"user,omitempty"`
@@ -28,6 +29,9 @@ type BuildStepApplyConfiguration struct {
 	Expand *bool `json:"expand,omitempty"`
 	// title describes the step in the log and in errors. It does not count for the cache.
 	Title *string `json:"title,omitempty"`
+	// stage is an earlier stage, counted from 1. A FROM continues it, and a COPY takes its sources from it. One stage
+	// cannot be used in both ways.
+	Stage *int32 `json:"stage,omitempty"`
 }
 
 // BuildStepApplyConfiguration constructs a declarative configuration of the BuildStep type for use with
@@ -99,5 +103,13 @@ func (b *BuildStepApplyConfiguration) WithExpand(value bool) *BuildStepApplyConf
 // If called multiple times, the Title field is set to the value of the last call.
 func (b *BuildStepApplyConfiguration) WithTitle(value string) *BuildStepApplyConfiguration {
 	b.Title = &value
+	return b
+}
+
+// WithStage sets the Stage field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Stage field is set to the value of the last call.
+func (b *BuildStepApplyConfiguration) WithStage(value int32) *BuildStepApplyConfiguration {
+	b.Stage = &value
 	return b
 }

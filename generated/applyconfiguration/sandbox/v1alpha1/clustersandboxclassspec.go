@@ -93,6 +93,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithSnapshots(value bool) *C
 	return b
 }
 
+// WithEvaluations sets the Evaluations field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Evaluations field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithEvaluations(value bool) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.Evaluations = &value
+	return b
+}
+
 // WithAllowedSettings sets the AllowedSettings field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the AllowedSettings field is set to the value of the last call.

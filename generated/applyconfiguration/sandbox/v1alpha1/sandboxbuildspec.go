@@ -26,6 +26,8 @@ type SandboxBuildSpecApplyConfiguration struct {
 	Settings *SandboxSettingsApplyConfiguration `json:"settings,omitempty"`
 	// recipe is what to build. The build is Pending until it has one.
 	Recipe *BuildRecipeApplyConfiguration `json:"recipe,omitempty"`
+	// evictable lets the server delete the template when its namespace needs the space.
+	Evictable *bool `json:"evictable,omitempty"`
 }
 
 // SandboxBuildSpecApplyConfiguration constructs a declarative configuration of the SandboxBuildSpec type for use with
@@ -81,5 +83,13 @@ func (b *SandboxBuildSpecApplyConfiguration) WithSettings(value *SandboxSettings
 // If called multiple times, the Recipe field is set to the value of the last call.
 func (b *SandboxBuildSpecApplyConfiguration) WithRecipe(value *BuildRecipeApplyConfiguration) *SandboxBuildSpecApplyConfiguration {
 	b.Recipe = value
+	return b
+}
+
+// WithEvictable sets the Evictable field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Evictable field is set to the value of the last call.
+func (b *SandboxBuildSpecApplyConfiguration) WithEvictable(value bool) *SandboxBuildSpecApplyConfiguration {
+	b.Evictable = &value
 	return b
 }

@@ -35,7 +35,7 @@ type SandboxBuildStatusApplyConfiguration struct {
 	ClaimUID *types.UID `json:"claimUID,omitempty"`
 	// key is a hash of all that the template depends on: the class, its network, the image's digest and the recipe.
 	Key *string `json:"key,omitempty"`
-	// stepsDone is true once all steps have succeeded.
+	// stepsDone is true once all steps of the current stage have succeeded.
 	StepsDone *bool `json:"stepsDone,omitempty"`
 	// failedStep is the number of the step that has failed, counted from 1.
 	FailedStep *int32 `json:"failedStep,omitempty"`
@@ -45,6 +45,8 @@ type SandboxBuildStatusApplyConfiguration struct {
 	SnapshotID *string `json:"snapshotID,omitempty"`
 	// expiresAt is when the server deletes the build.
 	ExpiresAt *v1.Time `json:"expiresAt,omitempty"`
+	// stages says how far a build has got that needs several sandboxes.
+	Stages *BuildStagesApplyConfiguration `json:"stages,omitempty"`
 }
 
 // SandboxBuildStatusApplyConfiguration constructs a declarative configuration of the SandboxBuildStatus type for use with
@@ -162,5 +164,13 @@ func (b *SandboxBuildStatusApplyConfiguration) WithSnapshotID(value string) *San
 // If called multiple times, the ExpiresAt field is set to the value of the last call.
 func (b *SandboxBuildStatusApplyConfiguration) WithExpiresAt(value v1.Time) *SandboxBuildStatusApplyConfiguration {
 	b.ExpiresAt = &value
+	return b
+}
+
+// WithStages sets the Stages field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Stages field is set to the value of the last call.
+func (b *SandboxBuildStatusApplyConfiguration) WithStages(value *BuildStagesApplyConfiguration) *SandboxBuildStatusApplyConfiguration {
+	b.Stages = value
 	return b
 }

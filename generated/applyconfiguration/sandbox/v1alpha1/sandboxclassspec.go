@@ -36,6 +36,10 @@ type SandboxClassSpecApplyConfiguration struct {
 	// snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may
 	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.
 	Snapshots *bool `json:"snapshots,omitempty"`
+	// evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in
+	// full, commands get none of the tool server's variables for convenience, tar keeps no owners in a pod with only
+	// 65,536 user IDs, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.
+	Evaluations *bool `json:"evaluations,omitempty"`
 	// allowedSettings lets a request choose another image or size. It requires toolServer.
 	AllowedSettings *AllowedSettingsApplyConfiguration `json:"allowedSettings,omitempty"`
 	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532. With fullRoot, it is the user
@@ -164,6 +168,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithFullRoot(value bool) *SandboxCl
 // If called multiple times, the Snapshots field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithSnapshots(value bool) *SandboxClassSpecApplyConfiguration {
 	b.Snapshots = &value
+	return b
+}
+
+// WithEvaluations sets the Evaluations field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Evaluations field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithEvaluations(value bool) *SandboxClassSpecApplyConfiguration {
+	b.Evaluations = &value
 	return b
 }
 

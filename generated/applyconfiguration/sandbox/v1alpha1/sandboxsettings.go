@@ -13,8 +13,8 @@ import (
 // with apply.
 //
 // SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
-// cpu, memory, disk or noNetwork make the sandbox differ from the pool's. If the claim already exists with different
-// settings, the acquire fails with DeclarationMismatch.
+// cpu, memory, disk, sharedMemory or noNetwork make the sandbox differ from the pool's. If the claim already exists
+// with different settings, the acquire fails with DeclarationMismatch.
 type SandboxSettingsApplyConfiguration struct {
 	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
 	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
@@ -34,7 +34,7 @@ type SandboxSettingsApplyConfiguration struct {
 	// image replaces the class's image. It must match one of the class's allowedSettings.images.
 	Image *string `json:"image,omitempty"`
 	// cpu replaces the class's CPU limit, up to its allowedSettings.maxCPU. The request changes in proportion, as it does
-	// for memory and disk.
+	// for memory and disk, unless the class has evaluations.
 	CPU *resource.Quantity `json:"cpu,omitempty"`
 	// memory replaces the class's memory limit, up to its allowedSettings.maxMemory.
 	Memory *resource.Quantity `json:"memory,omitempty"`
@@ -46,6 +46,9 @@ type SandboxSettingsApplyConfiguration struct {
 	// snapshot is the name or ID of a snapshot of the runtime, whose files the sandbox starts with. The class must have
 	// snapshots. The sandbox gets the snapshot's image, and its cpu, memory and disk unless they are set here.
 	Snapshot *string `json:"snapshot,omitempty"`
+	// sharedMemory is the size of /dev/shm, whose content counts against the memory limit. The class must have fullRoot.
+	// A fork inherits it, and a snapshot does not.
+	SharedMemory *resource.Quantity `json:"sharedMemory,omitempty"`
 }
 
 // SandboxSettingsApplyConfiguration constructs a declarative configuration of the SandboxSettings type for use with
@@ -159,5 +162,13 @@ func (b *SandboxSettingsApplyConfiguration) WithNoNetwork(value bool) *SandboxSe
 // If called multiple times, the Snapshot field is set to the value of the last call.
 func (b *SandboxSettingsApplyConfiguration) WithSnapshot(value string) *SandboxSettingsApplyConfiguration {
 	b.Snapshot = &value
+	return b
+}
+
+// WithSharedMemory sets the SharedMemory field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the SharedMemory field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithSharedMemory(value resource.Quantity) *SandboxSettingsApplyConfiguration {
+	b.SharedMemory = &value
 	return b
 }

@@ -43,8 +43,8 @@ type SandboxSnapshotSpecApplyConfiguration struct {
 	CopyOf *SnapshotReferenceApplyConfiguration `json:"copyOf,omitempty"`
 	// template is set if a build has made the snapshot.
 	Template *TemplateOriginApplyConfiguration `json:"template,omitempty"`
-	// files is set if this is not a snapshot of a sandbox, but an upload for the COPY steps of builds. It is the hash
-	// that the caller gave it. No sandbox can start from an upload.
+	// files is set if this is not a snapshot of a sandbox, but has files for the COPY steps of builds. For an upload,
+	// it is the hash that the caller gave it. With an origin, it names a stage. No sandbox can start from either.
 	Files *string `json:"files,omitempty"`
 }
 

@@ -14,6 +14,8 @@ type TemplateOriginApplyConfiguration struct {
 	BuildID *string `json:"buildID,omitempty"`
 	// key is the build's status.key. A later build with the same key uses this snapshot, and runs no step.
 	Key *string `json:"key,omitempty"`
+	// evictable is the build's spec.evictable. A later build without that gets a copy of this snapshot.
+	Evictable *bool `json:"evictable,omitempty"`
 }
 
 // TemplateOriginApplyConfiguration constructs a declarative configuration of the TemplateOrigin type for use with
@@ -35,5 +37,13 @@ func (b *TemplateOriginApplyConfiguration) WithBuildID(value string) *TemplateOr
 // If called multiple times, the Key field is set to the value of the last call.
 func (b *TemplateOriginApplyConfiguration) WithKey(value string) *TemplateOriginApplyConfiguration {
 	b.Key = &value
+	return b
+}
+
+// WithEvictable sets the Evictable field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Evictable field is set to the value of the last call.
+func (b *TemplateOriginApplyConfiguration) WithEvictable(value bool) *TemplateOriginApplyConfiguration {
+	b.Evictable = &value
 	return b
 }
