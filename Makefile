@@ -192,7 +192,7 @@ test-suspension-faults: test-cluster ## Do the same to sandboxes that are being 
 	$(SUITE) ./test/install -run='^TestSuspensionFaults$$'
 
 .PHONY: test-evaluations
-test-evaluations: test-inspect test-inspect-batch test-harbor ## Test the providers for both evaluation harnesses
+test-evaluations: test-inspect test-inspect-batch test-harbor test-scores test-oracles ## Test the providers for both evaluation harnesses
 
 .PHONY: test-inspect
 test-inspect: test-cluster ## Run Inspect AI's own checks and its evaluations on sandboxes
@@ -205,6 +205,14 @@ test-inspect-batch: test-cluster ## Run 200 samples of Inspect AI while a gatewa
 .PHONY: test-harbor
 test-harbor: test-cluster ## Run Harbor's trials on sandboxes, and follow the page "Run evaluations"
 	$(SUITE) ./test/install -run='^TestEvaluations_Harbor$$'
+
+.PHONY: test-scores
+test-scores: test-cluster ## Run tasks in both harnesses whose scores depend on a difference from Docker
+	$(SUITE) ./test/install -run='^TestEvaluations_Scores$$'
+
+.PHONY: test-oracles
+test-oracles: test-cluster ## Compare builds with buildah, and the reading of real evaluations with Docker Compose
+	$(SUITE) ./test/install -run='^TestEvaluations_Oracles$$'
 
 .PHONY: test-approval
 test-approval: test-cluster ## Test proposals, merges, push and pull in real pods, and try to get around an approval

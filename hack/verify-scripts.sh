@@ -30,8 +30,8 @@ sources() { checked "$@" | { grep -vE '(^|/)(test|testdata)/|(^|/)test_[^/]*$|\.
 on_input() { xargs --no-run-if-empty --delimiter='\n' "$@"; }
 
 # provider prints the files of the provider for a harness.
-provider() { checked "clients/python/omnia_sandboxes/$1*.py" "clients/python/omnia_sandboxes/_$1_*.py"; }
-providers() { provider inspect && provider harbor; }
+provider() { checked "clients/python/omnia_sandboxes/"{"$1*.py","_$1_*.py","_harness_*.py"}; }
+providers() { { provider inspect && provider harbor; } | sort -u; }
 mypy=("$python_env/bin/mypy" --strict --follow-imports=silent)
 
 install_python_tools
@@ -40,7 +40,8 @@ if [[ ${1:-} == --provider ]]; then
 	version=$("$python" -c 'import sysconfig; print(sysconfig.get_python_version())')
 	# Harbor has no py.typed, and its syntax may be newer than the Python that runs mypy.
 	provider "$2" | on_input "${mypy[@]}" --cache-dir ".mypy_cache/$2" --python-executable "$python" \
-		--python-version "$version" --native-parser --follow-untyped-imports --untyped-calls-exclude yaml
+		--python-version "$version" --native-parser --follow-untyped-imports --untyped-calls-exclude yaml \
+		--untyped-calls-exclude docker
 	exit
 fi
 hack/install-packages.sh

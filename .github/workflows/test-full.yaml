@@ -36,6 +36,8 @@ jobs:
           - test-gvisor
           - test-ha
           - test-harbor
+          - test-scores
+          - test-oracles
           - test-images
           - test-inspect
           - test-inspect-batch

@@ -80,6 +80,11 @@ func (c *Cluster) LoadImage(ctx context.Context, tarball string, spec image.Spec
 	if _, err := image.Write(tarball, spec); err != nil {
 		return fmt.Errorf("building image %s: %w", spec.Reference, err)
 	}
+	return c.LoadArchive(ctx, tarball)
+}
+
+// LoadArchive loads the images of a tarball on the real node.
+func (c *Cluster) LoadArchive(ctx context.Context, tarball string) error {
 	return c.launcher(ctx, "load", tarball)
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -36,6 +37,7 @@ func TestSnapshotFaults(t *testing.T) {
 			"a damaged archive": evaluator.meetsADamagedArchive,
 		})
 	})
+	t.Run("a cache of templates gives way", func(t *testing.T) { e.in(t).overfillsACache() })
 	t.Run("deleted namespaces leave nothing", func(t *testing.T) { e.in(t).seesAnEmptyStore() })
 	t.Run("a full disk", func(t *testing.T) { e.in(t).fillsTheDisk() })
 }
@@ -181,6 +183,31 @@ func (e evaluator) exceedsSnapshotLimits() {
 	e.does("kubectl sandbox snapshots delete -n $NS first")
 	e.seesArchives(folder, 1)
 	e.takesAndRestores(source, "third")
+}
+
+// overfillsACache builds templates of 40 MiB as a provider does, in a namespace that holds three.
+func (e evaluator) overfillsACache() {
+	e.inits("--snapshots --image " + framework.BusyboxImage)
+	e.writesDockerfile("FROM " + framework.BusyboxImage + "\nARG N\nRUN head -c 41943040 /dev/urandom >/data")
+	assert.Equal(e.t, "3 2 1", e.runsPython(`import asyncio, os, pathlib
+from omnia_sandboxes._harness import Container, Recipe, Run
+folder = pathlib.Path(`+strconv.Quote(filepath.Join(e.dir, e.namespace))+`)
+count = lambda: len(Sandbox.list_snapshots("my-agent"))
+async def evaluate(run):
+    for n in "123451":
+        await run.end(await run.create(n, Container(build=Recipe(folder, args=(("N", n),), evictable=True)), {}))
+asyncio.run(evaluate(Run("test")))
+after_run = count()
+
+sandbox = Sandbox.create("my-agent")
+sandbox.commands.run("head -c 41943040 /dev/urandom >/data")
+sandbox.suspend()
+after_suspension = count()
+
+(folder / "large").write_bytes(os.urandom(40 << 20))
+(folder / "Dockerfile").write_text("FROM `+framework.BusyboxImage+`\nCOPY large /\nRUN rm /large")
+Sandbox.delete_snapshot("my-agent", Sandbox.build("my-agent", folder).id)
+print(after_run, after_suspension, count())`))
 }
 
 func (e evaluator) meetsADamagedArchive() {

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Literal
 
 from . import _commands
 from ._asyncio import AsyncSandbox
 from ._errors import Limit, NotReady, SandboxError, ToolError, interrupted
 from ._front import Front, Stream
+from ._harness_container import Ulimit
+from ._harness_shell import limited
 from ._process import REATTACH_DELAYS, Follower, Process
 from ._refusals import tool_error
 from ._results import CommandResult
@@ -28,14 +30,14 @@ class _CannotStart(ToolError):
 
 async def run(
     sandbox: AsyncSandbox, command: str, *, cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
-    user: str | None, on_output: OnOutput | None,
+    user: str | None, on_output: OnOutput | None, ulimits: Sequence[Ulimit],
 ) -> CommandResult:
     """Unlike commands.run, it outlasts a broken connection despite its timeout, and once started also a cancellation.
 
     Harbor cancels an agent at its time limit and then grades its work, which may be a server that it has started.
     """
     # The redirection is on the command's first line, so that the line numbers in bash's errors stay right.
-    arguments = ["bash", "-c", f"exec 2>&1; {command}"]
+    arguments = limited(["bash", "-c", f"exec 2>&1; {command}"], ulimits)
     request = {**_commands._request(arguments, cwd, envs, timeout), "stdin": False}
     try:
         process, stream = await _start(sandbox._front, request, user)
@@ -44,7 +46,7 @@ async def run(
     on_text = (lambda text: on_output(text, "stdout")) if on_output else None
     try:
         result = await Follower(process, stream=stream).drain(on_text, on_text)
-    except ToolError as error:  # Once the command has started, the task cannot be the cause.
+    except (ToolError, Limit) as error:  # The task cannot be the cause, and the command must not run again.
         raise interrupted(error) from error
     if missed := process.transcript.missed_bytes:
         raise interrupted(f"{missed} bytes of output were lost while the connection was broken")

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from functools import cache, partial
 from uuid import UUID
 
+from harbor.environments.base import BaseEnvironment
 from harbor.environments.factory import EnvironmentFactory
 from harbor.job import Job
 from harbor.models.job.result import JobResult
@@ -19,18 +20,23 @@ from harbor.trial.network_policy import resolve_trial_network_plan
 from harbor.utils.logger import logger
 
 from . import _harbor_faults
+from ._errors import SandboxError
+from ._harness_container import Container
+from ._harness_differences import Difference, Policy
+from ._harness_report import CheckedRun
 
 
 class OmniaPlugin:
-    """Refuses unsupported tasks before any trial runs, and lets a fault take the place of a trial's earlier error."""
+    """Checks all tasks before any trial runs, and lets a fault take the place of a trial's earlier error."""
 
     def __init__(self) -> None:
         self._running: dict[UUID, _harbor_faults.Faults] = {}
 
     async def on_job_start(self, job: Job) -> None:
-        if refusals := sorted(set(_refusals(job))):
-            heading = "No trial has run. Change these tasks, or leave them out with --exclude-task-name:"
-            raise SystemExit("\n  ".join([heading, *refusals]))
+        try:
+            await _check(job)
+        except SandboxError as error:
+            raise SystemExit(f"No trial has run, because {error}") from None
         job.on_trial_started(self._on_trial_started)
         job.on_trial_ended(self._on_trial_ended)
 
@@ -46,17 +52,36 @@ class OmniaPlugin:
         self._running.pop(event.trial_id, None)
 
 
-def _refusals(job: Job) -> Iterator[str]:
-    # A job has no public list of its trials.
-    for trial in job._remaining_trial_configs:
-        paths = TaskPaths(job._task_download_results[trial.task.get_task_id()].path)
+async def _check(job: Job) -> None:
+    """Prints how the tasks differ from Docker, and exits if one cannot run."""
+    from .harbor import OmniaEnvironment  # That module imports this one.
+
+    refusals = set()
+    by_run: dict[CheckedRun, list[tuple[str, Container]]] = {}
+    for trial in job._remaining_trial_configs:  # A job has no public list of its trials.
+        task_id = trial.task.get_task_id()
         try:
-            _check(trial, paths)
+            for environment in _environments(trial, TaskPaths(job._task_download_results[task_id].path)):
+                if isinstance(environment, OmniaEnvironment):
+                    container = environment._container_for(trial.environment.force_build)
+                    by_run.setdefault(environment._run, []).append((task_id.get_name(), container))
         except (ValueError, RuntimeError) as error:
-            yield f"{trial.task.get_task_id().get_name()}: {error}"
+            refusals.add(f"{task_id.get_name()}: {error}")
+    differences: list[Difference] = []
+    for run, tasks in by_run.items():
+        results = await run.check_all(tasks)
+        for name, container in tasks:
+            if isinstance(result := results[container], SandboxError):
+                refusals.add(f"{name}: {result}")
+            else:
+                differences += result.container.differences
+    if refusals:
+        heading = "No trial has run. Change these tasks, or leave them out with --exclude-task-name:"
+        raise SystemExit("\n  ".join([heading, *sorted(" ".join(refusal.split()) for refusal in refusals)]))
+    Policy().enforce(differences)
 
 
-def _check(trial: TrialConfig, paths: TaskPaths) -> None:
+def _environments(trial: TrialConfig, paths: TaskPaths) -> Iterator[BaseEnvironment]:
     """Constructs the environments that the trial would, which validates them and starts nothing."""
     task = TaskConfig.model_validate_toml(paths.config_path.read_text(encoding="utf-8"))
     construct = partial(
@@ -73,14 +98,14 @@ def _check(trial: TrialConfig, paths: TaskPaths) -> None:
         )
         phases = [plan.agent_phase, plan.verifier_phase] if is_verified and not separate else [plan.agent_phase]
         if not trial.is_regrade:
-            construct(
+            yield construct(
                 environment_dir=paths.environment_dir, task_env_config=task.environment,
                 mounts=trial.environment.mounts, network_policy=plan.agent_env_baseline, phase_network_policies=phases,
             )
         if is_verified and separate:
             if steps and step is not steps[-1] and not trial.is_regrade:
                 _warn_of_two_sandboxes()
-            construct(
+            yield construct(
                 environment_dir=separate.directory, task_env_config=separate.config,
                 network_policy=plan.verifier_env_baseline, phase_network_policies=[plan.verifier_phase],
             )

@@ -4,29 +4,51 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import replace
 from pathlib import Path
 
-import yaml
+from . import _harness_compose
+from ._harness_container import Container, Image
 
 DOCKERFILE = "Dockerfile"
 COMPOSE_FILE = "docker-compose.yaml"
 MAIN_SERVICE = "main"
+KEEP_ALIVE = ["sh", "-c", "sleep infinity"]
+# Older tasks mount Harbor's folders for logs by these variables. Harbor downloads them from a sandbox instead.
+LOG_FOLDERS = {"VERIFIER_LOGS": "/logs/verifier", "AGENT_LOGS": "/logs/agent", "ARTIFACTS": "/logs/artifacts"}
 
 
-@dataclass(frozen=True)
-class ImageDefaults:
-    """What Docker takes from a prebuilt image and a sandbox does not. It is known only from a Dockerfile."""
+def container_of(folder: Path, image: str | None, force_build: bool, variables: Mapping[str, str]) -> Container:
+    """Applies the task's compose file to Harbor's own main service. It raises ValueError with all refusals."""
+    path = folder / COMPOSE_FILE
+    of_harbor = {f"{side}_{name}_PATH": logs for name, logs in LOG_FOLDERS.items() for side in ("HOST", "ENV")}
+    of_harbor.update(CONTEXT_DIR=str(folder), MAIN_IMAGE_NAME=image or "", PREBUILT_IMAGE_NAME=image or "")
+    file = _harness_compose.File(path.read_text("utf-8") if path.exists() else "", folder, {**variables, **of_harbor})
+    service = file.services.setdefault(MAIN_SERVICE, {})
+    service.setdefault("command", KEEP_ALIVE)
+    log_mounts = [f"{logs}:{logs}" for logs in LOG_FOLDERS.values()]
+    service["volumes"] = [volume for volume in service.get("volumes") or () if volume not in log_mounts]
 
-    user: str | None = None
-    entrypoint: tuple[str, ...] = ()
+    build = service.get("build") or ("." if (folder / DOCKERFILE).is_file() else None)
+    if build and (force_build or not image or service.get("pull_policy") == "build"):
+        service.update(build=build, image=None)
+    else:
+        service.update(build=None, image=service.get("image") or image)
+    if not service["build"] and not service["image"]:
+        raise ValueError("it has no image (write a Dockerfile, or set docker_image in task.toml)")
+
+    container = replace(_harness_compose.read(file), source=str(path if path.exists() else folder.parent))
+    if container.build:
+        return replace(container, build=replace(container.build, cache=not force_build))
+    return replace(container, assumed=image_defaults(folder))
 
 
-def image_defaults(folder: Path) -> ImageDefaults:
-    """Reads USER and ENTRYPOINT from the last stage of the Dockerfile."""
+def image_defaults(folder: Path) -> Image:
+    """Reads the USER and ENTRYPOINT of a prebuilt image from the last stage of the Dockerfile beside it."""
     instructions = _last_stage(folder / DOCKERFILE)
-    return ImageDefaults(instructions.get("USER"), _arguments(instructions.get("ENTRYPOINT", "[]")))
+    return Image(instructions.get("USER"), _arguments(instructions.get("ENTRYPOINT", "[]")))
 
 
 def _last_stage(dockerfile: Path) -> dict[str, str]:
@@ -56,38 +78,3 @@ def _arguments(command: str) -> tuple[str, ...]:
         if isinstance(listed := json.loads(command), list):
             return tuple(map(str, listed))
     return ("/bin/sh", "-c", command)
-
-
-def is_built(folder: Path, image: str | None, force_build: bool) -> bool:
-    """Reports whether the task's Dockerfile is built. As in Docker, a prebuilt image is preferred."""
-    return (force_build or not image) and (folder / DOCKERFILE).is_file()
-
-
-def unsupported(folder: Path, image: str | None) -> list[str]:
-    """Returns what the folder's files ask for and a sandbox cannot provide, each with its remedy."""
-    found = _unsupported_in_compose_file(folder / COMPOSE_FILE, is_prebuilt=bool(image))
-    if not image and not (folder / DOCKERFILE).is_file():
-        found.append("no image (write a Dockerfile, or set docker_image in task.toml)")
-    if image and "$" in (user := image_defaults(folder).user or ""):
-        found.append(f"a variable in the Dockerfile's USER {user} (write the user's name)")
-    return found
-
-
-def _unsupported_in_compose_file(path: Path, is_prebuilt: bool) -> list[str]:
-    if not path.exists():
-        return []
-    try:
-        services = dict(yaml.safe_load(path.read_bytes())["services"])
-        keys = set(services.get(MAIN_SERVICE) or {})
-    except (yaml.YAMLError, LookupError, TypeError, ValueError):
-        return [f"a {COMPOSE_FILE} without a valid mapping of services (correct or remove it)"]
-    found = []
-    if others := [str(name) for name in services if name != MAIN_SERVICE]:
-        found.append(f"several services (run {', '.join(others)} in the main one, or leave the task out)")
-    if "privileged" in keys and services[MAIN_SERVICE]["privileged"]:
-        found.append("a privileged container (leave the task out)")
-    if "build" in keys and not is_prebuilt and services[MAIN_SERVICE]["build"] not in (".", {"context": "."}):
-        found.append(f"settings of the build in {COMPOSE_FILE} (put them into the Dockerfile)")
-    if settings := sorted(map(str, keys - {"build", "privileged"})):
-        found.append(f"{', '.join(settings)} in {COMPOSE_FILE} (only the settings of task.toml are applied)")
-    return found

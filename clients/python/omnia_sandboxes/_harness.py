@@ -11,21 +11,25 @@ import os
 import threading
 import time
 import uuid
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping
 from concurrent import futures
 from contextlib import suppress
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
-from . import _lease
+from . import _lease, _settings
 from ._acquire import discard
-from ._asyncio import AsyncSandbox
+from ._asyncio import AsyncSandbox, _runtime_front
 from ._blocking import in_thread
-from ._build import BUILD_SECONDS, Template
+from ._build import BUILD_SECONDS, Build, Template
 from ._client import Client
-from ._errors import BuildFailed, Ended, Interrupted, Limit, NotReady, SandboxError
+from ._errors import BuildFailed, Ended, Interrupted, Limit, NotReady, SandboxError, SnapshotNotFound
 from ._front import Front
+from ._harness_container import Container, Recipe
+from ._refusals import NoRoute
+from ._wait import Wait
+
+T = TypeVar("T")
 
 # The keys of the metadata that every sandbox of a run has.
 HARNESS_KEY = "harness"
@@ -42,13 +46,20 @@ END_SECONDS = 20
 # A wait is logged as a warning once it has lasted this long, and a run logs at most one such warning in this time.
 WARNING_SECONDS = 60
 MAX_METADATA_CHARACTERS = 200
+BUILD_ATTEMPTS = 3
+# A template was evicted after or during its build, or others are evicted because it has found the store full.
+EVICTION_REASONS = ("SnapshotNotFound", "Interrupted", "StoreFull")
 
 _client_lock = threading.Lock()
 
 
+def has_token() -> bool:
+    return bool(os.environ.get("OMNIA_SANDBOX_TOKEN") or os.environ.get("OMNIA_SANDBOX_TOKEN_FILE"))
+
+
 @functools.cache
 def _new_client(_pid: int) -> Client:
-    if os.environ.get("OMNIA_SANDBOX_TOKEN") or os.environ.get("OMNIA_SANDBOX_TOKEN_FILE"):
+    if has_token():
         return Client()
     return Client.from_kubeconfig(namespace=os.environ.get("OMNIA_SANDBOX_NAMESPACE"))
 
@@ -82,22 +93,42 @@ def _seconds(variable: str, default: float, least: float, most: float) -> float:
     raise SandboxError(f"{variable} is {text!r}: give a number of seconds from {least} to {most}", "Configuration")
 
 
-@dataclass(frozen=True)
-class Recipe:
-    """What a task's template depends on. The fields are the arguments of Sandbox.build."""
-
-    folder: Path
-    dockerfile: str = "Dockerfile"
-    args: tuple[tuple[str, str], ...] = ()
-    cpu: float | str | None = None
-    memory: int | str | None = None
-    disk: int | str | None = None
-    cache: bool = True
-
-
 def is_fault_of_task(error: BaseException | None) -> bool:
     """Reports whether a build has failed in a way that another attempt would repeat."""
     return isinstance(error, BuildFailed) and error.reason in ("StepFailed", "Invalid")
+
+
+def _arguments(recipe: Recipe) -> tuple[Path, dict[str, object], dict[str, object]]:
+    """Returns the arguments of Build.parse."""
+    images = {name: {"user": image.user, "shell": image.shell, "home": image.home} for name, image in recipe.images}
+    dockerfile: dict[str, object] = {
+        "args": dict(recipe.args), "noStart": True, "target": recipe.target, "dockerDefaults": recipe.docker_defaults,
+        "imageConfigs": images,
+    }
+    options: dict[str, object] = {
+        "settings": _settings.chosen(None, *recipe.size, network=True), "recipe": {"skipCache": not recipe.cache},
+        "evictable": recipe.evictable or None,
+    }
+    return recipe.folder / recipe.dockerfile, dockerfile, options
+
+
+class Shared:
+    """Work that is done once for all samples. A caller who is cancelled leaves it to the others."""
+
+    def __init__(self) -> None:
+        self._work: dict[Hashable, futures.Future[Any]] = {}
+
+    async def get(self, key: Hashable, start: Callable[[], Coroutine[Any, Any, T]]) -> T:
+        """Starts the work again if it has failed, unless another attempt would fail too."""
+        work: futures.Future[T] | None = self._work.get(key)
+        if not work or work.done() and work.exception() and not is_fault_of_task(work.exception()):
+            work = self._work[key] = _lease.in_background(start())
+        return await asyncio.shield(asyncio.wrap_future(work))
+
+    def forget(self, key: Hashable, outdated: object) -> None:
+        work = self._work.get(key)
+        if work and work.done() and not work.exception() and work.result() is outdated:
+            del self._work[key]
 
 
 class Run:
@@ -115,7 +146,7 @@ class Run:
         self._start_seconds = _seconds("OMNIA_SANDBOX_START_SECONDS", DEFAULT_START_SECONDS, 1, MAX_WAIT_SECONDS)
         # The sessions that this run must end, each with its renewal once its sandbox is ready.
         self._sessions: dict[str, futures.Future[None] | None] = {}
-        self._templates: dict[Recipe, futures.Future[Template]] = {}
+        self._templates = Shared()
         self._last_warning = -math.inf
         self._checked = False
         self._pid = os.getpid()
@@ -127,34 +158,63 @@ class Run:
             await AsyncSandbox.list(self.runtime, metadata=self.metadata, client=await client())
             self._checked = True
 
-    async def build(self, recipe: Recipe) -> Template:
-        """Builds a template once for all samples. A caller who is cancelled leaves the build to the others."""
-        building = self._templates.get(recipe)
-        if not building or building.done() and building.exception() and not is_fault_of_task(building.exception()):
-            building = self._templates[recipe] = _lease.in_background(self._build(recipe))
-        return await asyncio.shield(asyncio.wrap_future(building))
+    async def plan(self, settings: Mapping[str, object]) -> Mapping[str, Any]:
+        """Returns the server's SandboxPlan, or nothing if it cannot tell. Like a create, it waits out a full queue."""
+        shared = await client()
+        front = Front(shared._sandbox_url(self.runtime, str(uuid.uuid4()), None, None), shared)
+        wait = Wait("check", self._start_seconds, lambda status: self._warn(f"The check of a task waits: {status}"))
+        try:
+            return dict((await wait.repeat(lambda: front.api("plan", {"settings": settings}))).get("plan", {}))
+        except NoRoute:
+            return {}
+
+    async def parse(self, recipe: Recipe) -> Any:
+        """Returns the server's DockerfileInfo."""
+        return await (await self._new_build(recipe)).parse(*_arguments(recipe))
 
     async def _build(self, recipe: Recipe) -> Template:
         self._logger.info("Building %s", recipe.folder / recipe.dockerfile)
-        return await AsyncSandbox.build(
-            self.runtime, recipe.folder, dockerfile=recipe.dockerfile, args=dict(recipe.args), cpu=recipe.cpu,
-            memory=recipe.memory, disk=recipe.disk, cache=recipe.cache, start=False, client=await client(),
-            timeout=self._start_seconds + BUILD_SECONDS,
-            on_log=lambda line: self._logger.debug("Building %s: %s", recipe.folder, line),
+        return await (await self._new_build(recipe)).run(recipe.folder, *_arguments(recipe))
+
+    async def _new_build(self, recipe: Recipe) -> Build:
+        return Build(
+            _runtime_front(self.runtime, None, await client()), self._start_seconds + BUILD_SECONDS,
+            lambda line: self._logger.debug("Building %s: %s", recipe.folder, line),
         )
 
-    async def create(
-        self, name: str, *, image: str | None = None, cpu: float | str | None = None, memory: int | str | None = None,
-        disk: int | str | None = None, network: bool = True, envs: Mapping[str, str] | None = None,
-        metadata: Mapping[str, str] | None = None, timeout: float | None = None, template: Template | None = None,
-    ) -> AsyncSandbox:
+    async def create(self, name: str, container: Container, metadata: Mapping[str, str]) -> AsyncSandbox:
         """Waits for a new sandbox, whose calls raise Lost once it has restarted. name stands for it in the log.
 
-        The other arguments are those of Sandbox.create. If it fails or is cancelled, no sandbox is left.
+        A template is built once for all samples, and again if it has been evicted. If the call fails or is cancelled,
+        no sandbox is left.
         """
+        recipe = container.build
+        if recipe is None:
+            return await self._create(name, container, metadata, None)
+        for _ in range(BUILD_ATTEMPTS - 1):
+            try:
+                return await self._create_built(name, container, metadata, recipe)
+            except (SnapshotNotFound, BuildFailed) as error:
+                if error.reason not in EVICTION_REASONS:
+                    raise
+        return await self._create_built(name, container, metadata, recipe)
+
+    async def _create_built(
+        self, name: str, container: Container, metadata: Mapping[str, str], recipe: Recipe,
+    ) -> AsyncSandbox:
+        template = await self._templates.get(recipe, functools.partial(self._build, recipe))
+        try:
+            return await self._create(name, container, metadata, template.id)
+        except SnapshotNotFound:
+            self._templates.forget(recipe, template)
+            raise
+
+    async def _create(
+        self, name: str, container: Container, metadata: Mapping[str, str], template: str | None,
+    ) -> AsyncSandbox:
         shared = await client()
         session = str(uuid.uuid4())
-        labels = {key: value[:MAX_METADATA_CHARACTERS] for key, value in (metadata or {}).items()}
+        labels = {key: value[:MAX_METADATA_CHARACTERS] for key, value in metadata.items()}
         status = "the gateway has not answered"
 
         def on_progress(text: str) -> None:
@@ -166,10 +226,11 @@ class Run:
         warnings = asyncio.create_task(self._warn_while_waiting(name, lambda: status))
         try:
             sandbox = await AsyncSandbox.create(
-                self.runtime, session, client=shared, image=image, cpu=cpu, memory=memory, disk=disk, network=network,
-                envs=envs, metadata={**labels, **self.metadata}, fail_on_loss=True, keep_for=self._lease_seconds,
-                end_after=self._lease_seconds, timeout=timeout or self._start_seconds, on_progress=on_progress,
-                snapshot=template.id if template else None,
+                self.runtime, session, client=shared, image=container.image, snapshot=template, cpu=container.cpu,
+                memory=container.memory, disk=container.disk, shared_memory=container.shared_memory,
+                network=container.network, metadata={**labels, **self.metadata}, fail_on_loss=True,
+                keep_for=self._lease_seconds, end_after=self._lease_seconds, timeout=self._start_seconds,
+                on_progress=on_progress,
             )
         except BaseException:
             self._forget(session)
@@ -246,10 +307,12 @@ class Run:
         started = time.monotonic()
         while True:
             await asyncio.sleep(WARNING_SECONDS)
-            now = time.monotonic()
-            if now - self._last_warning >= WARNING_SECONDS:
-                self._last_warning = now
-                self._logger.warning("The sandbox of %s has waited for %.0f s: %s", name, now - started, status())
+            self._warn(f"The sandbox of {name} has waited for {time.monotonic() - started:.0f} s: {status()}")
+
+    def _warn(self, message: str) -> None:
+        if time.monotonic() - self._last_warning >= WARNING_SECONDS:
+            self._last_warning = time.monotonic()
+            self._logger.warning("%s", message)
 
 
 def _shielded(call: Coroutine[Any, Any, None]) -> Awaitable[None]:

@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import math
 import os
 import posixpath
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
+from dataclasses import asdict
 from functools import partial
-from typing import TypeVar
+from typing import Any, TypeVar
 
+from inspect_ai.log import transcript
 from inspect_ai.util import (
     ExecResult,
     OutputLimitExceededError,
@@ -26,8 +28,12 @@ from inspect_ai.util import (
 
 from ._asyncio import AsyncSandbox
 from ._errors import Interrupted, Limit, NotReady, SandboxError, ToolError
-from ._inspect_config import Healthcheck, OmniaConfig
-from ._process import AsyncCommandHandle
+from ._harness_check import Checked
+from ._harness_differences import Difference
+from ._harness_report import CheckedRun
+from ._harness_shell import limited
+from ._harness_start import Start
+from ._harness_turns import Turns
 
 T = TypeVar("T")
 
@@ -37,52 +43,50 @@ OUTAGE_SECONDS = 60
 PROBE_SECONDS = 30
 # The timeout of a command that has none. The class's default is meant for models, and is far too short.
 UNLIMITED_SECONDS = 365 * 24 * 3600
-# How long the service's command is watched for an early failure, and the pause between two health checks.
-SETTLE_SECONDS = 1
-# How much of a failed command's output an error quotes.
-QUOTED_CHARACTERS = 2000
 USER_REASONS = ("UnknownUser", "UserUnsupported")
 
 
 class Calls:
     """The calls to one sandbox. After its first fault, every call raises that fault."""
 
-    def __init__(self, sandbox: AsyncSandbox, config: OmniaConfig) -> None:
+    def __init__(self, run: CheckedRun, checked: Checked, sandbox: AsyncSandbox) -> None:
         self.sandbox = sandbox
         self.fault: SandboxError | None = None
-        self._config = config
+        self._run = run
+        self._checked = checked
+        self._config = checked.container
         self._last_was_cancelled = False
-        self._folder = config.working_dir or "."
+        self._folder = self._config.working_dir or "."
+        self._turns = Turns(self._report, self._record)
 
     async def prepare(self) -> None:
         """Does what Docker does before a container counts as started."""
-        files = self.sandbox.files
-        if self._config.working_dir:
-            await self._call(partial(files.make_dir, self._folder), repeatable=True)
-        else:
-            self._folder = (await self._call(partial(files.get_info, "."), repeatable=True)).path
-        if self._config.user:  # An unknown user fails here, and not in the model's first tool call.
-            await self._call(partial(files.get_info, "/", user=self._config.user), repeatable=True)
-        if wanted := self._config.architecture:
-            found = (await self.exec(["uname", "-m"])).stdout.strip()
-            if found != wanted:
-                message = f"the task's platform needs {wanted}, but its sandbox runs on {found or 'an unknown one'}"
-                raise SandboxError(message + ": use a class that selects such nodes", "Configuration")
-        service = await self._start_service() if self._config.command else None
-        if self._config.healthcheck:
-            await self._wait_until_healthy(self._config.healthcheck, service)
-        elif service:
-            await self._settle(service)
+        start = Start(self._run, self._checked, self.sandbox, self._call)
+        self._config = await start.prepare()
+        await self._report(*self._config.differences)
+        self._run.checker.policy.enforce(self._config.differences)
+        if not self._config.working_dir:
+            self._folder = (await self._call(partial(self.sandbox.files.get_info, "."), repeatable=True)).path
+        await start.start_service()
+
+    async def _report(self, *differences: Difference) -> None:
+        listed: list[Any] = [asdict(each) for each in differences]
+        transcript().info({"sandbox": self._checked.describe(), "differences": listed}, source="omnia")
+        await self._run.announce(self._config.source, differences)
+
+    def _record(self, fault: SandboxError) -> None:
+        self.fault = self.fault or fault
 
     async def exec(
         self, command: Sequence[str], stdin: str | bytes | None = None, cwd: str | None = None,
         env: Mapping[str, str] | None = None, user: str | None = None, timeout: float | None = None,
     ) -> ExecResult[str]:
-        variables = {**self._config.env, **(env or {})}
+        variables = {**dict(self._config.env), **(env or {})}
         _refuse_null_bytes(*command, *variables, *variables.values())
         run = partial(
-            self.sandbox.commands.run, command, self._path(cwd), variables, timeout or UNLIMITED_SECONDS, stdin=stdin,
-            user=user or self._config.user, max_output_bytes=SandboxEnvironmentLimits.MAX_EXEC_OUTPUT_SIZE,
+            self.sandbox.commands.run, limited(command, self._config.ulimits), self._path(cwd), variables,
+            timeout or UNLIMITED_SECONDS, stdin=stdin, user=user or self._config.user,
+            max_output_bytes=SandboxEnvironmentLimits.MAX_EXEC_OUTPUT_SIZE,
         )
         try:
             result = await self._call(run)
@@ -142,10 +146,10 @@ class Calls:
     async def _call(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
         """Repeats an action that has not reached the sandbox, or that may run twice. It records a fault."""
         temporary = (NotReady, Limit, Interrupted) if repeatable else (NotReady, Limit)
-        deadline = time.monotonic() + OUTAGE_SECONDS
+        deadline = math.inf
         while not self.fault:
             try:
-                result = await action()
+                result = await self._turns.take(action)
             except asyncio.CancelledError:
                 self._last_was_cancelled = True
                 raise
@@ -154,10 +158,11 @@ class Calls:
                     raise SandboxUserUnsupportedError(str(error)) from error
                 if error.reason == "TooLarge" or (isinstance(error, ToolError) and error.code):
                     raise
+                deadline = min(deadline, time.monotonic() + OUTAGE_SECONDS)
                 if isinstance(error, temporary) and time.monotonic() < deadline:
                     await self._pause_after(error)
                 else:
-                    self.fault = self.fault or error
+                    self._record(error)
             else:
                 self._last_was_cancelled = False
                 return result
@@ -167,7 +172,7 @@ class Calls:
         try:
             await asyncio.sleep(min(error.retry_after or 0.5, 5))
         except asyncio.CancelledError:  # The outage has used up the sample's time.
-            self.fault = self.fault or error
+            self._record(error)
             raise
 
     def _path(self, path: str | None) -> str:
@@ -178,40 +183,6 @@ class Calls:
         if user == "":  # The default user may be root, which this caller has not asked for.
             raise SandboxUserUnsupportedError("user is empty: give a user's name, or None")
         return user or self._config.user
-
-    async def _start_service(self) -> AsyncCommandHandle:
-        config = self._config
-        # Its input stays open, because some programs end with it.
-        return await self._call(lambda: self.sandbox.commands.run(
-            config.command, self._folder, config.env, background=True, stdin=True, user=config.user,
-        ))
-
-    async def _settle(self, service: AsyncCommandHandle | None) -> None:
-        """Waits for SETTLE_SECONDS, and fails if the service's command has failed."""
-        pause = time.monotonic() + SETTLE_SECONDS
-        with suppress(TimeoutError):
-            result = await self._call(partial(service.wait, timeout=SETTLE_SECONDS)) if service else None
-            if result and result.exit_code != 0:
-                output = (result.stdout + result.stderr)[-QUOTED_CHARACTERS:]
-                message = f"the service's command has exited with {result.exit_code}: {output}"
-                raise SandboxError(message, "ServiceFailed")
-        await asyncio.sleep(pause - time.monotonic())
-
-    async def _wait_until_healthy(self, check: Healthcheck, service: AsyncCommandHandle | None) -> None:
-        deadline = time.monotonic() + check.deadline
-        while True:
-            await self._settle(service)
-            try:
-                result = await self.exec(check.command, timeout=check.timeout)
-            except SandboxTimeoutError as error:
-                outcome = str(error)
-            else:
-                if result.success:
-                    return
-                outcome = f"exit code {result.returncode}: {(result.stdout + result.stderr)[-QUOTED_CHARACTERS:]}"
-            if time.monotonic() >= deadline:
-                message = f"the service's healthcheck has not passed within {check.deadline:g} seconds: {outcome}"
-                raise SandboxError(message, "ServiceFailed")
 
 
 def _refuse_null_bytes(*texts: object) -> None:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import os
 import posixpath
 import shlex
 import stat
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -21,11 +23,16 @@ from pydantic import Field
 
 from . import _blocking, _harbor_commands, _harbor_faults, _harbor_task, _harness
 from ._asyncio import AsyncSandbox
-from ._build import Template
 from ._errors import BuildFailed, Interrupted, SandboxError, ToolError
 from ._front import retry
 from ._harbor_faults import RuntimeRequestError
 from ._harbor_plugin import OmniaPlugin
+from ._harness_check import Checked
+from ._harness_container import Container
+from ._harness_differences import Difference
+from ._harness_report import CheckedRun
+from ._harness_start import Start
+from ._harness_turns import Turns
 
 __all__ = ["OmniaEnvironment", "OmniaPlugin", "RuntimeRequestError"]
 
@@ -45,8 +52,8 @@ class OmniaOptions(EnvironmentOptions):
 
 
 @functools.cache
-def _run_in(runtime: str) -> _harness.Run:
-    return _harness.Run("harbor", runtime, logger=logger.getChild(__name__))
+def _run_in(runtime: str) -> CheckedRun:
+    return CheckedRun("harbor", runtime, logger.getChild(__name__))
 
 
 class OmniaEnvironment(BaseEnvironment):
@@ -57,7 +64,8 @@ class OmniaEnvironment(BaseEnvironment):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self._image_defaults = _harbor_task.image_defaults(self.environment_dir)
+        self._container = self._container_for(force_build=False)
+        self._turns = Turns(self._report, lambda fault: self._faults.record(fault))
         self._starting: asyncio.Task[None] | None = None
         self._sandbox: AsyncSandbox | None = None
         self._last_call_was_cancelled = False
@@ -80,7 +88,8 @@ class OmniaEnvironment(BaseEnvironment):
 
         async def reach(runtime: str | None) -> None:
             run = _run_in(_harness.runtime_name(runtime))
-            await AsyncSandbox.list(run.runtime, metadata=run.metadata, client=await _harness.client())
+            await run.check()
+            await run.checker.check(Container())
 
         options = cls._parse_options_model(OmniaOptions, kwargs)
         try:
@@ -91,7 +100,7 @@ class OmniaEnvironment(BaseEnvironment):
     def _validate_definition(self) -> None:
         """Harbor would refuse some of these itself, but one at a time and without the task's name."""
         config = self.task_env_config
-        found = _harbor_task.unsupported(self.environment_dir, config.docker_image)
+        found = []
         if config.gpus or config.tpu:
             found.append(f"{'GPUs' if config.gpus else 'TPUs'} (leave the task out)")
         if config.os != TaskOS.LINUX:
@@ -109,7 +118,7 @@ class OmniaEnvironment(BaseEnvironment):
         return _harbor_faults.of_trial(self.context_id)
 
     @property
-    def _run(self) -> _harness.Run:
+    def _run(self) -> CheckedRun:
         return _run_in(_harness.runtime_name(self.options.runtime))
 
     async def start(self, force_build: bool) -> None:
@@ -129,45 +138,52 @@ class OmniaEnvironment(BaseEnvironment):
         else:
             self.logger.debug("The sandbox is not ready yet. The trial waits for it beyond its build timeout.")
 
-    async def _build(self, force_build: bool) -> Template | None:
-        """Returns None if the task uses a prebuilt image."""
-        if not _harbor_task.is_built(self.environment_dir, self.task_env_config.docker_image, force_build):
-            return None
-        if found := _harbor_task.unsupported(self.environment_dir, None):  # A prebuilt image has hidden them so far.
-            raise SandboxBuildFailedError(f"{self.environment_name} cannot be built, because it has {'; '.join(found)}")
-        recipe = _harness.Recipe(
-            self.environment_dir.resolve(), cpu=self._effective_cpus, memory=self._effective_memory_mb,
-            disk=self._effective_storage_mb, cache=not force_build,
-        )
+    def _container_for(self, force_build: bool) -> Container:
+        """As in Docker, the compose file overrides the task's size, and the task overrides that file's variables."""
+        cpus, memory = self._effective_cpus, self._effective_memory_mb
+        env = self._startup_env()
+        variables = {**os.environ, **env, "CPUS": str(cpus or ""), "MEMORY": f"{memory}M" if memory else ""}
         try:
-            template = await self._run.build(recipe)
+            asked = _harbor_task.container_of(
+                self.environment_dir.resolve(), self.task_env_config.docker_image, force_build, variables,
+            )
+        except ValueError as error:
+            raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}: {error}") from None
+        return replace(
+            asked, cpu=asked.cpu or cpus, memory=asked.memory or memory, disk=asked.disk or self._effective_storage_mb,
+            network=asked.network and not self._network_disabled, env=(*asked.env, *env.items()),
+        )
+
+    async def _create(self, force_build: bool) -> tuple[Checked, AsyncSandbox]:
+        metadata = {
+            "job": self.trial_paths.trial_dir.parent.name, "task": self.environment_name, "trial": self.session_id,
+        }
+        try:
+            checked = await self._run.checker.check(self._container_for(force_build))
+            self.logger.debug("The sandbox uses %s", checked.describe())
+            self._run.checker.policy.enforce(checked.container.differences)
+            return checked, await self._run.create(self.session_id, checked.container, metadata)
         except BuildFailed as error:
             if _harness.is_fault_of_task(error):
                 raise SandboxBuildFailedError(f"{self.environment_name}: {error}") from error
             raise
-        self._image_defaults = _harbor_task.ImageDefaults(entrypoint=template.entrypoint)  # It has the user itself.
-        return template
+
+    async def _report(self, *differences: Difference) -> None:
+        for difference in differences:
+            self.logger.debug("Difference from Docker: %s", difference)  # The trial's log has this level too.
+        await self._run.announce(self.environment_name, differences)
 
     async def _start(self, force_build: bool) -> None:
-        config = self.task_env_config
-        metadata = {
-            "job": self.trial_paths.trial_dir.parent.name, "task": self.environment_name, "trial": self.session_id,
-        }
         with self._faults.watching():
-            template = await self._build(force_build)
-            self._sandbox = await self._run.create(
-                self.session_id, image=None if template else config.docker_image, template=template,
-                cpu=self._effective_cpus, memory=self._effective_memory_mb, disk=self._effective_storage_mb,
-                network=not self._network_disabled, metadata=metadata,
-            )
-        if workdir := config.workdir:
+            checked, self._sandbox = await self._create(force_build)
+            start = Start(self._run, checked, self._sandbox, self._in_turn)
+            self._container = await start.prepare()
+            await self._report(*self._container.differences)
+            self._run.checker.policy.enforce(self._container.differences)
+        if workdir := self.task_env_config.workdir:
             await self._repeat(lambda sandbox: sandbox.files.make_dir(workdir, user=ROOT))
-        if entrypoint := self._image_defaults.entrypoint:
-            async with self._call() as sandbox:  # The arguments are the command that Harbor gives a container.
-                await sandbox.commands.run(
-                    [*entrypoint, "sh", "-c", "sleep infinity"], envs=self._startup_env(), background=True,
-                    user=self._image_defaults.user,
-                )
+        async with self._call():
+            await start.start_service(watch=checked.docker_defaults)
         await self._upload_environment_dir_after_start()
         result = await self.ensure_dirs(self._mount_targets(writable_only=True))
         if result and result.return_code:
@@ -227,7 +243,10 @@ class OmniaEnvironment(BaseEnvironment):
     async def _repeat(self, action: Callable[[AsyncSandbox], Awaitable[T]]) -> T:
         """Makes a call that is safe to repeat, so that the end of a gateway does not cost the trial."""
         async with self._call() as sandbox:
-            return await retry(lambda: action(sandbox))
+            return await self._in_turn(lambda: action(sandbox), repeatable=True)
+
+    async def _in_turn(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
+        return await self._turns.take(functools.partial(retry, action) if repeatable else action)
 
     async def exec(
         self, command: str, cwd: str | None = None, env: dict[str, str] | None = None, timeout_sec: int | None = None,
@@ -238,13 +257,15 @@ class OmniaEnvironment(BaseEnvironment):
         As in Docker, stdout has both streams, a timeout is a RuntimeError, and a cancelled command runs on.
         """
         user = self._resolve_user(user)
-        name = self._image_defaults.user if user is None else str(user)
         async with self._call() as sandbox:
-            result = await _harbor_commands.run(
-                sandbox, command, cwd=cwd or self.task_env_config.workdir, envs=self._merge_env(env),
-                timeout=timeout_sec, user=name, on_output=self._output_callback(),
-            )
-            if result.out_of_memory and self._effective_memory_mb is None:
+            container = self._container
+            result = await self._in_turn(lambda: _harbor_commands.run(
+                sandbox, command, cwd=cwd or self.task_env_config.workdir or container.working_dir,
+                envs={**dict(container.env), **(self._merge_env(env) or {})}, timeout=timeout_sec,
+                user=container.user if user is None else str(user), on_output=self._output_callback(),
+                ulimits=container.ulimits,
+            ))
+            if result.out_of_memory and container.memory is None:
                 message = "a command was killed at the class's memory limit, which the task has not asked for"
                 raise SandboxError(message + ": set memory_mb, or pass --override-memory-mb", "OutOfMemory")
         if result.truncated:

@@ -12,27 +12,19 @@ import math
 import os
 import socket
 import sys
-from collections.abc import Mapping
-from pathlib import Path
 from typing import Any, Literal, overload
 
 import sniffio
-import yaml
 from inspect_ai._util.error import PrerequisiteError
 from inspect_ai.solver._task_state import sample_state
-from inspect_ai.util import (
-    ComposeConfig,
-    ExecResult,
-    SandboxEnvironment,
-    SandboxEnvironmentConfigType,
-    is_dockerfile,
-    sandboxenv,
-)
+from inspect_ai.util import ExecResult, SandboxEnvironment, SandboxEnvironmentConfigType, sandboxenv
 
-from . import _harness, _inspect_compose
+from . import _harness, _inspect_task
 from ._asyncio import AsyncSandbox
-from ._build import Template
 from ._errors import SandboxError
+from ._harness_container import Container
+from ._harness_differences import some
+from ._harness_report import CheckedRun, print_section
 from ._inspect_calls import Calls
 from ._inspect_config import Build, Healthcheck, OmniaConfig
 
@@ -43,11 +35,14 @@ logger = logging.getLogger(__name__)
 HARNESS = "inspect"
 # The key of the metadata that says who has started a sandbox, and where.
 OWNER_KEY = "owner"
-KEEP_ALIVE = ("tail", "-f", "/dev/null")
+KEEP_ALIVE = _inspect_task.KEEP_ALIVE
 
 # The runs of the current evaluation, by runtime, and its sandboxes that have not been cleaned up.
-_runs: dict[str, _harness.Run] = {}
+_runs: dict[str, CheckedRun] = {}
 _remaining: set[OmniaSandboxEnvironment] = set()
+# What the samples ask for, from task_init_environment until task_init: by configuration, and in order by runtime.
+_containers: dict[str, set[Container]] = {}
+_unreported: dict[str | None, dict[Container, None]] = {}
 
 
 @sandboxenv(name="omnia")
@@ -66,7 +61,11 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
 
     @classmethod
     def config_files(cls) -> list[str]:
-        return ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml", "Dockerfile"]
+        return _inspect_task.config_files()
+
+    @classmethod
+    def is_docker_compatible(cls) -> bool:
+        return True
 
     @classmethod
     def config_deserialize(cls, config: dict[str, Any]) -> OmniaConfig:
@@ -76,37 +75,39 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
     async def task_init_environment(
         cls, config: SandboxEnvironmentConfigType | None, metadata: dict[str, str],
     ) -> dict[str, str]:
-        """Refuses a sample's configuration. Of the calls before the first sample, only this one has the metadata."""
-        _resolve(config, metadata)
+        """Reads a sample's configuration. Of the calls before the first sample, only this one has the metadata."""
+        try:
+            container = _inspect_task.container_of(config, metadata)
+        except PrerequisiteError:
+            _forget_checks()
+            raise
+        _containers.setdefault(repr(config), set()).add(container)
+        _unreported.setdefault(_runtime_of(config), {})[container] = None
         return {}
 
     @classmethod
     async def task_init(cls, task_name: str, config: SandboxEnvironmentConfigType | None) -> None:
         if sniffio.current_async_library() != "asyncio":
             raise PrerequisiteError("The sandbox omnia needs asyncio: unset INSPECT_ASYNC_BACKEND.")
-        needs_metadata = isinstance(config, str) and _inspect_compose.METADATA_PREFIX in _text_of(config)
-        runtime = None if needs_metadata else _resolve(config, {}).runtime
         try:
-            await _run_in(runtime).check()
+            run = _run_for(config)
+            await run.check()
+            await _check_samples(run, config)
         except SandboxError as error:
+            _forget_checks()
             raise PrerequisiteError(f"The sandbox omnia cannot be used: {error}") from error
 
     @classmethod
     async def sample_init(
         cls, task_name: str, config: SandboxEnvironmentConfigType | None, metadata: dict[str, str],
     ) -> dict[str, SandboxEnvironment]:
-        wanted = _resolve(config, metadata)
-        run = _run_in(wanted.runtime)
+        run = _run_for(config)
+        checked = await run.checker.check(_inspect_task.container_of(config, metadata))
+        run.checker.policy.enforce(checked.container.differences)
         sample = str(metadata.get("__sample_id__", ""))
-        template = None
-        if wanted.build and not wanted.image:
-            template, wanted = await _build(run, wanted, wanted.build)
-        sandbox = await run.create(
-            f"sample {sample} of {task_name}", image=wanted.image, cpu=wanted.cpu, memory=wanted.memory,
-            disk=wanted.disk, network=wanted.network, template=template,
-            metadata={"task": task_name, "sample": sample, OWNER_KEY: _owner()},
-        )
-        calls = Calls(sandbox, wanted)
+        labels = {"task": task_name, "sample": sample, OWNER_KEY: _owner()}
+        sandbox = await run.create(f"sample {sample} of {task_name}", checked.container, labels)
+        calls = Calls(run, checked, sandbox)
         try:
             await calls.prepare()
         except BaseException:
@@ -114,7 +115,7 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
             raise
         environment = cls(run, calls)
         _remaining.add(environment)
-        return {wanted.name: environment}
+        return {checked.container.name: environment}
 
     @classmethod
     async def sample_cleanup(
@@ -140,6 +141,7 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         remaining = list(_remaining)
         _runs.clear()
         _remaining.clear()
+        _forget_checks()
         for run in runs:
             if cleanup:
                 await run.end_all()
@@ -184,24 +186,36 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         return content.decode() if text else content
 
 
-def _run_in(runtime: str | None) -> _harness.Run:
-    name = _harness.runtime_name(runtime)
+def _runtime_of(config: SandboxEnvironmentConfigType | None) -> str | None:
+    return config.runtime if isinstance(config, OmniaConfig) else None
+
+
+def _run_for(config: SandboxEnvironmentConfigType | None) -> CheckedRun:
+    name = _harness.runtime_name(_runtime_of(config))
     if name not in _runs:
-        _runs[name] = _harness.Run(HARNESS, name, logger=logger)
+        _runs[name] = CheckedRun(HARNESS, name, logger)
         print(f"The sandboxes in {name} have the run ID {_runs[name].id}.", file=sys.stderr)
     return _runs[name]
 
 
-async def _build(run: _harness.Run, config: OmniaConfig, build: Build) -> tuple[Template, OmniaConfig]:
-    """Returns the template, and the configuration with the command that Docker would start."""
-    template = await run.build(_harness.Recipe(
-        Path(build.context).resolve(), build.dockerfile, build.args, config.cpu, config.memory, config.disk,
-    ))
-    if build.entrypoint is None:
-        words = template.entrypoint + (template.cmd if build.cmd is None else build.cmd)
-    else:
-        words = build.entrypoint + (build.cmd or ())
-    return template, config.model_copy(update={"command": config.command or _inspect_compose.service_command(words)})
+async def _check_samples(run: CheckedRun, config: SandboxEnvironmentConfigType | None) -> None:
+    """Reports on all configurations at once, but fails only for this one, because others may be another task's."""
+    unreported = _unreported.pop(_runtime_of(config), {})
+    results = await run.check_all([(each.source, each) for each in unreported])
+    refusals = (f"{each.source}: {result}" for each, result in results.items() if isinstance(result, SandboxError))
+    print_section("These cannot run:", some(refusals))
+    own = _containers.pop(repr(config), set())
+    if run.checker.policy.strict:
+        checked = [await run.checker.check(each) for each in own]
+        run.checker.policy.enforce(difference for each in checked for difference in each.container.differences)
+
+
+def _forget_checks() -> None:
+    """Inspect does not clean up after a refusal, and the user of a notebook may then change the task or the class."""
+    _containers.clear()
+    _unreported.clear()
+    for run in _runs.values():
+        run.forget_checks()
 
 
 def _void_scores() -> None:
@@ -217,33 +231,3 @@ def _owner() -> str:
     except (KeyError, OSError):  # A container's user may have no name.
         user = str(os.getuid())
     return f"{user}@{socket.gethostname()}"[: _harness.MAX_METADATA_CHARACTERS]
-
-
-def _resolve(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, object]) -> OmniaConfig:
-    """Returns what a sample's configuration asks for, or refuses it."""
-    if config is None or isinstance(config, OmniaConfig):
-        return config or OmniaConfig()
-    try:
-        if isinstance(config, str) and is_dockerfile(config):  # These are the settings that Inspect gives Docker.
-            file = Path(config).absolute()
-            _text_of(config)
-            return OmniaConfig(build=Build(context=str(file.parent), dockerfile=file.name, cmd=KEEP_ALIVE))
-        if isinstance(config, str):
-            return _inspect_compose.read(_text_of(config), Path(config).parent, metadata)
-        if isinstance(config, ComposeConfig):
-            text = yaml.safe_dump(config.model_dump(mode="json", by_alias=True, exclude_none=True))
-            return _inspect_compose.read(text, Path(), {})
-        raise ValueError("give a compose file, a Dockerfile, a ComposeConfig or an OmniaConfig")
-    except ValueError as error:
-        raise _refusal(config if isinstance(config, str) else f"this {type(config).__name__}", error) from None
-
-
-def _text_of(file: str) -> str:
-    try:
-        return Path(file).read_text("utf-8")
-    except (OSError, UnicodeDecodeError) as error:
-        raise _refusal(file, error) from None
-
-
-def _refusal(source: str, cause: object) -> PrerequisiteError:
-    return PrerequisiteError(f"The sandbox omnia cannot run {source}: {cause}.")

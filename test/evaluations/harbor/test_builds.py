@@ -48,13 +48,13 @@ def test_a_dockerfile_is_built_once_for_all_trials_and_jobs(start_job, tasks):
 
 def test_a_failed_build_is_an_error_of_its_task(start_job, tasks):
     write_task(tasks / "failing", image=None, environment={"Dockerfile": f"FROM {IMAGE}\nRUN exit 3"})
-    write_task(tasks / "staged", image=None, environment={"Dockerfile": f"FROM {IMAGE}\nFROM {IMAGE}"})
+    write_task(tasks / "invalid", image=None, environment={"Dockerfile": f"FROM {IMAGE}\nRNU true"})
 
-    errors = {task: trial["exception_info"] for task, trial in start_job(tasks, *PLUGIN).results().items()}
+    errors = {task: trial["exception_info"] for task, trial in start_job(tasks).results().items()}
 
     assert {error["exception_type"] for error in errors.values()} == {"SandboxBuildFailedError"}
     assert "line 2: RUN exit 3" in errors["failing"]["exception_message"]
-    assert "line 2: several stages" in errors["staged"]["exception_message"]
+    assert "line 2: the instruction RNU" in errors["invalid"]["exception_message"]
 
 
 @pytest.fixture(scope="module")

@@ -1,7 +1,8 @@
 """What a sandbox cannot provide is refused by name."""
 
 import pytest
-from omnia_sandboxes._harbor_task import ImageDefaults, image_defaults
+from omnia_sandboxes._harbor_task import image_defaults
+from omnia_sandboxes._harness_container import Image
 from support import PLUGIN, write_task
 
 
@@ -18,7 +19,7 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
     write_task(tasks / "training", "gpus = 1")
     write_task(tasks / "listed", 'network_mode = "allowlist"\nallowed_hosts = ["example.com"]')
     write_task(tasks / "switching", '[agent]\nnetwork_mode = "no-network"')
-    staged = {"Dockerfile": "FROM scratch", **compose("{main: {build: {target: test}}}")}
+    staged = {"Dockerfile": "FROM scratch", **compose("{main: {build: {ssh: [default]}}}")}
     write_task(tasks / "staged", image=None, environment=staged)
     write_task(tasks / "windows", 'os = "windows"')
     (tasks / "windows/tests/test.bat").write_text("")
@@ -28,10 +29,10 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
         (tasks / "steps/steps" / step).mkdir(parents=True)
         (tasks / "steps/steps" / step / "instruction.md").write_text("Do nothing.")
     expected = {
-        "database": "several services (run postgres", "privileged": "a privileged container",
-        "capable": "cap_add in docker-compose.yaml", "malformed": "without a valid mapping of services",
+        "database": "several services (main, postgres)", "privileged": "never privileged",
+        "capable": "cap_add is not supported", "malformed": "not valid YAML",
         "training": "GPUs", "listed": "an allow-list of hosts", "switching": "cannot change network policy",
-        "staged": "settings of the build", "windows": "the operating system windows",
+        "staged": "build.ssh is not supported", "windows": "the operating system windows",
     }
 
     job = start_job(tasks, *PLUGIN)
@@ -71,13 +72,13 @@ def test_a_wrong_setup_starts_no_job(start_job, tasks, variables, words):
 
 
 @pytest.mark.parametrize(("dockerfile", "expected"), [
-    ("FROM a\nUSER app\nuser 1000:1000\n# USER other", ImageDefaults("1000:1000")),
-    ("FROM a AS build\nUSER app\nFROM b", ImageDefaults()),
-    ("FROM --platform=linux/amd64 a AS base\nUSER app\nFROM base", ImageDefaults("app")),
-    ("FROM a\nRUN echo \\\n# a comment\n  USER app", ImageDefaults()),
-    ("FROM a\nUSER app\nRUN python3 <<'END'\nfrom os import path\nEND\n", ImageDefaults("app")),
-    ('FROM a\r\nENTRYPOINT ["/start", \\\r\n "now"]\r\n', ImageDefaults(None, ("/start", "now"))),
-    ("FROM a\nENTRYPOINT start now", ImageDefaults(None, ("/bin/sh", "-c", "start now"))),
+    ("FROM a\nUSER app\nuser 1000:1000\n# USER other", Image("1000:1000")),
+    ("FROM a AS build\nUSER app\nFROM b", Image()),
+    ("FROM --platform=linux/amd64 a AS base\nUSER app\nFROM base", Image("app")),
+    ("FROM a\nRUN echo \\\n# a comment\n  USER app", Image()),
+    ("FROM a\nUSER app\nRUN python3 <<'END'\nfrom os import path\nEND\n", Image("app")),
+    ('FROM a\r\nENTRYPOINT ["/start", \\\r\n "now"]\r\n', Image(None, ("/start", "now"))),
+    ("FROM a\nENTRYPOINT start now", Image(None, ("/bin/sh", "-c", "start now"))),
 ])
 def test_user_and_entrypoint_are_those_of_the_last_stage(tmp_path, dockerfile, expected):
     (tmp_path / "Dockerfile").write_text(dockerfile)

@@ -11,13 +11,15 @@ from inspect_ai._util.error import PrerequisiteError
 from inspect_ai.dataset import Sample
 from inspect_ai.solver import solver
 from inspect_ai.util import ComposeConfig, ComposeService, SandboxEnvironmentSpec
-from omnia_sandboxes._inspect_compose_file import substitute
-from omnia_sandboxes.inspect_ai import Healthcheck, OmniaConfig, _resolve
+from omnia_sandboxes._harness_compose_file import substitute
+from omnia_sandboxes._harness_container import Container, Health, Recipe
+from omnia_sandboxes._inspect_task import container_of
+from omnia_sandboxes.inspect_ai import Healthcheck, OmniaConfig
 
 
-def resolve(text: str, **metadata: object) -> OmniaConfig:
+def resolve(text: str, **metadata: object) -> Container:
     Path("compose.yaml").write_text(text)
-    return _resolve("compose.yaml", metadata)
+    return container_of("compose.yaml", metadata)
 
 
 def service(keys: str, rest: str = "") -> str:
@@ -27,6 +29,7 @@ def service(keys: str, rest: str = "") -> str:
 def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PASSED", "from the shell")
     Path(".env").write_text("REGISTRY=registry.example.com\nPASSED=from the file\n")
+    Path("Dockerfile").touch()
     Path("app.env").write_text("A=overridden\nB='two words'\n")
     assert resolve("""
         x-common: &common
@@ -49,11 +52,12 @@ def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
             storage_opt: {size: 10G}
             privileged: false
             cap_add: []
-    """, **{"image tag": 7}) == OmniaConfig(
+    """, **{"image tag": 7}) == Container(
         name="main", image="registry.example.com/app:7", architecture="x86_64", user="1000:1000", working_dir="/app",
-        env={"A": "3.10", "B": "two words", "FLAG": "no", "PASSED": "from the shell", "PRICE": "$5"},
-        command=("env", "server", "--name", "a b"), cpu=0.5, memory="1536Mi", disk="10240Mi", network=True,
-        healthcheck=Healthcheck(command=("/bin/sh", "-c", "curl localhost"), timeout=0.5, deadline=66),
+        env=(("A", "3.10"), ("B", "two words"), ("FLAG", "no"), ("PASSED", "from the shell"), ("PRICE", "$5")),
+        entrypoint=("env",), cmd=("server", "--name", "a b"), cpu=0.5, memory="1536Mi", disk="10240Mi", network=True,
+        health=Health(("CMD-SHELL", "curl localhost"), interval=1, timeout=0.5, start_period=60, retries=4),
+        build=Recipe(Path.cwd()), stdin_open=True,
     )
 
 
@@ -67,15 +71,15 @@ def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
     (service("cpus: 0"), "cpu", None),
     (service("mem_limit: 2g, memswap_limit: 2g"), "memory", "2048Mi"),
     (service("mem_limit: 100000000"), "memory", "100000000"),
-    (service("environment: [A=b=c, EMPTY=]"), "env", {"A": "b=c", "EMPTY": ""}),
+    (service("environment: [A=b=c, EMPTY=]"), "env", (("A", "b=c"), ("EMPTY", ""))),
     (service("command: tail -f /dev/null, restart: always"), "command", ()),
     (service("entrypoint: [/bin/sleep], command: [infinity]"), "command", ()),
     (service("command: [bash, -c, sleep infinity]"), "command", ()),
     (service("command: /bin/bash, tty: true, stdin_open: true"), "command", ()),
     (service("command: sh -c 'nginx; sleep infinity'"), "command", ("sh", "-c", "nginx; sleep infinity")),
-    (service("healthcheck: {test: [CMD, 'true']}"), "healthcheck", Healthcheck(command=("true",))),
-    (service("healthcheck: {test: [NONE]}"), "healthcheck", None),
-    (service("healthcheck: {disable: true}"), "healthcheck", None),
+    (service("healthcheck: {test: [CMD, 'true']}"), "health", Health(("CMD", "true"))),
+    (service("healthcheck: {test: [NONE]}"), "health", Health(("NONE",))),
+    (service("healthcheck: {disable: true}"), "health", Health(("NONE",))),
 ])
 def test_a_key(text: str, field: str, expected: object) -> None:
     assert getattr(resolve(text), field) == expected
@@ -100,15 +104,18 @@ def test_variables(text: str, expected: str) -> None:
     (service("deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}"), "devices is not supported"),
     (service("privileged: true, volumes: ['.:/app']"), "(a sandbox is never privileged); volumes is not"),
     ("services: {default: {build: .}}", "Dockerfile does not exist"),
-    ("services: {default: {build: {target: test}}}", "build.target is not supported"),
+    ("services: {default: {build: {ssh: [default]}}}", "build.ssh is not supported"),
     ("services: {default: {init: true}}", "image is missing"),
     (service("cap_drop: [ALL]"), "cap_drop is not supported"),
     (service("read_only: true"), "read_only is not supported"),
     (service("key_of_the_future: 1"), "key_of_the_future is not supported"),
     (service("deploy: {replicas: 2}"), "deploy.replicas is not supported"),
     (service("deploy: {resources: {limits: {pids: 9}}}"), "deploy.resources.limits.pids is not supported"),
-    (service("command: server, restart: always"), "restart is not supported"),
-    (service("mem_limit: 1g, memswap_limit: 2g"), "memswap_limit is not supported"),
+    (service("command: server, restart: often"), "restart is 'often'"),
+    (service("extra_hosts: [shop]"), "extra_hosts or hostname has 'shop'"),
+    (service("ulimits: {nofile: many}"), "ulimits.nofile is 'many'"),
+    (service("ulimits: {nice: 1}"), "ulimits.nice is not supported"),
+    (service("environment: {A: [1]}"), "environment has a list"),
     (service("network_mode: host"), "network_mode host is not supported"),
     (service("networks: {a: {aliases: [web]}}"), "networks.a.aliases is not supported"),
     (service("networks: [a]", "networks: {a: {external: true}}"), "external network a"),
@@ -119,7 +126,7 @@ def test_variables(text: str, expected: str) -> None:
     (service("working_dir: app"), "working_dir"),
     (service("env_file: absent.env"), "absent.env does not exist"),
     (service("command: \"echo 'a\""), "command cannot be split"),
-    (service("healthcheck: {interval: 1s}"), "healthcheck.test"),
+    (service("healthcheck: {test: [curl]}"), "healthcheck.test"),
     (service("healthcheck: {test: ls, interval: soon}"), "healthcheck.interval is 'soon'"),
     (service("user: '${UNSET_USER:?name one}'"), "UNSET_USER is required: name one"),
     (service("user: '${UNSET_USER'"), "lacks a closing brace"),
@@ -133,13 +140,23 @@ def test_a_refusal_names_its_cause(text: str, named: str) -> None:
         resolve(text)
 
 
+@pytest.mark.parametrize(("keys", "names"), [
+    ("mem_limit: 1g, memswap_limit: 1024m, extra_hosts: ['a:127.0.0.1'], runtime: runc", []),
+    ("mem_limit: 1g, memswap_limit: 2g", ["memswap_limit"]),
+    ("ports: ['80'], cpuset: '0', memswap_limit: -1, hostname: a", ["ports", "cpuset", "memswap_limit", "hostname"]),
+    ("extra_hosts: ['a:host-gateway', 'b:10.0.0.1']", ["host-gateway", "extra_hosts"]),
+])
+def test_a_key_that_is_not_honoured_is_a_named_difference(keys: str, names: list[str]) -> None:
+    assert [each.name for each in resolve(service(keys)).differences] == names
+
+
 def test_a_compose_config_is_read_like_a_file() -> None:
     config = ComposeConfig(services={"default": ComposeService(image="app", cpus=2, network_mode="none", init=True)})
-    assert _resolve(config, {}) == OmniaConfig(image="app", cpu=2)
+    assert container_of(config, {}) == Container(image="app", cpu=2, stdin_open=True)
 
 
 def test_without_a_configuration_there_is_no_network() -> None:
-    assert _resolve(None, {}).network is False
+    assert container_of(None, {}).network is False
 
 
 def test_a_configuration_survives_the_log() -> None:

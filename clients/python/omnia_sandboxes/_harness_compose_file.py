@@ -5,6 +5,8 @@ from __future__ import annotations
 import functools
 import re
 from collections.abc import Mapping
+from contextlib import suppress
+from decimal import Decimal
 from typing import Any
 
 import yaml
@@ -12,17 +14,40 @@ import yaml
 _VARIABLE = re.compile(r"\$(?:(?P<dollar>\$)|(?P<name>[A-Za-z_]\w*)|\{)", re.ASCII)
 _EXPRESSION = re.compile(r"([A-Za-z_]\w*)(?:(:?)([-+?])(.*))?", re.ASCII | re.DOTALL)
 _SIZE = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?", re.IGNORECASE)
+_NOT_TEXT = re.compile(r"(True|TRUE|False|FALSE|[-+]?(0[xob][\da-fA-F]+|(\d[\d_]*\.?\d*|\.\d+)([eE][-+]?\d+)?))$")
 _DURATION_PART = re.compile(r"(\d+(?:\.\d+)?)(us|ms|s|m|h)")
 _UNIT_SECONDS = {"us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
 
 
+class _Unquoted(str):
+    """A number or a truth value as it is written."""
+
+
 class _Loader(yaml.SafeLoader):
-    """Reads every scalar but null as text. PyYAML would turn a variable's value of 3.10 into 3.1, and no into False."""
+    """Reads every scalar but null as text. Unlike Compose, PyYAML would turn no into False, and 1:30 into 90."""
 
     yaml_implicit_resolvers = {
         first: [(tag, pattern) for tag, pattern in resolvers if tag.endswith((":null", ":merge"))]
         for first, resolvers in yaml.SafeLoader.yaml_implicit_resolvers.items()
     }
+
+
+_Loader.add_implicit_resolver("!unquoted", _NOT_TEXT, None)  # type: ignore[no-untyped-call]
+_Loader.add_constructor("!unquoted", lambda _, node: _Unquoted(node.value))  # type: ignore[no-untyped-call]
+
+
+def as_compose(value: str) -> str:
+    """Returns a variable's value as Compose passes it on, which turns an unquoted 3.10 into 3.1, and True into true."""
+    if not isinstance(value, _Unquoted):
+        return value
+    text = value.lower().replace("_", "")
+    with suppress(ValueError):
+        return str(int(text, 8 if re.fullmatch(r"[-+]?0\d+", text) else 0))
+    with suppress(ValueError):  # This is Go's format.
+        real = float(text)
+        digits = len(Decimal(repr(real)).normalize().as_tuple().digits)
+        return f"{real:.{digits - 1}e}" if abs(real) >= 1e6 else f"{real:.{max(digits, 6)}g}"
+    return text
 
 
 @functools.lru_cache(maxsize=16)
@@ -42,7 +67,7 @@ def load(text: str, variables: Mapping[str, str]) -> Any:
             return {key: resolve(item) for key, item in value.items()}
         if isinstance(value, list):
             return [resolve(item) for item in value]
-        return None if value is None else substitute(str(value), variables)
+        return value if value is None or isinstance(value, _Unquoted) else substitute(str(value), variables)
 
     return resolve(_parse(text))
 

@@ -1,0 +1,28 @@
+"""How differences are reported. These tests need no cluster."""
+
+import re
+from pathlib import Path
+
+import pytest
+from omnia_sandboxes import SandboxError
+from omnia_sandboxes._harness_differences import KINDS, Difference, Policy
+
+PAGE = Path(__file__).parents[3] / "docs/use/evaluations.md"
+
+
+def test_the_manual_lists_every_difference():
+    rows = re.findall(r"(?m)^\| (`.*?) \| (error|note) \|", PAGE.read_text())
+    listed = {name: level == "error" for names, level in rows for name in re.findall(r"`(.*?)`", names)}
+    assert listed == {name: kind.changes_scores for name, kind in KINDS.items()}
+
+
+def test_a_report_stays_short():
+    lines = Policy().describe({f"t{n}": [Difference("ports", f"port {n}")] for n in range(5000)})
+    assert lines == ["ports (note) in t0, t1, t2, and 4997 more", "  port 0", "  port 1", "  port 2", "  and 4997 more"]
+
+
+@pytest.mark.parametrize(("name", "value"), [("OMNIA_SANDBOX_STRICT", "on"), ("OMNIA_SANDBOX_ACCEPT", "netwrok")])
+def test_a_mistyped_variable_is_refused(monkeypatch, name, value):
+    monkeypatch.setenv(name, value)
+    with pytest.raises(SandboxError, match=f"{name} .*{value}"):
+        Policy()

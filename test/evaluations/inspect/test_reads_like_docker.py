@@ -1,0 +1,126 @@
+"""Reads the files of the real evaluations in TEST_EVALUATIONS. Docker Compose is the oracle. Nothing is pulled."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+from omnia_sandboxes import BuildFailed, _harness_compose
+from omnia_sandboxes._harness import Run
+from omnia_sandboxes._harness_container import Recipe
+from omnia_sandboxes._settings import amount
+
+PACKAGE = Path(os.environ["TEST_EVALUATIONS"], "inspect_evals")
+VARIABLES = {"PATH": os.environ["PATH"], "SET": "a b"}
+
+# The package uses few of the forms that Compose allows.
+OWN_SERVICES = [
+    "extra_hosts: ['a:127.0.0.1', 'b=::1', 'c=[::2]', 'd:::3'], shm_size: 1.5g, restart: 'on-failure:3'",
+    "extra_hosts: {a: 10.0.0.1, b: ['::1', 127.0.0.2]}, shm_size: 67108864, restart: unless-stopped",
+    "ulimits: {nofile: {soft: 100, hard: 200}, stack: -1}, user: '1000:50', restart: 'no'",
+    "entrypoint: '', command: \"sh -c 'echo $$A ${SET}' \\\\$$B\"",
+    "environment: {A: 3.10, B: no, C: True, D: 0x10, E: 1_000, F: '3.10', G: 010, H: 1e3, SET: , UNSET: }",
+    "environment: {A: 1.0, B: 1234567.0, C: 0.00001, D: 09, E: +1, F: 1.2.3, G: 1:30, H: 0.123456789}",
+    "healthcheck: {test: curl localhost, interval: 1m30s, timeout: 500ms, retries: 2}",
+    "build: {context: ., target: test, args: [SET, UNSET, A=1]}",
+]
+
+
+def compose_config(file):
+    command = [os.environ["TEST_COMPOSE"], "--project-name", "oracle", "--file", file, "config", "--format", "json"]
+    result = subprocess.run(command, capture_output=True, text=True, env=VARIABLES, check=False)
+    return None if result.returncode else json.loads(result.stdout.replace("$$", "$"))
+
+
+def theirs(config):
+    [(name, service)] = config["services"].items()
+    limits = service.get("deploy", {}).get("resources", {}).get("limits", {})
+    build = service.get("build")
+    hosts = [tuple(entry.split("=")) for entry in service.get("extra_hosts", [])]
+    ulimits = service.get("ulimits", {})
+    return {
+        "name": name,
+        **{key: service.get(key) for key in ("image", "user", "working_dir", "entrypoint", "command")},
+        "build": build and (build["context"], build["dockerfile"], build.get("args", {}), build.get("target")),
+        "cpu": float(service.get("cpus") or limits.get("cpus") or 0),
+        "memory": int(service.get("mem_limit") or limits.get("memory") or 0),
+        "shm": int(service.get("shm_size", 0)),
+        "network": any(not config["networks"][each].get("internal") for each in service.get("networks", {})),
+        "env": {key: value for key, value in service.get("environment", {}).items() if value is not None},
+        "hosts": sorted(hosts + ([(service["hostname"], "127.0.0.1")] if "hostname" in service else [])),
+        "ulimits": {key: (v["soft"], v["hard"]) if isinstance(v, dict) else (v, v) for key, v in ulimits.items()},
+        "restart": service.get("restart", "no"),
+        "health": service.get("healthcheck", {}).get("test", []),
+    }
+
+
+def ours(container):
+    container = _harness_compose.with_values_of_compose(container)
+    build = container.build
+    return {
+        "name": container.name, "image": container.image, "user": container.user, "working_dir": container.working_dir,
+        "entrypoint": None if container.entrypoint is None else list(container.entrypoint),
+        "command": None if container.cmd is None else list(container.cmd),
+        "build": build and (str(build.folder), build.dockerfile, dict(build.args), build.target),
+        "cpu": container.cpu or 0, "memory": amount(container.memory) or 0, "shm": amount(container.shared_memory) or 0,
+        "network": container.network, "env": dict(container.env), "hosts": sorted(container.hosts),
+        "ulimits": {name: (soft, hard) for name, soft, hard in container.ulimits}, "restart": container.restart,
+        "health": list(container.health.test),
+    }
+
+
+def load(file):
+    return _harness_compose.File(file.read_text(), file.parent, VARIABLES)
+
+
+def drop_privileges(service):
+    """Removes what asks for a GPU, a privilege or a runtime, and reports whether there was any."""
+    reservations = service.get("deploy", {}).get("resources", {}).get("reservations", {})
+    keys = ["privileged", "cap_add", "security_opt", "gpus", *["runtime"] * (service.get("runtime") != "runc")]
+    return any([reservations.pop("devices", None), *(service.pop(key, None) for key in keys)])
+
+
+def test_every_compose_file_with_one_service_is_read_as_compose_does(tmp_path):
+    package = shutil.copytree(PACKAGE, tmp_path / "src/inspect_evals")
+    (package / "paperbench/images/agent.env").write_text("A=its users write this file\n")
+    (package / "gdm_intercode_ctf/Dockerfile").touch()  # Its task writes this one.
+    accepted, privileged, invalid = [], [], []
+    for file in sorted(package.rglob("*.y*ml")):
+        if not re.search(r"(?m)^services:", file.read_text()):
+            continue
+        if not (config := compose_config(file)):
+            invalid.append(str(file.relative_to(package)))
+        elif len(config["services"]) == 1:
+            loaded = load(file)
+            if is_privileged := drop_privileges(*loaded.services.values()):
+                with pytest.raises(ValueError, match="is not supported"):
+                    _harness_compose.read(load(file))
+            assert ours(_harness_compose.read(loaded)) == theirs(config), file
+            (privileged if is_privileged else accepted).append(file)
+    print(f"{len(accepted)} are accepted, and {len(privileged)} need a GPU or a privilege. Compose rejects {invalid}")
+    assert len(accepted) >= 45
+
+
+@pytest.mark.parametrize("keys", OWN_SERVICES)
+def test_other_forms_are_read_as_compose_does(tmp_path, keys):
+    file = tmp_path / "compose.yaml"
+    file.write_text(f"services:\n  default: {{image: app, {keys}}}")
+    assert ours(_harness_compose.read(load(file))) == theirs(compose_config(file))
+
+
+@pytest.mark.anyio
+async def test_the_dockerfiles_are_accepted():
+    run = Run("inspect")
+    files = [file for file in PACKAGE.rglob("*Dockerfile*") if file.suffix != ".j2"]
+    refused = {}
+    for file in files:
+        try:
+            await run.parse(Recipe(file.parent, file.name))
+        except BuildFailed as error:
+            refused[str(file.relative_to(PACKAGE))] = str(error)
+    print(f"{len(files) - len(refused)} of {len(files)} are accepted. Refused: {refused}")
+    assert len(files) == 142
+    assert len(refused) <= 1
