@@ -28,6 +28,7 @@ func (n node) kubelet() (component, error) {
 		"Certificate":   n.own("kubelet-server"),
 		"NameServer":    n.nameServer(),
 		"VolumePlugins": n.state("volume-plugins"),
+		"ManyIDs":       n.name == secondNodeName,
 	})
 	if err != nil {
 		return component{}, err

@@ -27,6 +27,10 @@ evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available:
 syncFrequency: 10s
 # A volume over its limit is found soon. By default the kubelet measures once a minute.
 volumeStatsAggPeriod: 10s
+{{- if .ManyIDs}}
+# The first node has the default of 65536, so that the tests cover both.
+userNamespaces: {idsPerPod: 262144}
+{{- end}}
 {{- if .NameServer}}
 clusterDNS: [{{.NameServer}}]
 clusterDomain: cluster.local
