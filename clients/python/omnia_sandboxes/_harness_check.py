@@ -48,8 +48,8 @@ class Checker:
         plan = await self._plan(asked, None)
         docker_defaults = not asked.native and (self.policy.strict or plan.get("evaluations", False))
         found = [] if asked.native else [*asked.differences, *_of_class(asked, plan)]
-        if asked.default_image and (docker_defaults or "no-configuration" in self.policy.accepted):
-            self.policy.enforce(each for each in found if each.name == "no-configuration")
+        is_accepted = "no-configuration" in self.policy.accepted
+        if asked.default_image and (is_accepted or docker_defaults and not self.policy.strict):
             asked = replace(asked, image=asked.default_image)
         asked = _harness_compose.with_values_of_compose(asked) if docker_defaults else _as_written(asked, found)
         if asked.build:

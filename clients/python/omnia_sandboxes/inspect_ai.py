@@ -43,6 +43,8 @@ _remaining: set[OmniaSandboxEnvironment] = set()
 # What the samples ask for, from task_init_environment until task_init: by configuration, and in order by runtime.
 _containers: dict[str, set[Container]] = {}
 _unreported: dict[str | None, dict[Container, None]] = {}
+# The configurations for which Inspect does not call task_init again, even for another task.
+_initialised: set[str] = set()
 
 
 @sandboxenv(name="omnia")
@@ -81,8 +83,11 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         except PrerequisiteError:
             _forget_checks()
             raise
-        _containers.setdefault(repr(config), set()).add(container)
-        _unreported.setdefault(_runtime_of(config), {})[container] = None
+        if repr(config) in _initialised:
+            await _enforce(_run_for(config), {container})
+        else:
+            _containers.setdefault(repr(config), set()).add(container)
+            _unreported.setdefault(_runtime_of(config), {})[container] = None
         return {}
 
     @classmethod
@@ -141,6 +146,7 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         remaining = list(_remaining)
         _runs.clear()
         _remaining.clear()
+        _initialised.clear()
         _forget_checks()
         for run in runs:
             if cleanup:
@@ -204,9 +210,13 @@ async def _check_samples(run: CheckedRun, config: SandboxEnvironmentConfigType |
     results = await run.check_all([(each.source, each) for each in unreported])
     refusals = (f"{each.source}: {result}" for each, result in results.items() if isinstance(result, SandboxError))
     print_section("These cannot run:", some(refusals))
-    own = _containers.pop(repr(config), set())
+    await _enforce(run, _containers.pop(repr(config), set()))
+    _initialised.add(repr(config))
+
+
+async def _enforce(run: CheckedRun, containers: set[Container]) -> None:
     if run.checker.policy.strict:
-        checked = [await run.checker.check(each) for each in own]
+        checked = [await run.checker.check(each) for each in containers]
         run.checker.policy.enforce(difference for each in checked for difference in each.container.differences)
 
 

@@ -163,6 +163,18 @@ def test_a_dockerfile_is_checked_before_the_first_sample(dockerfile, words):
     assert not log.samples
 
 
+def test_a_later_task_with_the_same_file_is_checked_before_its_first_sample():
+    compose("small", "mem_limit: '${SAMPLE_METADATA_MEMORY}'")
+    tasks = [
+        Task([Sample("true", metadata={"memory": memory})], solver=run_input(), sandbox="docker", name=memory)
+        for memory in ("100m", "100g")
+    ]
+    small, large = eval(tasks, model="mockllm/model", sandbox="omnia", max_tasks=1)
+    assert small.status == "success"
+    assert "allowedSettings.maxMemory" in refusal(large)
+    assert not large.samples
+
+
 @pytest.mark.anyio
 async def test_a_named_size_is_reserved():
     async with started(compose("small", "cpus: 0.5, mem_limit: 1g")) as environment:
