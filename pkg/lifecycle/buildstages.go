@@ -63,7 +63,8 @@ func MoveToStage(status *v1alpha1.SandboxBuildStatus, index int32) {
 func MoveToUnknownImage(build *v1alpha1.SandboxBuild) bool {
 	var unknown []string
 	for i, stage := range stagesOf(build) {
-		if stage.Parent == nil && build.Status.Stages.ImageKeys[stage.Image] == "" && !slices.Contains(unknown, stage.Image) {
+		_, hasKey := build.Status.Stages.ImageKeys[stage.Image]
+		if stage.Parent == nil && !hasKey && !slices.Contains(unknown, stage.Image) {
 			unknown = append(unknown, stage.Image)
 			MoveToStage(&build.Status, int32(i))
 		}

@@ -191,7 +191,8 @@ async def test_shm_ulimits_and_restart_are_honoured(image):
       command: [sh, -c, 'ulimit -n >>/tmp/starts; [ $$(wc -l </tmp/starts) = 3 ]'],
       healthcheck: {test: '[ $$(wc -l </tmp/starts) = 3 ]'}"""
     async with started(compose(image, keys)) as environment:
-        assert await output(environment, "cd /dev/shm; stat -c %a .; echo $(($(stat -fc %b*%S .) >> 20))") == "1777\n200"
+        shm = await output(environment, "cd /dev/shm; stat -c %a .; echo $(($(stat -fc %b*%S .) >> 20))")
+        assert shm == "1777\n200"
         assert await output(environment, "cat /tmp/starts") == "300\n300\n300"
         assert "a.b=* c\n" in (await environment.exec(["env"])).stdout
         limits = await output(environment, "tr -s ' ' </proc/self/limits")
