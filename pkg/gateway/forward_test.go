@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
@@ -135,16 +136,32 @@ func TestCall_IsSentAgainOnlyIfItCannotHaveBegun(t *testing.T) {
 
 func TestLongCall_KeepsItsClaimAndItsConnection_UntilTheSandboxIsGone(t *testing.T) {
 	w := newWorld(t, stateful)
-	hangs := w.begin("", toolCall("hang"))
+	heartbeat, hangs := make(chan string, 1), make(chan string, 1)
+	go func() {
+		answer, err := w.open(http.MethodPost, conversation, toolCall("hang"))
+		if !assert.NoError(t, err) {
+			return
+		}
+		defer func() { _ = answer.Body.Close() }()
+		events := bufio.NewReader(answer.Body)
+		var line string
+		for line != ":\n" && err == nil {
+			line, err = events.ReadString('\n')
+		}
+		heartbeat <- line
+		rest, _ := io.ReadAll(events) // a part does not match
+		hangs <- string(rest)
+	}()
 	waittest.Receive(t, w.running)
 	touches := func(n int) {
 		require.Eventually(t, func() bool { w.clock.Step(time.Second); return strings.Count(w.heard(), `"keepRelease":true}`) >= n }, patience, time.Millisecond)
 	}
 	touches(2)
-	w.clock.Step(30 * time.Second) // a heartbeat is due
+	w.clock.Step(30 * time.Second)
+	require.Equal(t, ":\n", waittest.Receive(t, heartbeat))
 	w.with(func() { w.refusals["touch"] = apierrors.NewNotFound(v1alpha1.Resource("sandboxclaims"), "claim") })
 	require.Eventually(t, func() bool { w.clock.Step(time.Second); return len(hangs) > 0 }, patience, time.Millisecond)
-	assert.Regexp(t, "(?s):\n\n.*its claim is gone.*it may have run in part", waittest.Receive(t, hangs))
+	assert.Regexp(t, "its claim is gone.*it may have run in part", waittest.Receive(t, hangs))
 }
 
 func TestHostileSandbox(t *testing.T) {
